@@ -21,7 +21,7 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
 
     private readonly string _folder = Directory.CreateTempSubdirectory("bench-streams-").FullName;
     private readonly List<Broker> _brokers = [];
-    private bool _differs;
+    private bool _resultsDiffer;
 
     private sealed record Measured(string Row, Broker Broker, Library Library, Pass Pass);
 
@@ -48,10 +48,10 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
                 "x speed", "x CPU");
             foreach (var row in rows)
             {
-                await MeasureAsync(row.Times(GetNumberOption("scale", 1)));
+                await MeasureAsync(row.ScaleBy(GetNumberOption("scale", 1)));
             }
 
-            return _differs ? 1 : 0;
+            return _resultsDiffer ? 1 : 0;
         }
         finally
         {
@@ -74,7 +74,7 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
             : null;
         List<Library> libraries = [.. new[] { milena, kafka }.OfType<Library>()];
         // Warm up with many small applications, so that the code of a start and of a commit is compiled too.
-        var warmUpRow = row.Times(row.IsRestore ? 0.05 : 0.5);
+        var warmUpRow = row.ScaleBy(row.IsRestore ? 0.05 : 0.5);
         var warmUpName = $"{row.Name}-warm";
         await Task.WhenAll(
             [FillAsync(_brokers[0], warmUpRow, warmUpName), .. _brokers.Select(broker => FillAsync(broker, row, row.Name))]);
@@ -98,7 +98,7 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         }
 
         Print(row, measured);
-        if (!_differs && options.TryGetValue("json", out var file))
+        if (!_resultsDiffer && options.TryGetValue("json", out var file))
         {
             await File.AppendAllLinesAsync(file, measured.Select(sample => FormatJson(row, sample)));
         }
@@ -169,7 +169,7 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
 
         if (measured.DistinctBy(sample => sample.Pass.Result).Count() > 1)
         {
-            _differs = true;
+            _resultsDiffer = true;
             measured.ForEach(sample => Console.WriteLine(
                 $"DIFFERENT: {sample.Row}, {sample.Library.Name} on {sample.Broker.Name}: {sample.Pass.Result}"));
         }

@@ -36,6 +36,6 @@ internal sealed record Row(
     /// </summary>
     public bool IsTable => Topology is "count" or "window";
 
-    public Row Times(double scale) =>
+    public Row ScaleBy(double scale) =>
         this with { Records = (int)(Records * scale), Keys = (int)(Keys * scale), Others = (int)(Others * scale) };
 }

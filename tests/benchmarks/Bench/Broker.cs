@@ -22,7 +22,7 @@ internal sealed class Broker : IDisposable
     {
         var lastError = "";
         var admin = ClientSettings.Build(
-            () => new AdminClientBuilder(ClientSettings.Common(new AdminClientConfig(), options))
+            () => new AdminClientBuilder(ClientSettings.ApplyCommonSettings(new AdminClientConfig(), options))
                 .SetLogHandler((_, _) => { })
                 .SetErrorHandler(
                     (_, error) => lastError = error.Code == ErrorCode.Local_AllBrokersDown ? lastError : error.Reason)

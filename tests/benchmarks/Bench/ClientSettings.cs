@@ -5,7 +5,7 @@ namespace Milena.Bench;
 /// <summary>Settings shared by all clients of a run. User settings are applied last and take precedence.</summary>
 internal static class ClientSettings
 {
-    public static T Common<T>(T config, BenchOptions options)
+    public static T ApplyCommonSettings<T>(T config, BenchOptions options)
         where T : ClientConfig
     {
         config.BootstrapServers = options.Bootstrap;

@@ -11,8 +11,8 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
 
     private readonly LatencyHistogram _latency = new(Clock);
     private long _measuredFrom = long.MaxValue;
-    private long _expected = long.MaxValue;
-    private long _givenUpAt = long.MaxValue;
+    private long _expectedRecords = long.MaxValue;
+    private long _readDeadline = long.MaxValue;
 
     /// <exception cref="BenchException">Records were not taken, or did not arrive.</exception>
     public async Task<RunResult> RunAsync(Limit warmUp, Limit limit, CancellationToken stop)
@@ -47,8 +47,8 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
         Volatile.Write(ref _measuredFrom, start);
         var sent = producer.Send(limit, stamped: true, stop);
         Volatile.Write(
-            ref _givenUpAt, Clock.GetTimestamp() + (long)(options.Timeout.TotalSeconds * Clock.TimestampFrequency));
-        Volatile.Write(ref _expected, sent.Records);
+            ref _readDeadline, Clock.GetTimestamp() + (long)(options.Timeout.TotalSeconds * Clock.TimestampFrequency));
+        Volatile.Write(ref _expectedRecords, sent.Records);
         return (start, sent);
     }
 
@@ -56,14 +56,14 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
     private long Read(TopicReader reader, CancellationToken stop)
     {
         long last = 0;
-        while (_latency.Count < Volatile.Read(ref _expected))
+        while (_latency.Count < Volatile.Read(ref _expectedRecords))
         {
             stop.ThrowIfCancellationRequested();
             var value = reader.Poll();
             var now = Clock.GetTimestamp();
             if (value is null)
             {
-                if (now > Volatile.Read(ref _givenUpAt))
+                if (now > Volatile.Read(ref _readDeadline))
                 {
                     throw CreateMissingRecordsError();
                 }
@@ -84,7 +84,7 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
 
     private BenchException CreateMissingRecordsError()
     {
-        var message = $"Of {Volatile.Read(ref _expected)} records only {_latency.Count} arrived within {options.Timeout.TotalSeconds:0.#} s.";
+        var message = $"Of {Volatile.Read(ref _expectedRecords)} records only {_latency.Count} arrived within {options.Timeout.TotalSeconds:0.#} s.";
         return new BenchException(message, BenchException.Failed);
     }
 }

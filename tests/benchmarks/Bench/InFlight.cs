@@ -11,7 +11,7 @@ public sealed class InFlight(int bound) : IDisposable
 {
     private readonly ManualResetEventSlim _changed = new();
     private long _count;
-    private long _awaited = -1;
+    private long _wakeUpThreshold = -1;
 
     public long Count => Volatile.Read(ref _count);
 
@@ -30,7 +30,7 @@ public sealed class InFlight(int bound) : IDisposable
 
     public void Leave()
     {
-        if (Interlocked.Decrement(ref _count) <= Volatile.Read(ref _awaited))
+        if (Interlocked.Decrement(ref _count) <= Volatile.Read(ref _wakeUpThreshold))
         {
             _changed.Set();
         }
@@ -44,7 +44,7 @@ public sealed class InFlight(int bound) : IDisposable
     private bool WaitFor(long count, TimeSpan timeout)
     {
         var start = Stopwatch.GetTimestamp();
-        Interlocked.Exchange(ref _awaited, count);
+        Interlocked.Exchange(ref _wakeUpThreshold, count);
         try
         {
             // Reset the event before reading the count, so that no later decrement is missed. A late signal from an
@@ -61,7 +61,7 @@ public sealed class InFlight(int bound) : IDisposable
         }
         finally
         {
-            Interlocked.Exchange(ref _awaited, -1);
+            Interlocked.Exchange(ref _wakeUpThreshold, -1);
         }
     }
 }

@@ -26,7 +26,7 @@ internal sealed class LoadProducer : IDisposable
     private readonly InFlight _inFlight;
     private readonly IProducer<byte[]?, Outgoing> _producer;
     private readonly Action<DeliveryReport<byte[]?, Outgoing>> _delivered;
-    private LatencyHistogram _acknowledged = new(Clock);
+    private LatencyHistogram _ackLatencies = new(Clock);
     private long _lastAcknowledged;
     private long _failures;
     private string _firstFailure = "";
@@ -52,7 +52,7 @@ internal sealed class LoadProducer : IDisposable
     /// <exception cref="BenchException">Records were refused, or not acknowledged in time.</exception>
     public Sent Send(Limit limit, bool stamped, CancellationToken stop)
     {
-        _acknowledged = new LatencyHistogram(Clock);
+        _ackLatencies = new LatencyHistogram(Clock);
         var lag = new LatencyHistogram(Clock);
         var start = Clock.GetTimestamp();
         var pacer = new Pacer(Clock, _rate, PreciseSleep.For);
@@ -93,7 +93,7 @@ internal sealed class LoadProducer : IDisposable
         }
 
         return new Sent(
-            records, Clock.GetElapsedTime(start, _lastAcknowledged), _acknowledged.Summary(), lag.Summary());
+            records, Clock.GetElapsedTime(start, _lastAcknowledged), _ackLatencies.Summary(), lag.Summary());
     }
 
     public void Dispose()
@@ -103,7 +103,7 @@ internal sealed class LoadProducer : IDisposable
     }
 
     private static ProducerConfig Settings(BenchOptions options, Workload workload, double? rate) =>
-        ClientSettings.Common(
+        ClientSettings.ApplyCommonSettings(
             new ProducerConfig
             {
                 Acks = options.Acks,
@@ -160,7 +160,7 @@ internal sealed class LoadProducer : IDisposable
         else
         {
             _lastAcknowledged = Clock.GetTimestamp();
-            _acknowledged.Record(report.Message.Value.Due, _lastAcknowledged);
+            _ackLatencies.Record(report.Message.Value.Due, _lastAcknowledged);
         }
         _inFlight.Leave();
     }

@@ -9,7 +9,7 @@ namespace Milena.Bench;
 internal sealed class SharedReading(BenchOptions options, Workload workload, string topic)
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
-    private static readonly TimeSpan MaxJoin = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(20);
 
     /// <param name="written">How many records the topic has.</param>
@@ -48,10 +48,10 @@ internal sealed class SharedReading(BenchOptions options, Workload workload, str
             var joining = Clock.GetTimestamp();
             while (members.Exists(member => member.Assignment.Count == 0))
             {
-                if (Clock.GetElapsedTime(joining) > MaxJoin)
+                if (Clock.GetElapsedTime(joining) > JoinTimeout)
                 {
                     throw new BenchException(
-                        $"Not every member of the share group was given partitions within {MaxJoin.TotalSeconds:0} s.",
+                        $"Not every member of the share group was given partitions within {JoinTimeout.TotalSeconds:0} s.",
                         BenchException.Failed);
                 }
 

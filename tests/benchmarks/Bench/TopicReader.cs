@@ -38,7 +38,7 @@ internal sealed class TopicReader : IDisposable
             FetchQueueBackoffMs = FetchQueueBackoffMs,
         };
         _consumer = ClientSettings.Build(
-            () => new ConsumerBuilder<Ignore, byte[]>(ClientSettings.Common(config, options))
+            () => new ConsumerBuilder<Ignore, byte[]>(ClientSettings.ApplyCommonSettings(config, options))
                 .SetLogHandler((_, _) => { })
                 .Build());
     }

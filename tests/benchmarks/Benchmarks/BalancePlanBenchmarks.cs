@@ -15,8 +15,8 @@ public class BalancePlanBenchmarks
     private const int Topics = 1000;
     private const int PartitionsPerTopic = 100;
     private const int Racks = 3;
-    private MetadataImage _even = MetadataImage.Empty;
-    private MetadataImage _joined = MetadataImage.Empty;
+    private MetadataImage _balancedImage = MetadataImage.Empty;
+    private MetadataImage _imageWithNewBroker = MetadataImage.Empty;
 
     [Params(6, 99)]
     public int Brokers { get; set; }
@@ -40,20 +40,20 @@ public class BalancePlanBenchmarks
             }
         }
 
-        _even = delta.Apply(1, 1);
-        var join = new MetadataDelta(_even);
+        _balancedImage = delta.Apply(1, 1);
+        var join = new MetadataDelta(_balancedImage);
         join.Replay(Broker(Brokers));
-        _joined = join.Apply(2, 1);
+        _imageWithNewBroker = join.Apply(2, 1);
     }
 
     [Benchmark]
-    public int BrokerCame() => BalancePlanner.Plan(_joined, new BalanceGoal([], Even: true)).Length;
+    public int BrokerCame() => BalancePlanner.Plan(_imageWithNewBroker, new BalanceGoal([], Even: true)).Length;
 
     [Benchmark]
-    public int EmptyBroker() => BalancePlanner.Plan(_even, new BalanceGoal([1], Even: false)).Length;
+    public int EmptyBroker() => BalancePlanner.Plan(_balancedImage, new BalanceGoal([1], Even: false)).Length;
 
     [Benchmark]
-    public int NothingToDo() => BalancePlanner.Plan(_even, new BalanceGoal([], Even: true)).Length;
+    public int NothingToDo() => BalancePlanner.Plan(_balancedImage, new BalanceGoal([], Even: true)).Length;
 
     private PartitionRecord Partition(Guid topic, int index, int number)
     {

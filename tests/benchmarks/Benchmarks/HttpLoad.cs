@@ -46,7 +46,7 @@ internal sealed class HttpLoad(int port, int connections, Func<byte[]> request) 
     private void Receive(Socket socket)
     {
         var length = 0;
-        while (!IsWhole(_response.AsSpan(0, length)))
+        while (!IsCompleteResponse(_response.AsSpan(0, length)))
         {
             var read = socket.Receive(_response.AsSpan(length));
             if (read <= 0)
@@ -67,7 +67,7 @@ internal sealed class HttpLoad(int port, int connections, Func<byte[]> request) 
         }
     }
 
-    private static bool IsWhole(ReadOnlySpan<byte> response)
+    private static bool IsCompleteResponse(ReadOnlySpan<byte> response)
     {
         var bodyStart = response.IndexOf("\r\n\r\n"u8) + 4;
         var header = response.IndexOf("Content-Length: "u8);

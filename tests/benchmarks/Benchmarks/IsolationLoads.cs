@@ -27,7 +27,7 @@ internal sealed class IsolationLoads(
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(200);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-isolation-").FullName;
-    private readonly byte[][] _inserts = [InsertOf(values: 50_000), InsertOf(values: 3_750_000)];
+    private readonly byte[][] _inserts = [CreateInsertRequest(values: 50_000), CreateInsertRequest(values: 3_750_000)];
     private int _runs;
 
     public IsolationLoad[] All =>
@@ -70,12 +70,12 @@ internal sealed class IsolationLoads(
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    private static byte[] BodyOf(string ksql) => Encoding.UTF8.GetBytes($$$"""
+    private static byte[] CreateRequestBody(string ksql) => Encoding.UTF8.GetBytes($$$"""
         {"ksql":"{{{ksql}}}","streamsProperties":{"auto.offset.reset":"earliest"}}
         """);
 
-    private static byte[] InsertOf(int values) =>
-        BodyOf($"INSERT INTO lists VALUES (ARRAY[{string.Join(',', Enumerable.Repeat("'a'", values))}]);");
+    private static byte[] CreateInsertRequest(int values) =>
+        CreateRequestBody($"INSERT INTO lists VALUES (ARRAY[{string.Join(',', Enumerable.Repeat("'a'", values))}]);");
 
     private static async Task<IsolationWork> RepeatAsync(
         string unit, Func<int, Task<bool>> tryRun, CancellationToken ending)
@@ -137,7 +137,7 @@ internal sealed class IsolationLoads(
 
     private async Task ExecuteAsync(string statement)
     {
-        while (!await TryPostAsync(BodyOf(statement)))
+        while (!await TryPostAsync(CreateRequestBody(statement)))
         {
             await Task.Delay(RetryBackoff);
         }

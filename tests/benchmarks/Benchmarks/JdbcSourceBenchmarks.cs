@@ -34,7 +34,7 @@ public class JdbcSourceBenchmarks
             count++;
         }
 
-        Check(count);
+        VerifyRowCount(count);
     }
 
     [Benchmark(OperationsPerInvoke = Rows)]
@@ -58,10 +58,10 @@ public class JdbcSourceBenchmarks
             count += (await task.PollAsync(default)).Count;
         }
 
-        Check(count);
+        VerifyRowCount(count);
     }
 
-    private static void Check(int count)
+    private static void VerifyRowCount(int count)
     {
         if (count != Rows)
         {

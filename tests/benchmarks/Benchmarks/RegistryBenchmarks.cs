@@ -19,25 +19,25 @@ public class RegistryBenchmarks
     /// <summary>The number of pipelined requests. Pipelining keeps the client's share of the time small.</summary>
     private const int Requests = 64;
 
-    private WebApplication? _nothing;
+    private WebApplication? _emptyServer;
     private MilenaTestBroker? _broker;
     private MilenaClient? _client;
     private RegistryServer? _registry;
-    private Pipeline? _toNothing;
-    private Pipeline? _toRegistry;
+    private Pipeline? _emptyServerPipeline;
+    private Pipeline? _registryPipeline;
 
     [GlobalSetup]
     public async Task SetUpAsync()
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options => options.Listen(IPAddress.Loopback, 0));
-        _nothing = builder.Build();
-        _nothing.Run(context =>
+        _emptyServer = builder.Build();
+        _emptyServer.Run(context =>
         {
             context.Response.ContentLength = 0;
             return Task.CompletedTask;
         });
-        await _nothing.StartAsync();
+        await _emptyServer.StartAsync();
         _broker = await MilenaTestBroker.StartAsync();
         _client = _broker.CreateClient();
         _registry = await RegistryServer.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), _client);
@@ -45,25 +45,25 @@ public class RegistryBenchmarks
             "users",
             new SchemaDefinition(
                 SchemaFormat.Avro, """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}"""));
-        _toNothing = new Pipeline(new Uri(_nothing.Urls.First()), "/");
-        _toRegistry = new Pipeline(_registry.Address, $"/schemas/ids/{schema.Id}");
+        _emptyServerPipeline = new Pipeline(new Uri(_emptyServer.Urls.First()), "/");
+        _registryPipeline = new Pipeline(_registry.Address, $"/schemas/ids/{schema.Id}");
     }
 
     [Benchmark(Baseline = true, OperationsPerInvoke = Requests)]
-    public void AnEmptyEndpoint() => _toNothing!.Run();
+    public void AnEmptyEndpoint() => _emptyServerPipeline!.Run();
 
     [Benchmark(OperationsPerInvoke = Requests)]
-    public void ASchemaById() => _toRegistry!.Run();
+    public void ASchemaById() => _registryPipeline!.Run();
 
     [GlobalCleanup]
     public async Task CleanUpAsync()
     {
-        _toNothing!.Dispose();
-        _toRegistry!.Dispose();
+        _emptyServerPipeline!.Dispose();
+        _registryPipeline!.Dispose();
         await _registry!.DisposeAsync();
         await _client!.DisposeAsync();
         await _broker!.DisposeAsync();
-        await _nothing!.DisposeAsync();
+        await _emptyServer!.DisposeAsync();
     }
 
     /// <summary>One connection, on which requests follow each other without waiting for responses.</summary>

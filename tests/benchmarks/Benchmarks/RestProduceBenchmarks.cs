@@ -108,27 +108,27 @@ public class RestProduceBenchmarks
     private sealed class NoSchemas : ISchemaRegistry
     {
         public ValueTask<RegisteredSchema> GetAsync(
-            int id, string? subject = null, CancellationToken cancellation = default) => throw Unknown();
+            int id, string? subject = null, CancellationToken cancellation = default) => throw CreateSchemaNotFoundError();
 
         public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
-            throw Unknown();
+            throw CreateSchemaNotFoundError();
 
         public ValueTask<RegisteredSchema> GetVersionAsync(
             string subject, int? version = null, CancellationToken cancellation = default) =>
-            throw Unknown();
+            throw CreateSchemaNotFoundError();
 
         public ValueTask<RegisteredSchema> FindAsync(
             string subject,
             SchemaDefinition schema,
             bool normalize = false,
-            CancellationToken cancellation = default) => throw Unknown();
+            CancellationToken cancellation = default) => throw CreateSchemaNotFoundError();
 
         public ValueTask<RegisteredSchema> RegisterAsync(
             string subject,
             SchemaDefinition schema,
             bool normalize = false,
-            CancellationToken cancellation = default) => throw Unknown();
+            CancellationToken cancellation = default) => throw CreateSchemaNotFoundError();
 
-        private static RegistryException Unknown() => new(40403, "There is no schema.");
+        private static RegistryException CreateSchemaNotFoundError() => new(40403, "There is no schema.");
     }
 }

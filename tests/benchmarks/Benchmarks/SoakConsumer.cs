@@ -36,7 +36,7 @@ internal sealed class SoakConsumer : IAsyncDisposable
         _reading = ReadAsync();
     }
 
-    private long Passed => Volatile.Read(ref _read) + Volatile.Read(ref _skipped);
+    private long ReadOrSkippedCount => Volatile.Read(ref _read) + Volatile.Read(ref _skipped);
 
     private bool IsLagging => _maxRate is not null && !_isFinishing;
 
@@ -47,7 +47,7 @@ internal sealed class SoakConsumer : IAsyncDisposable
     public async Task CheckAsync(long sent)
     {
         using var timeout = new CancellationTokenSource(CatchUpTimeout);
-        while (!IsLagging && Passed < sent && !_reading.IsCompleted && !timeout.IsCancellationRequested)
+        while (!IsLagging && ReadOrSkippedCount < sent && !_reading.IsCompleted && !timeout.IsCancellationRequested)
         {
             await Task.Delay(1);
         }
@@ -57,9 +57,9 @@ internal sealed class SoakConsumer : IAsyncDisposable
             await _reading;
         }
 
-        if (!IsLagging && Passed != sent)
+        if (!IsLagging && ReadOrSkippedCount != sent)
         {
-            throw new InvalidDataException($"{_group} has passed {Passed} records, and {sent} were acknowledged.");
+            throw new InvalidDataException($"{_group} has passed {ReadOrSkippedCount} records, and {sent} were acknowledged.");
         }
     }
 

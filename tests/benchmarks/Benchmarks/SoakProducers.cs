@@ -11,9 +11,9 @@ internal readonly record struct SoakStamp(int Key, long Sequence);
 /// <summary>The idempotent producers of <see cref="Soak"/>. Each has its own connections and keys.</summary>
 internal sealed class SoakProducers(string address) : IAsyncDisposable
 {
-    public const int Keys = Count * KeysPerProducer;
+    public const int Keys = ProducerCount * KeysPerProducer;
 
-    private const int Count = 100;
+    private const int ProducerCount = 100;
     private const int KeysPerProducer = 64;
     private const int ValueBytes = 1000;
 
@@ -21,10 +21,10 @@ internal sealed class SoakProducers(string address) : IAsyncDisposable
     private const int SteadyRound = 20, UnthrottledRound = 250;
 
     private readonly MilenaClient[] _clients =
-        [.. Enumerable.Range(0, Count).Select(_ => MilenaClient.Connect(address))];
+        [.. Enumerable.Range(0, ProducerCount).Select(_ => MilenaClient.Connect(address))];
     private readonly byte[][] _keys =
         [.. Enumerable.Range(0, Keys).Select(key => Encoding.UTF8.GetBytes($"key-{key}"))];
-    private readonly long[] _sent = new long[Count];
+    private readonly long[] _sent = new long[ProducerCount];
 
     public long Sent => _sent.Sum();
 
@@ -46,7 +46,7 @@ internal sealed class SoakProducers(string address) : IAsyncDisposable
                 await Task.Delay(wait);
             }
 
-            rounds.Add(SendRoundAsync(rounds.Count % Count, SteadyRound));
+            rounds.Add(SendRoundAsync(rounds.Count % ProducerCount, SteadyRound));
         }
 
         return await Task.WhenAll(rounds);
@@ -57,9 +57,9 @@ internal sealed class SoakProducers(string address) : IAsyncDisposable
     public async Task<double[]> SendUnthrottledAsync(int records)
     {
         var latencies = new double[records / UnthrottledRound];
-        await Task.WhenAll(Enumerable.Range(0, Count).Select(async producer =>
+        await Task.WhenAll(Enumerable.Range(0, ProducerCount).Select(async producer =>
         {
-            for (var round = producer; round < latencies.Length; round += Count)
+            for (var round = producer; round < latencies.Length; round += ProducerCount)
             {
                 latencies[round] = await SendRoundAsync(producer, UnthrottledRound);
             }

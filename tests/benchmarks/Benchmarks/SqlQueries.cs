@@ -15,7 +15,7 @@ internal static class SqlQueries
     private const int PerSecond = 1000;
 
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Measured = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan MeasurementDuration = TimeSpan.FromSeconds(12);
 
     /// <param name="server">The address of <c>milena</c> or ksqlDB.</param>
     public static async Task RunAsync(string server)
@@ -31,7 +31,7 @@ internal static class SqlQueries
         }
 
         await QueryAsync(client, WarmUp);
-        var times = await QueryAsync(client, Measured);
+        var times = await QueryAsync(client, MeasurementDuration);
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,

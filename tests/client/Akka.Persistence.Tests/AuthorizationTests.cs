@@ -9,7 +9,7 @@ namespace Milena.Akka.Persistence.Tests;
 public sealed class AuthorizationTests
 {
     [Fact]
-    public async Task The_acls_of_the_guide_are_enough()
+    public async Task The_documented_ACLs_are_sufficient()
     {
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions
         {

@@ -18,7 +18,7 @@ public sealed class FencingTests(MilenaFixture milena)
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestProfile.IsNightly ? 100 : 3)];
 
     [Fact]
-    public async Task Of_incarnations_that_write_at_once_exactly_one_succeeds()
+    public async Task Exactly_one_of_several_concurrently_writing_incarnations_succeeds()
     {
         await using var first = await Application.StartAsync(Client);
         await using var second = await Application.StartAsync(Client, first.Topic);
@@ -39,7 +39,7 @@ public sealed class FencingTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task An_actor_does_not_write_to_a_topic_that_was_created_again_where_its_version_matches()
+    public async Task An_actor_cannot_write_to_a_recreated_topic_even_if_the_key_version_matches()
     {
         await using var first = await Application.StartAsync(Client);
         var outdated = await first.WriteAsync("a", new Booked(1));
@@ -54,7 +54,7 @@ public sealed class FencingTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_rejected_event_does_not_let_its_actor_follow_the_event_of_another_incarnation()
+    public async Task An_outdated_incarnation_stays_fenced_after_a_rejected_event_advances_its_sequence_number()
     {
         await using var app = await Application.StartAsync(Client);
         var outdated = await app.WriteAsync("a", new Booked(1));
@@ -67,7 +67,7 @@ public sealed class FencingTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task An_event_is_not_stored_behind_a_write_that_has_failed()
+    public async Task An_event_that_follows_a_failed_write_is_not_stored()
     {
         await using var app = await Application.StartAsync(Client);
         using var actor = Inbox.Create(app.System);
@@ -193,7 +193,7 @@ public sealed class FencingTests(MilenaFixture milena)
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task An_incarnation_can_write_exactly_while_it_has_seen_all_events(int seed)
+    public async Task An_incarnation_can_write_if_and_only_if_it_has_seen_all_events(int seed)
     {
         var random = new Random(seed);
         await using var first = await Application.StartAsync(Client, configure: options => options.Partitions = 1);
@@ -203,13 +203,13 @@ public sealed class FencingTests(MilenaFixture milena)
         {
             var model = models[random.Next(models.Length)];
             var action = random.Next(10);
-            if (model.Live.Count == 0 || action < 2)
+            if (model.LiveWriters.Count == 0 || action < 2)
             {
                 await model.RecoverAsync(random.Next(2) == 0 ? first : second);
             }
             else
             {
-                var writer = model.Live[^Math.Min(model.Live.Count, random.Next(1, 3))];
+                var writer = model.LiveWriters[^Math.Min(model.LiveWriters.Count, random.Next(1, 3))];
                 await model.ActAsync(writer, action, random);
             }
         }
@@ -236,25 +236,25 @@ public sealed class FencingTests(MilenaFixture milena)
     /// <summary>The expected journal state of one persistence id.</summary>
     private sealed class Model(string persistenceId)
     {
-        private long _snapshot;
-        private long _deleted;
+        private long _snapshotSequenceNr;
+        private long _deletedToSequenceNr;
 
         public List<(long SequenceNr, object Event)> Events { get; } = [];
 
-        public List<Writer> Live { get; } = [];
+        public List<Writer> LiveWriters { get; } = [];
 
-        private long Highest => Events.LastOrDefault().SequenceNr;
+        private long HighestSequenceNr => Events.LastOrDefault().SequenceNr;
 
         public async Task RecoverAsync(Application app)
         {
             var actor = await app.RecoverAsync(persistenceId);
-            Assert.Equal(_snapshot, actor.Snapshot?.Metadata.SequenceNr ?? 0);
+            Assert.Equal(_snapshotSequenceNr, actor.Snapshot?.Metadata.SequenceNr ?? 0);
             Assert.Equal(
-                Events.Where(stored => stored.SequenceNr > Math.Max(_snapshot, _deleted))
+                Events.Where(stored => stored.SequenceNr > Math.Max(_snapshotSequenceNr, _deletedToSequenceNr))
                     .Select(stored => stored.Event),
                 actor.Replayed);
-            Assert.Equal(Highest, actor.RecoveredSequenceNr);
-            Live.Add(new Writer(actor, Events.Count));
+            Assert.Equal(HighestSequenceNr, actor.RecoveredSequenceNr);
+            LiveWriters.Add(new Writer(actor, Events.Count));
         }
 
         /// <param name="action">2 saves a snapshot, 3 deletes events, others persist (atomically if even).</param>
@@ -263,7 +263,7 @@ public sealed class FencingTests(MilenaFixture milena)
             if (action == 2 && writer.SeenEvents > 0 && Events[writer.SeenEvents - 1].SequenceNr == writer.SequenceNr)
             {
                 await writer.Actor.SaveSnapshotAsync("state");
-                _snapshot = Math.Max(_snapshot, writer.SequenceNr);
+                _snapshotSequenceNr = Math.Max(_snapshotSequenceNr, writer.SequenceNr);
             }
             else if (action == 2 && writer.SequenceNr > 0)
             {
@@ -273,7 +273,7 @@ public sealed class FencingTests(MilenaFixture milena)
             {
                 var to = random.NextInt64(writer.SequenceNr + 1);
                 await writer.Actor.DeleteEventsAsync(to);
-                _deleted = Math.Max(_deleted, Math.Min(to, Events.Take(writer.SeenEvents).LastOrDefault().SequenceNr));
+                _deletedToSequenceNr = Math.Max(_deletedToSequenceNr, Math.Min(to, Events.Take(writer.SeenEvents).LastOrDefault().SequenceNr));
             }
             else
             {
@@ -294,7 +294,7 @@ public sealed class FencingTests(MilenaFixture milena)
             if (accepted.Count > 0 && writer.SeenEvents < Events.Count)
             {
                 Assert.IsType<FencedException>(Assert.IsType<Failed>(last).Cause);
-                Live.Remove(writer);
+                LiveWriters.Remove(writer);
                 return;
             }
 

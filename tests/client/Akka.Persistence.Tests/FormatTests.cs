@@ -20,7 +20,7 @@ public sealed class FormatTests(MilenaFixture milena)
     private MilenaClient Client => milena.Broker.Client;
 
     [Fact]
-    public async Task The_topic_has_only_events_as_plain_json_with_the_rest_in_headers()
+    public async Task Events_are_stored_as_plain_json_with_their_metadata_in_headers()
     {
         await using var app = await Application.StartAsync(Client, configure: options => options.AddJson<IDoorEvent>());
         var writer =
@@ -47,7 +47,7 @@ public sealed class FormatTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task Plain_json_comes_back_whole_or_is_rejected()
+    public async Task Plain_json_round_trips_without_loss_or_is_rejected()
     {
         await using var app = await Application.StartAsync(
             Client, configure: options => options.AddJson<Settable>().AddJson<Unsettable>().AddJson<Paid>());
@@ -62,7 +62,7 @@ public sealed class FormatTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task Serdes_with_headers_and_the_serializers_of_akka_give_their_events_back()
+    public async Task Events_round_trip_through_serdes_with_headers_and_through_Akka_serializers()
     {
         await using var app =
             await Application.StartAsync(Client, configure: options => options.Add(new UnitInHeader(), "length"));
@@ -94,7 +94,7 @@ public sealed class FormatTests(MilenaFixture milena)
         "akka.type", "System.Text.StringBuilder", "No type was added to the options as 'System.Text.StringBuilder'")]
     [InlineData("akka.serializer.id", "1", "Akka's serialization, which is off")]
     [InlineData("other", "", "neither the header akka.type nor akka.serializer.id")]
-    public async Task Without_the_serialization_of_akka_only_added_types_are_written_and_read(
+    public async Task With_Akka_serialization_disabled_only_registered_types_are_written_and_read(
         string header, string value, string problem)
     {
         await using var app =
@@ -112,7 +112,7 @@ public sealed class FormatTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_plain_producer_cannot_write_and_a_record_that_is_no_event_fails_only_its_actor()
+    public async Task A_plain_producer_is_rejected_and_a_non_event_record_fails_only_its_actor()
     {
         await using var app = await Application.StartAsync(Client);
         await app.WriteAsync("a", new Booked(1));

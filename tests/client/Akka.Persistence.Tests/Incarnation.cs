@@ -14,11 +14,11 @@ internal sealed record Failed(Exception Cause);
 /// <summary>Drives one persistent actor from a test, and collects the responses of the persistence plug-ins.</summary>
 internal sealed class Incarnation
 {
-    private readonly Channel<object> _seen = Channel.CreateUnbounded<object>();
+    private readonly Channel<object> _reports = Channel.CreateUnbounded<object>();
     private readonly IActorRef _actor;
 
     private Incarnation(ActorSystem system, string persistenceId, Recovery recovery, string plugin) =>
-        _actor = system.ActorOf(Props.Create(() => new Puppet(persistenceId, recovery, plugin, _seen.Writer)));
+        _actor = system.ActorOf(Props.Create(() => new Puppet(persistenceId, recovery, plugin, _reports.Writer)));
 
     public SnapshotOffer? Snapshot { get; private set; }
 
@@ -82,28 +82,28 @@ internal sealed class Incarnation
         return seen;
     }
 
-    private Task<object> NextAsync() => _seen.Reader.ReadAsync().AsTask().InTime();
+    private Task<object> NextAsync() => _reports.Reader.ReadAsync().AsTask().InTime();
 
     private sealed class Puppet : UntypedPersistentActor
     {
-        private readonly ChannelWriter<object> _seen;
+        private readonly ChannelWriter<object> _reports;
 
         public Puppet(string persistenceId, Recovery recovery, string plugin, ChannelWriter<object> seen)
         {
             PersistenceId = persistenceId;
             Recovery = recovery;
             JournalPluginId = plugin;
-            _seen = seen;
+            _reports = seen;
         }
 
         public override string PersistenceId { get; }
 
         public override Recovery Recovery { get; }
 
-        public void ReportStored() => _seen.TryWrite(new Stored(LastSequenceNr));
+        public void ReportStored() => _reports.TryWrite(new Stored(LastSequenceNr));
 
         protected override void OnRecover(object message) =>
-            _seen.TryWrite(message is RecoveryCompleted ? new Stored(LastSequenceNr) : message);
+            _reports.TryWrite(message is RecoveryCompleted ? new Stored(LastSequenceNr) : message);
 
         protected override void OnCommand(object message)
         {
@@ -113,17 +113,17 @@ internal sealed class Incarnation
             }
             else
             {
-                _seen.TryWrite(message);
+                _reports.TryWrite(message);
             }
         }
 
         protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) =>
-            _seen.TryWrite(new Rejected(cause));
+            _reports.TryWrite(new Rejected(cause));
 
         protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) =>
-            _seen.TryWrite(new Failed(cause));
+            _reports.TryWrite(new Failed(cause));
 
         protected override void OnRecoveryFailure(Exception reason, object? message = null) =>
-            _seen.TryWrite(new Failed(reason));
+            _reports.TryWrite(new Failed(reason));
     }
 }

@@ -20,7 +20,7 @@ public sealed class JournalTests(MilenaFixture milena)
         [.. Enumerable.Range(from, Math.Max(0, to - from + 1)).Select(amount => new Booked(amount))];
 
     [Fact]
-    public async Task Recovery_keeps_to_every_combination_of_snapshot_upper_bound_and_count()
+    public async Task Recovery_honors_every_combination_of_snapshot_criteria_upper_bound_and_max_count()
     {
         await using var app = await Application.StartAsync(Client);
         Assert.Equal(0, (await app.RecoverAsync("a")).RecoveredSequenceNr);
@@ -45,7 +45,7 @@ public sealed class JournalTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task Deleted_events_are_not_replayed_and_the_sequence_numbers_go_on()
+    public async Task Deleted_events_are_not_replayed_and_their_sequence_numbers_are_not_reused()
     {
         await using var app = await Application.StartAsync(Client);
         var writer = await app.WriteAsync("a", Events(1, 5));
@@ -79,7 +79,7 @@ public sealed class JournalTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task An_actor_writes_on_from_a_snapshot_that_is_ahead_of_its_events()
+    public async Task An_actor_continues_writing_after_a_snapshot_that_is_ahead_of_its_events()
     {
         await using var app = await Application.StartAsync(Client);
         await app.WriteAsync("a", Events(1, 1));
@@ -93,7 +93,7 @@ public sealed class JournalTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_batch_may_pass_the_limits_of_an_append_and_an_atomic_write_may_not()
+    public async Task A_batch_may_exceed_the_append_limits_but_an_atomic_write_may_not()
     {
         await using var app = await Application.StartAsync(Client);
         object[] large = [.. "abc".Select(letter => new string(letter, 600_000))];

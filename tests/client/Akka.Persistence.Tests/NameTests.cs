@@ -38,7 +38,7 @@ public sealed class NameTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task An_id_that_is_no_valid_text_does_not_get_the_events_of_another()
+    public async Task An_id_with_an_unpaired_surrogate_is_rejected_instead_of_matching_another_id()
     {
         await using var app = await Application.StartAsync(milena.Broker.Client);
         await app.WriteAsync("a\ufffd", new Booked(1));
@@ -61,7 +61,7 @@ public sealed class NameTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_tag_that_no_query_would_find_is_rejected()
+    public async Task A_tag_with_an_unpaired_surrogate_is_rejected()
     {
         await using var app = await Application.StartAsync(milena.Broker.Client);
         var writer = await app.RecoverAsync("a");

@@ -17,7 +17,7 @@ public sealed class PlainJsonTests(MilenaFixture milena)
     private interface IEvent;
 
     [Fact]
-    public async Task A_value_that_would_come_back_changed_is_rejected()
+    public async Task A_value_that_would_not_round_trip_is_rejected()
     {
         await using var app =
             await Application.StartAsync(milena.Broker.Client, configure: options => options.AddJson<IEvent>());
@@ -48,7 +48,7 @@ public sealed class PlainJsonTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task Usual_members_come_back_as_they_were()
+    public async Task Common_member_types_round_trip()
     {
         await using var app =
             await Application.StartAsync(milena.Broker.Client, configure: options => options.AddJson<IEvent>());

@@ -16,7 +16,7 @@ public sealed class QueryTests(MilenaFixture milena)
     private MilenaClient Client => milena.Broker.Client;
 
     [Fact]
-    public async Task The_current_events_of_an_id_keep_to_their_bounds_and_leave_out_deleted_ones()
+    public async Task CurrentEventsByPersistenceId_honors_its_bounds_and_omits_deleted_events()
     {
         await using var app = await Application.StartAsync(Client);
         Assert.Empty(await app.ToListAsync(app.Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue)));
@@ -96,7 +96,7 @@ public sealed class QueryTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_query_resumes_exactly_from_the_text_of_any_offset_across_partitions()
+    public async Task A_query_resumes_exactly_from_any_serialized_offset_across_partitions()
     {
         await using var app = await Application.StartAsync(Client);
         Assert.Empty(await app.ToListAsync(app.Queries.CurrentAllEvents()));

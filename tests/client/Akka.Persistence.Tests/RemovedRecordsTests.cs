@@ -28,7 +28,7 @@ public sealed class RemovedRecordsTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_recovery_or_query_fails_exactly_if_it_needs_a_removed_event()
+    public async Task A_recovery_or_query_fails_if_and_only_if_it_needs_a_removed_event()
     {
         await using var app = await Application.StartAsync(Client, configure: options => options.Partitions = 1);
         var writer = await app.WriteAsync("a", JournalTests.Events(1, 2));

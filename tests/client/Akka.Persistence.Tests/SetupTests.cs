@@ -21,7 +21,7 @@ public sealed partial class SetupTests(MilenaFixture milena)
     private MilenaClient Client => milena.Broker.Client;
 
     [Fact]
-    public void The_examples_of_the_guide_stand_here() =>
+    public void Every_example_in_the_guide_appears_in_this_file() =>
         Assert.Empty(PageExamples.MissingHere("develop/akka-persistence"));
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed partial class SetupTests(MilenaFixture milena)
     [InlineData("max-snapshots = 1001", "milena.persistence.max-snapshots must be from 2 to 1000.")]
     [InlineData("max-snapshots = many", "milena.persistence.max-snapshots is wrong.")]
     [InlineData("json-types.x = Missing", "There is no type 'Missing'.")]
-    public void A_wrong_setting_is_named(string setting, string problem)
+    public void The_error_for_an_invalid_setting_names_the_setting(string setting, string problem)
     {
         var config = ConfigurationFactory.ParseString($"milena.persistence {{ topic = t, {setting} }}")
             .WithFallback(MilenaPersistence.Configuration);

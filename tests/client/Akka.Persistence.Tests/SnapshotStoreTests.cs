@@ -56,7 +56,7 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_snapshot_of_several_records_replaces_the_one_with_its_sequence_number()
+    public async Task A_multi_part_snapshot_replaces_the_snapshot_with_the_same_sequence_number()
     {
         await using var app = await StartWithFiveSnapshotsAsync();
         var large = new byte[3_000_000];
@@ -71,7 +71,7 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task Two_systems_that_save_at_once_leave_the_newest_snapshots_and_no_other_parts()
+    public async Task Concurrent_saves_from_two_systems_keep_the_newest_snapshots_and_leave_no_orphaned_parts()
     {
         await using var first = await Application.StartAsync(Client, configure: options => options.MaxSnapshots = 3);
         await using var second = await Application.StartAsync(Client, first.Topic, options => options.MaxSnapshots = 3);
@@ -101,7 +101,7 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_failed_save_leaves_the_earlier_snapshot_with_its_sequence_number()
+    public async Task A_failed_save_keeps_the_earlier_snapshot_with_the_same_sequence_number()
     {
         await using var app = await Application.StartAsync(Client);
         var actor = await app.WriteAsync("a", new Booked(1));

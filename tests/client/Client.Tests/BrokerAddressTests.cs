@@ -9,13 +9,13 @@ public sealed class BrokerAddressTests
     [InlineData("PLAINTEXT://localhost:9092")]
     [InlineData("localhost 9092")]
     [InlineData("one:9092;two:9092")]
-    public void What_is_no_address_is_refused_at_once(string addresses) =>
+    public void A_malformed_address_is_rejected_immediately(string addresses) =>
         Assert.Throws<FormatException>(() => MilenaClient.Connect(addresses));
 
     [Theory]
     [InlineData("localhost")]
     [InlineData("one:9092, two_b.example:9093")]
     [InlineData("127.0.0.1:9092,[::1]:9092,[fe80::1%eth0]:9092,::1")]
-    public async Task Names_and_IP_addresses_are_taken(string addresses) =>
+    public async Task Host_names_and_IP_addresses_are_accepted(string addresses) =>
         await MilenaClient.Connect(addresses).DisposeAsync();
 }

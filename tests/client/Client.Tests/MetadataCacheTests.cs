@@ -8,7 +8,7 @@ public sealed class MetadataCacheTests
     private static readonly Guid Topic = Guid.NewGuid();
 
     [Fact]
-    public void A_response_of_a_broker_that_is_behind_takes_no_newer_leader_back()
+    public void Stale_metadata_does_not_replace_a_leader_with_a_newer_epoch()
     {
         var known = CreateClusterView(Topic, (Leader: 2, Epoch: 7), (Leader: 1, Epoch: 3));
         var leaders = CreateClusterView(Topic, (Leader: 1, Epoch: 6), (Leader: 3, Epoch: 4))
@@ -17,7 +17,7 @@ public sealed class MetadataCacheTests
     }
 
     [Fact]
-    public void A_topic_that_was_created_again_begins_with_its_own_leaders()
+    public void A_recreated_topic_does_not_inherit_cached_leaders()
     {
         var known = CreateClusterView(Topic, (Leader: 2, Epoch: 7));
         Assert.Equal(
@@ -28,7 +28,7 @@ public sealed class MetadataCacheTests
     }
 
     [Fact]
-    public void Records_in_hand_are_not_processed_because_the_log_has_gone_on_without_them()
+    public void An_offset_reset_does_not_mark_returned_records_as_processed()
     {
         var position = PartitionPosition.At(new TopicPartition("orders", 0), new CommittedOffset(10));
         position.ReturnedOffset = 15;

@@ -26,7 +26,7 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
     }
 
     [Fact]
-    public async Task Records_that_are_sent_without_waiting_come_in_their_order()
+    public async Task Pipelined_records_keep_their_order()
     {
         const int count = 20_000;
         var sent = Enumerable.Range(0, count)
@@ -43,7 +43,7 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
     }
 
     [Fact]
-    public async Task A_group_goes_on_behind_what_it_has_processed()
+    public async Task A_group_resumes_at_its_committed_offset()
     {
         for (var number = 0; number < 10; number++)
         {
@@ -63,7 +63,7 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
     }
 
     [Fact]
-    public async Task What_the_cluster_refuses_says_why_and_the_next_record_is_written()
+    public async Task A_rejected_record_fails_with_its_error_code_and_the_next_record_is_written()
     {
         var tooLarge = await Assert.ThrowsAsync<ClientException>(
             async () => await _client.SendAsync("orders-2", "key", new byte[2_000_000]));
@@ -75,7 +75,7 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
     }
 
     [Fact]
-    public async Task A_deleted_topic_comes_back_with_the_next_record_for_it_and_not_by_itself()
+    public async Task A_deleted_topic_is_recreated_by_the_next_send_but_not_by_metadata_refreshes()
     {
         await _client.SendAsync("gone", "key", 1);
         await using var consumer = _client.CreateConsumer<string, int>(["gone"], group: null);
@@ -95,7 +95,7 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
     }
 
     [Fact]
-    public async Task A_group_commits_what_it_read_of_a_deleted_topic_without_bringing_it_back()
+    public async Task A_commit_skips_a_deleted_topic_without_recreating_it()
     {
         await _client.SendAsync("read-and-gone", "key", 1);
         await _client.SendAsync("read-and-there", "key", 1);

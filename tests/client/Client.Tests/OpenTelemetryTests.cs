@@ -12,7 +12,7 @@ namespace Milena.Client.Tests;
 public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFixture>
 {
     [Fact]
-    public async Task The_trace_of_a_sender_goes_on_where_its_record_is_processed()
+    public async Task The_trace_context_propagates_from_the_producer_to_the_consumer()
     {
         var ended = new ConcurrentQueue<Activity>();
         using var application = new ActivitySource("application");
@@ -96,7 +96,7 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
     }
 
     [Fact]
-    public async Task A_consumer_tells_its_lag_and_its_commits_are_timed_in_the_buckets_of_the_conventions()
+    public async Task A_consumer_reports_its_lag_and_times_commits_with_the_semantic_convention_buckets()
     {
         var measured = new ConcurrentQueue<(Instrument Instrument, double Value, Dictionary<string, object?> Tags)>();
         using var listener = new MeterListener

@@ -13,7 +13,7 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
     private MilenaClient Client => milena.Broker.Client;
 
     [Fact]
-    public async Task Records_keep_their_order_while_the_first_one_waits()
+    public async Task Records_keep_their_order_while_the_first_one_waits_for_its_serde()
     {
         var serde = new Labels();
         var first = Client.SendAsync("labels", "key", "first", serde).AsTask();
@@ -26,14 +26,14 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Equal(1, (await second).Offset);
         await third;
         Assert.Equal(3, (await Client.SendAsync("labels", "key", "fourth", serde, cancellation: _deadline)).Offset);
-        Assert.Equal(2, serde.Asked);
+        Assert.Equal(2, serde.LabelRequestCount);
 
         await using var consumer = Client.CreateConsumer<string, string>(["labels"], group: null);
         Assert.Equal(["labels:first", "second", "labels:third", "labels:fourth"], await TakeAsync(consumer, 4));
     }
 
     [Fact]
-    public async Task A_failed_preparation_fails_its_record_alone()
+    public async Task A_failed_preparation_fails_only_its_own_record()
     {
         var serde = new Labels();
         var failing = Client.SendAsync("failures", "key", "lost", serde).AsTask();
@@ -82,7 +82,7 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_batch_ends_before_a_record_that_has_to_wait()
+    public async Task A_batch_ends_before_a_record_whose_serde_is_not_ready()
     {
         string[] values = ["1", "2", "wait", "4"];
         foreach (var value in values)
@@ -124,11 +124,11 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
     private sealed class Labels : IRecordSerde<string>
     {
         private TaskCompletionSource<string> _label = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private TaskCompletionSource _labelRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public int Asked { get; private set; }
+        public int LabelRequestCount { get; private set; }
 
-        public Task IsRequested => _asked.Task;
+        public Task IsRequested => _labelRequested.Task;
 
         public List<string> Read { get; } = [];
 
@@ -141,7 +141,7 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
         {
             var failing = _label;
             _label = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            _labelRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
             failing.SetException(error);
         }
 
@@ -178,8 +178,8 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
                 return ValueTask.CompletedTask;
             }
 
-            Asked++;
-            _asked.TrySetResult();
+            LabelRequestCount++;
+            _labelRequested.TrySetResult();
             return new ValueTask(label.WaitAsync(cancellation));
         }
     }

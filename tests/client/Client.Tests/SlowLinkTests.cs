@@ -22,7 +22,7 @@ public sealed class SlowLinkTests(DatabaseFixture databases) : IClassFixture<Dat
     public async Task DisposeAsync() => await _broker.DisposeAsync();
 
     [Fact]
-    public async Task The_batches_of_a_producer_grow_for_as_long_as_its_requests_are_under_way()
+    public async Task A_producer_batch_keeps_growing_while_MaxInFlight_requests_are_pending()
     {
         var options = new ProducerOptions { Linger = TimeSpan.Zero };
         await using var producer = _broker.Far.CreateProducer(options);
@@ -59,7 +59,7 @@ public sealed class SlowLinkTests(DatabaseFixture databases) : IClassFixture<Dat
     }
 
     [Fact]
-    public async Task A_consumer_whose_commits_outlast_their_interval_reads_in_batches()
+    public async Task A_consumer_reads_in_batches_even_if_commits_take_longer_than_the_commit_interval()
     {
         await _broker.FillInputAsync();
         var options = new ConsumerOptions { AutoCommitInterval = TimeSpan.FromMilliseconds(10) };
@@ -106,7 +106,7 @@ public sealed class SlowLinkTests(DatabaseFixture databases) : IClassFixture<Dat
     [Theory]
     [InlineData(1)]
     [InlineData(200)]
-    public async Task An_outbox_sends_batches_however_few_keys_it_has(int keys)
+    public async Task An_outbox_sends_batches_even_with_a_single_key(int keys)
     {
         using var host = BuildHost(services => services.AddDbContext<SalesDb>(databases.Sqlite($"keys{keys}"))
             .AddMilenaOutbox<SalesDb>(options => options.Lease = TimeSpan.FromHours(1)));

@@ -9,7 +9,7 @@ public sealed class UnreachableClusterTests
     [Theory]
     [InlineData("the cable is out")]
     [InlineData("no response yet")]
-    public async Task The_log_tells_once_why_calls_wait(string reason)
+    public async Task The_reason_for_waiting_is_logged_once(string reason)
     {
         var logs = new CapturedLogs();
         var options = new ClientOptions
@@ -38,7 +38,7 @@ public sealed class UnreachableClusterTests
     }
 
     [Fact]
-    public async Task The_beginning_of_a_transaction_waits_for_the_call_timeout()
+    public async Task BeginTransaction_retries_until_the_call_timeout()
     {
         var options = new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(500) };
         await using var client = MilenaClient.Connect(new NoWay(), "away:9092", options);
@@ -50,7 +50,7 @@ public sealed class UnreachableClusterTests
     }
 
     [Fact]
-    public async Task Nobody_who_leaves_waits_for_a_connection_that_does_not_come_about()
+    public async Task Closing_a_lane_does_not_wait_for_its_pending_connection()
     {
         await using var cluster =
             new ClusterLink(new Silence(), [new BrokerView(-1, "gone", 9092)], new ClientOptions());
@@ -61,7 +61,7 @@ public sealed class UnreachableClusterTests
     }
 
     [Fact]
-    public async Task An_identity_provider_that_hangs_is_like_a_lost_connection()
+    public async Task An_identity_provider_timeout_is_reported_as_an_IOException()
     {
         var login = new SaslOptions
         {

@@ -14,7 +14,7 @@ public sealed class CheckerTests
     private readonly List<Placed> _log = [.. Enumerable.Range(0, 5).Select(RecordAt)];
 
     [Fact]
-    public void What_was_acknowledged_read_and_kept_is_no_violation()
+    public void A_consistent_history_has_no_violations()
     {
         Acknowledge(0, 1, 2, 3, 4);
         Read(0, 1, 2, 3, 4);
@@ -22,7 +22,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_record_may_be_there_that_nobody_was_notified_of()
+    public void The_log_may_contain_unacknowledged_records()
     {
         Acknowledge(0, 1);
         Read(0, 1, 2);
@@ -30,14 +30,14 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_reader_may_go_back_and_see_the_same_again()
+    public void A_reader_may_read_the_same_records_again()
     {
         Read(0, 1, 2, 3, 1, 2, 3, 4);
         Assert.Empty(Check());
     }
 
     [Fact]
-    public void An_acknowledged_record_that_is_not_there_is_lost_once()
+    public void A_missing_record_that_was_acknowledged_and_read_is_reported_as_lost_once()
     {
         Acknowledge(0, 5);
         Read(5);
@@ -56,14 +56,14 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_record_that_somebody_read_and_that_is_not_there_is_lost()
+    public void A_missing_record_that_was_only_read_is_reported_as_lost()
     {
         Read(0, 1, 2, 3, 4, 5);
         Assert.Equal(ViolationKind.Lost, Assert.Single(Check()).Kind);
     }
 
     [Fact]
-    public void A_record_acknowledged_without_its_offset_is_looked_for_everywhere()
+    public void A_record_acknowledged_without_an_offset_is_searched_in_the_whole_log()
     {
         _history.Acknowledge(new(Placed.Unknown, RecordAt(3).Value, TimeSpan.Zero));
         Assert.Empty(Check());
@@ -72,7 +72,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void An_offset_acknowledged_for_two_records_was_reused()
+    public void An_offset_acknowledged_for_two_records_is_reported_as_reused()
     {
         Acknowledge(0, 1, 2);
         _history.Acknowledge(RecordAt(1) with { Value = new(Writer: 2, 0) });
@@ -80,7 +80,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void An_offset_that_a_reader_saw_change_was_reused()
+    public void An_offset_read_with_two_values_is_reported_as_reused()
     {
         Read(0, 1, 2);
         _history.Read(Reader, RecordAt(2) with { Value = new(Writer: 2, 0) });
@@ -98,7 +98,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_value_behind_a_later_one_of_its_writer_is_out_of_order()
+    public void Swapped_values_of_one_writer_are_reported_as_reordered()
     {
         var earlierValue = _log[1].Value;
         _log[1] = _log[1] with { Value = _log[2].Value };
@@ -109,7 +109,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void Values_of_two_writers_may_mix()
+    public void Values_of_two_writers_may_interleave()
     {
         _log.AddRange(
         [
@@ -121,7 +121,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_reader_that_passes_over_a_record_missed_it()
+    public void A_record_skipped_by_a_reader_is_reported_as_missed()
     {
         Read(0, 1, 3, 4);
         var missed = Assert.Single(Check());
@@ -130,7 +130,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_reader_notified_that_its_offset_does_not_exist_was_thrown_back()
+    public void An_out_of_range_error_at_a_reader_is_a_violation()
     {
         Read(0, 1);
         _history.Reject(Reader, TimeSpan.FromSeconds(3), "offset 2: out of range");
@@ -138,7 +138,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void Replicas_whose_bytes_differ_are_found_though_their_records_are_the_same()
+    public void Replicas_with_equal_records_but_different_digests_are_reported()
     {
         var violation = Assert.Single(
             Checker.Check(
@@ -149,7 +149,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void Deleted_records_may_lie_on_one_disk_and_be_gone_from_another()
+    public void Deleted_records_may_remain_on_some_replicas()
     {
         Acknowledge(0, 1, 2, 3, 4);
         _history.Delete(before: 2);
@@ -160,7 +160,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_deleted_record_that_is_read_has_returned()
+    public void Reading_a_deleted_record_is_a_violation()
     {
         Acknowledge(0, 1, 2, 3, 4);
         _history.Delete(before: 2);
@@ -171,7 +171,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void Records_behind_the_deleted_ones_are_still_looked_for()
+    public void Records_after_the_deleted_ones_are_still_checked()
     {
         Acknowledge(0, 1, 2, 3, 4);
         _history.Delete(before: 2);
@@ -180,7 +180,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_record_of_an_earlier_topic_of_the_name_has_returned_where_a_replica_holds_it_and_where_it_is_read()
+    public void A_record_from_before_a_topic_was_recreated_is_reported_for_each_replica_and_reader()
     {
         var history = new PartitionHistory(partition: 0, firstWriter: Writer + 1);
         history.Read(Reader, RecordAt(0));

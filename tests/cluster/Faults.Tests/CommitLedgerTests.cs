@@ -9,14 +9,14 @@ public sealed class CommitLedgerTests
     private readonly CommitLedger _ledger = new("the group");
 
     [Fact]
-    public void What_was_acknowledged_last_is_what_is_committed()
+    public void Observing_the_last_acknowledged_offset_is_valid()
     {
-        See(null, 1, 2);
+        Observe(null, 1, 2);
         Commit(10, 3, 4);
-        See(10, 5, 6);
+        Observe(10, 5, 6);
         Commit(20, 7, 8);
-        See(20, 9, 10);
-        See(20, 11, 12);
+        Observe(20, 9, 10);
+        Observe(20, 11, 12);
         Assert.Empty(_ledger.Violations);
         Assert.Equal([Seconds(4), Seconds(8)], _ledger.AcknowledgedAt());
     }
@@ -25,109 +25,109 @@ public sealed class CommitLedgerTests
     [InlineData(null, "nothing")]
     [InlineData(10L, "offset 10")]
     [InlineData(30L, "offset 30")]
-    public void Anything_else_is_a_commit_lost(long? seen, string text)
+    public void Observing_any_other_offset_is_reported_as_a_lost_commit(long? seen, string text)
     {
         Commit(10, 1, 2);
         Commit(20, 3, 4);
-        See(seen, 5, 6);
+        Observe(seen, 5, 6);
         var violation = Assert.Single(_ledger.Violations);
         Assert.Equal((ViolationKind.CommitLost, 0, Seconds(6)), (violation.Kind, violation.Partition, violation.At));
         Assert.EndsWith($"committed offset 20, and gets {text}", violation.Text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_commit_without_a_response_may_be_there_or_not_and_come_late()
+    public void An_unacknowledged_commit_may_take_effect_at_any_later_time()
     {
         Commit(10, 1, 2);
         _ledger.Try(0, 20);
-        See(10, 3, 4);
-        See(20, 5, 6);
+        Observe(10, 3, 4);
+        Observe(20, 5, 6);
         Commit(30, 7, 8);
-        See(30, 9, 10);
-        See(20, 11, 12);
+        Observe(30, 9, 10);
+        Observe(20, 11, 12);
         Assert.Empty(_ledger.Violations);
     }
 
     [Fact]
-    public void One_that_is_tried_again_and_acknowledged_may_still_come_twice()
+    public void The_unacknowledged_first_attempt_of_a_retried_commit_may_still_take_effect()
     {
         _ledger.Try(0, 20);
         Commit(20, 1, 2);
         Commit(30, 3, 4);
-        See(20, 5, 6);
+        Observe(20, 5, 6);
         Assert.Empty(_ledger.Violations);
     }
 
     [Fact]
-    public void What_showed_up_stays_until_something_else_does_that_was_tried()
+    public void An_observed_offset_must_not_disappear()
     {
         _ledger.Try(0, 20);
-        See(20, 1, 2);
-        See(null, 3, 4);
+        Observe(20, 1, 2);
+        Observe(null, 3, 4);
         Assert.Single(_ledger.Violations);
     }
 
     [Theory]
     [InlineData(10L)]
     [InlineData(20L)]
-    public void Who_looks_while_another_member_commits_may_see_either(long seen)
+    public void A_read_concurrent_with_a_commit_may_see_the_old_or_the_new_offset(long seen)
     {
         Commit(10, 1, 2);
         Commit(20, 4, 6);
-        See(seen, 5, 7);
-        See(seen, 3, 8);
+        Observe(seen, 5, 7);
+        Observe(seen, 3, 8);
         Assert.Empty(_ledger.Violations);
     }
 
     [Fact]
-    public void A_response_that_is_heard_late_does_not_undo_what_another_member_committed_since()
+    public void A_late_acknowledgement_does_not_override_a_newer_commit()
     {
         _ledger.Try(0, 10);
-        See(10, 2, 3);
+        Observe(10, 2, 3);
         Commit(20, 4, 5);
         _ledger.Acknowledge(0, 10, Seconds(1), Seconds(9));
-        See(20, 10, 11);
+        Observe(20, 10, 11);
         Assert.Empty(_ledger.Violations);
     }
 
     [Fact]
-    public void A_member_that_is_given_a_partition_and_begins_below_what_was_acknowledged_before_is_notified_of()
+    public void A_slow_read_that_starts_after_an_acknowledgement_must_not_see_an_older_offset()
     {
         Commit(10, 1, 2);
         Commit(20, 3, 4);
-        See(10, 4.5, 30);
+        Observe(10, 4.5, 30);
         Assert.Single(_ledger.Violations);
     }
 
     [Fact]
-    public void What_was_deleted_is_not_committed_any_more_until_something_else_is()
+    public void No_offset_is_expected_between_a_deletion_and_the_next_commit()
     {
         Commit(10, 1, 2);
         Commit(CommitLedger.Nothing, 3, 4);
-        See(null, 5, 6);
+        Observe(null, 5, 6);
         Commit(20, 7, 8);
-        See(20, 9, 10);
+        Observe(20, 9, 10);
         Assert.Empty(_ledger.Violations);
     }
 
     [Fact]
-    public void An_offset_that_is_there_after_its_deletion_is_notified_of()
+    public void Observing_a_deleted_offset_is_a_violation()
     {
         Commit(10, 1, 2);
         Commit(CommitLedger.Nothing, 3, 4);
-        See(10, 5, 6);
+        Observe(10, 5, 6);
         Assert.EndsWith(
             "committed nothing, and gets offset 10", Assert.Single(_ledger.Violations).Text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Each_partition_has_its_own()
+    public void Partitions_are_tracked_independently()
     {
         Commit(10, 1, 2);
         _ledger.Try(1, 20);
         _ledger.Acknowledge(1, 20, Seconds(1), Seconds(2));
         _ledger.See(1, 20, Seconds(3), Seconds(4));
-        See(10, 3, 4);
+        Observe(10, 3, 4);
         Assert.Empty(_ledger.Violations);
         _ledger.See(1, 10, Seconds(5), Seconds(6));
         Assert.Single(_ledger.Violations);
@@ -141,5 +141,5 @@ public sealed class CommitLedgerTests
         _ledger.Acknowledge(0, offset, Seconds(sentAt), Seconds(acknowledgedAt));
     }
 
-    private void See(long? offset, double requestedAt, double respondedAt) => _ledger.See(0, offset, Seconds(requestedAt), Seconds(respondedAt));
+    private void Observe(long? offset, double requestedAt, double respondedAt) => _ledger.See(0, offset, Seconds(requestedAt), Seconds(respondedAt));
 }

@@ -39,7 +39,7 @@ public sealed class CompiledProgramTests : IDisposable
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
-    public void An_application_works_with_this_node(bool withTheseAssemblies)
+    public void An_application_compiled_against_an_old_release_works_with_the_current_node(bool withTheseAssemblies)
     {
         using var release = ReleaseBuild.Of(Version);
         var application = Compile("Application", release);

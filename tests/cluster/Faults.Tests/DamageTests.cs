@@ -14,7 +14,7 @@ public sealed class DamageTests : IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [Fact]
-    public void Every_kind_of_file_has_its_turn()
+    public void Every_kind_of_file_is_eventually_chosen()
     {
         string[] names =
             ["00.log", "09.log", "00.index", "00.timeindex", "00.txnindex", "09.snapshot", "partition.metadata"];
@@ -57,7 +57,7 @@ public sealed class DamageTests : IDisposable
     }
 
     [Fact]
-    public void A_compacted_replica_may_lack_only_records_whose_key_came_again()
+    public void A_compacted_replica_may_lack_only_records_whose_key_was_overwritten()
     {
         var whole = Read([.. Batch(0, key: 1), .. Batch(1, key: 2), .. Batch(2, key: 1)], isCompacted: true);
         Assert.Null(Read([.. Batch(1, key: 2), .. Batch(2, key: 1)], isCompacted: true).FirstLacking(whole));

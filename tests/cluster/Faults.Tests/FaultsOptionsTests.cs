@@ -4,7 +4,7 @@ namespace Milena.Faults.Tests;
 public sealed class FaultsOptionsTests
 {
     [Fact]
-    public void Everything_can_be_said()
+    public void Options_are_parsed()
     {
         var options = FaultsOptions.Parse([
             "--seconds", "5", "--seed", "9", "--kinds", "paused,link-cut", "--partitions", "2", "--writers", "1",
@@ -20,7 +20,7 @@ public sealed class FaultsOptionsTests
     }
 
     [Fact]
-    public void Damage_stands_for_all_kinds_of_damage_and_power_cuts()
+    public void The_kind_damage_expands_to_all_damage_and_power_cut_faults()
     {
         var options = FaultsOptions.Parse(["--kinds", "paused,damage", "--groups", "all"]);
         Assert.Superset(
@@ -39,7 +39,7 @@ public sealed class FaultsOptionsTests
     [InlineData("--value-bytes takes whole numbers from 12 to 524288, not '3'.", "--value-bytes", "3")]
     [InlineData("'flood' is no kind of fault.", "--kinds", "paused,flood")]
     [InlineData("--acks takes 1 or all, not '2'.", "--acks", "2")]
-    public void What_is_wrong_is_named(string expected, params string[] arguments) =>
+    public void The_error_names_the_invalid_argument(string expected, params string[] arguments) =>
         Assert.StartsWith(
             expected,
             Assert.Throws<FaultsException>(() => FaultsOptions.Parse(arguments)).Message,

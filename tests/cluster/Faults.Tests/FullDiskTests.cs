@@ -16,7 +16,7 @@ public sealed class FullDiskTests
     private const int MaxBatches = 1000;
 
     [SkippableFact]
-    public void A_full_disk_stops_only_writes_to_it_and_costs_nothing_that_was_acknowledged()
+    public void A_full_disk_rejects_only_its_own_writes_and_loses_no_acknowledged_record()
     {
         Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
         using var disk = new SmallDisk(megabytes: 40);
@@ -187,7 +187,7 @@ public sealed class FullDiskTests
     }
 
     [SkippableFact]
-    public void A_full_disk_of_a_leader_has_others_lead_and_costs_nothing_that_was_acknowledged()
+    public void A_leader_with_a_full_disk_is_replaced_without_losing_acknowledged_records()
     {
         Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
         SmallDisk[] disks = [.. Enumerable.Range(0, RealCluster.Replicas).Select(_ => new SmallDisk(megabytes: 40))];
@@ -241,7 +241,7 @@ public sealed class FullDiskTests
     [SkippableTheory]
     [InlineData(true, "which holds the metadata log, failed")]
     [InlineData(false, "the last log directory that worked, failed")]
-    public void A_node_whose_only_log_directory_disappears_ends_and_says_why(bool holdsMetadata, string reason)
+    public void A_node_exits_with_an_explanation_when_its_only_log_directory_disappears(bool holdsMetadata, string reason)
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows renames no folder with open files.");
         using var node = new NodeProcess();

@@ -6,10 +6,10 @@ namespace Milena.Faults.Tests;
 /// <summary>Tests that a client hanging in its own library isn't blamed on the cluster, but a starved one is.</summary>
 public sealed class HangingClientTests
 {
-    private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ShortTimeout = TimeSpan.FromMilliseconds(200);
 
     [Fact]
-    public void One_that_has_all_ends()
+    public void A_consumer_that_read_everything_finishes()
     {
         using var consumer = new Scripted(at: 8);
         consumer.Start();
@@ -18,34 +18,34 @@ public sealed class HangingClientTests
     }
 
     [Fact]
-    public void One_that_hangs_when_it_has_all_needs_no_other_and_is_counted()
+    public void A_consumer_that_hangs_after_reading_everything_is_counted_but_not_replaced()
     {
         using var release = new ManualResetEventSlim();
         using var consumer = new Scripted(at: 8, release);
         consumer.Start();
-        Assert.Null(consumer.Finish([7], Wait.Timeout, Soon));
+        Assert.Null(consumer.Finish([7], Wait.Timeout, ShortTimeout));
         Assert.True(consumer.Hangs);
         release.Set();
     }
 
     [Fact]
-    public void One_that_hangs_is_followed_by_another_that_goes_on_from_where_it_was()
+    public void A_hung_consumer_is_replaced_by_one_that_resumes_at_its_position()
     {
         using var release = new ManualResetEventSlim();
         using var consumer = new Scripted(at: 5, release);
         consumer.Start();
-        using var successor = Assert.IsType<Scripted>(consumer.Finish([7], Soon, Soon));
+        using var successor = Assert.IsType<Scripted>(consumer.Finish([7], ShortTimeout, ShortTimeout));
         successor.Start();
         Assert.Equal(5, successor.At);
         release.Set();
     }
 
     [Fact]
-    public void One_that_ends_and_does_not_have_all_is_reported_as_such()
+    public void A_consumer_that_stops_before_reading_everything_is_reported()
     {
         using var consumer = new Scripted(at: 5);
         consumer.Start();
-        var reported = Assert.Throws<TimeoutException>(() => consumer.Finish([7], Soon, Wait.Timeout));
+        var reported = Assert.Throws<TimeoutException>(() => consumer.Finish([7], ShortTimeout, Wait.Timeout));
         Assert.Contains("at 5", reported.Message);
     }
 

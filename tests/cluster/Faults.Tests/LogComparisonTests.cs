@@ -20,7 +20,7 @@ public sealed class LogComparisonTests : IDisposable
                 start: 3));
 
     [Fact]
-    public void Any_other_byte_must_not()
+    public void A_difference_in_any_other_byte_is_reported()
     {
         var changed = Batch(0);
         changed[^2] ^= 1;

@@ -6,7 +6,7 @@ namespace Milena.Faults.Tests;
 public sealed class NodeNetworkTests
 {
     [SkippableFact]
-    public void Two_networks_of_one_process_do_not_touch_each_other()
+    public void Two_networks_in_one_process_are_independent()
     {
         using var first = CreateNetworkOrSkip();
         using (var second = new NodeNetwork(1))

@@ -16,7 +16,7 @@ public sealed class OutcomeTests
     private static readonly TimeSpan[] Commits = [.. Enumerable.Range(0, 12).Select(number => Seconds(4 * number))];
 
     [Fact]
-    public void A_fault_is_charged_with_the_silence_of_its_own_time_in_all_and_in_the_worst_partition()
+    public void A_fault_is_attributed_its_longest_gap_overall_and_in_the_worst_partition()
     {
         var outcomes = Outcome.Of([First, Second], CreateHistories(), Commits, []);
         Assert.Equal(new Gap(Seconds(11), Seconds(13)), outcomes[0].Silence);
@@ -37,7 +37,7 @@ public sealed class OutcomeTests
     }
 
     [Fact]
-    public void The_table_marks_what_is_above_the_bar_and_counts_what_went_wrong()
+    public void The_table_marks_values_above_the_limit_and_counts_violations()
     {
         List<Violation> violations =
             [Lost(15), Lost(16), new(ViolationKind.Duplicated, 0, Seconds(31), "1:2 lies twice")];

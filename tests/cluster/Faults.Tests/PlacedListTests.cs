@@ -6,7 +6,7 @@ namespace Milena.Faults.Tests;
 public sealed class PlacedListTests
 {
     [Fact]
-    public void Everything_comes_back_in_its_order_whole_but_for_parts_of_a_millisecond()
+    public void Entries_round_trip_in_order_with_millisecond_precision()
     {
         Placed[] placed = [.. Enumerable.Range(0, 10_000).Select(number => new Placed(
             number % 3 == 0 ? Placed.Unknown : (1L << 40) + number, new Value(number % 7, long.MaxValue - number),
@@ -21,7 +21,7 @@ public sealed class PlacedListTests
         Assert.Equal(placed, list);
     }
     [Fact]
-    public void What_was_seen_in_one_go_comes_back_record_by_record()
+    public void Runs_of_consecutive_records_are_enumerated_individually()
     {
         // Runs end at a gap in offsets or numbers, a change of writer or time, or an unknown offset.
         Placed[] placed = [.. Enumerable.Range(0, 10_000).Select(number => new Placed(

@@ -8,7 +8,7 @@ public sealed class RegistryLedgerTests
     private readonly RegistryLedger _ledger = new();
 
     [Fact]
-    public void What_every_client_was_reported_is_right()
+    public void A_listing_that_matches_the_acknowledged_ids_has_no_violations()
     {
         Assert.Null(_ledger.Acknowledge("a", "x", 1));
         Assert.Null(_ledger.Acknowledge("b", "x", 1));

@@ -36,7 +36,7 @@ public sealed class ReplicaReaderTests : IDisposable
     }
 
     [Fact]
-    public void Replicas_of_equal_bytes_keep_their_records_once()
+    public void Identical_replicas_share_one_record_list()
     {
         Write(0, Batch(0, 3));
         var first = ReplicaReader.Read(node: 1, _folder, []);
@@ -50,7 +50,7 @@ public sealed class ReplicaReaderTests : IDisposable
     }
 
     [Fact]
-    public void Bytes_that_are_no_batch_are_an_error()
+    public void Trailing_bytes_that_are_not_a_batch_throw()
     {
         Write(0, Batch(0, 3), new byte[20]);
         Assert.Contains(
@@ -62,7 +62,7 @@ public sealed class ReplicaReaderTests : IDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(11)]
-    public void A_value_that_no_writer_wrote_is_distinguished(int size) =>
+    public void A_value_that_is_too_short_has_an_invalid_writer(int size) =>
         Assert.Equal(-1, Value.From(new byte[size]).Writer);
 
     private static byte[] Batch(long baseOffset, int records)

@@ -15,14 +15,14 @@ public sealed class SilenceTests
     [InlineData(0, 1.5, 0, 1)]
     [InlineData(20.5, 30, 21, 30)]
     [InlineData(22, 30, 21, 30)]
-    public void The_longest_gap_counts_as_far_as_it_reaches(double from, double to, double gapFrom, double gapTo) =>
+    public void The_longest_gap_includes_its_parts_outside_the_interval(double from, double to, double gapFrom, double gapTo) =>
         Assert.Equal(
             new Gap(TimeSpan.FromSeconds(gapFrom), TimeSpan.FromSeconds(gapTo)),
             Silence.Longest(
                 AcknowledgedAt.Select(TimeSpan.FromSeconds), TimeSpan.FromSeconds(from), TimeSpan.FromSeconds(to)));
 
     [Fact]
-    public void No_acknowledgement_at_all_is_silence_throughout() =>
+    public void Without_acknowledgements_the_gap_covers_the_whole_interval() =>
         Assert.Equal(
             TimeSpan.FromSeconds(3), Silence.Longest([], TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(5)).Length);
 

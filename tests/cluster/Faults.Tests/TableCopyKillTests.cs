@@ -33,9 +33,9 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
         var database = servers.Create(kind);
         var (key, topic) = kind == "firebird" ? ("ID", "SALES") : ("id", "sales");
         database.Run(
-            $"CREATE TABLE sales (id {database.Counter}, item VARCHAR(20), updated_at {database.Time} NOT NULL)",
-            $"CREATE TABLE sales_deleted (id BIGINT NOT NULL PRIMARY KEY, updated_at {database.Time} NOT NULL)",
-            $"CREATE TABLE copies (id BIGINT NOT NULL PRIMARY KEY, item VARCHAR(20), updated_at {database.Time})");
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, item VARCHAR(20), updated_at {database.TimestampType} NOT NULL)",
+            $"CREATE TABLE sales_deleted (id BIGINT NOT NULL PRIMARY KEY, updated_at {database.TimestampType} NOT NULL)",
+            $"CREATE TABLE copies (id BIGINT NOT NULL PRIMARY KEY, item VARCHAR(20), updated_at {database.TimestampType})");
         TestDatabase.Install(kind, _plugins);
         var rest = $"127.0.0.1:{FreePorts.One()}";
         string[] options =
@@ -103,7 +103,7 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
             // as a text, so it has the form that the sink writes, with milliseconds.
             round++;
             var time = $"'2024-01-01 00:{round:00}:00.125'";
-            database.RunTogether([
+            database.RunInTransaction([
                 $"UPDATE sales SET item = 'changed {round}', updated_at = {time} WHERE id BETWEEN {round * 7} AND {round * 20}",
                 $"INSERT INTO sales_deleted SELECT id, {time} FROM sales WHERE id BETWEEN {round * 10} AND {(round * 10) + 3}",
                 "DELETE FROM sales WHERE id IN (SELECT id FROM sales_deleted)",

@@ -10,7 +10,7 @@ public sealed class TransactionLedgerTests
     private readonly List<FoundCopy> _copies = [];
 
     [Fact]
-    public void Whole_transactions_are_right_also_where_their_end_got_no_response()
+    public void Complete_transactions_are_valid_even_with_an_unknown_outcome()
     {
         Copy(isCommitted: true, (0, 0), (0, 1), (1, 0));
         Copy(isCommitted: null, (0, 2), (1, 1));
@@ -27,7 +27,7 @@ public sealed class TransactionLedgerTests
     }
 
     [Fact]
-    public void A_transaction_that_is_there_in_part_is_noticed()
+    public void A_partial_transaction_is_reported_as_torn()
     {
         Copy(isCommitted: true, (0, 0), (0, 1));
         _copies.RemoveAt(1);
@@ -72,7 +72,7 @@ public sealed class TransactionLedgerTests
     }
 
     [Fact]
-    public void Copies_survive_their_bytes()
+    public void A_copied_record_round_trips_through_bytes()
     {
         var record = new CopiedRecord(1L << 40, 7, 3, 1L << 50);
         Assert.Equal(record, CopiedRecord.From(record.ToBytes()));

@@ -10,7 +10,7 @@ internal sealed class Dependencies : IDisposable
 {
     private const int DiskMegabytes = 256;
 
-    private readonly Dictionary<Needs, string> _missing = [];
+    private readonly Dictionary<Needs, string> _unavailableReasons = [];
 
     /// <param name="nodes">How many nodes there will be.</param>
     public Dependencies(int nodes)
@@ -21,12 +21,12 @@ internal sealed class Dependencies : IDisposable
         }
         catch (InvalidOperationException e)
         {
-            _missing.Add(Needs.Network, e.Message.ReplaceLineEndings(" "));
+            _unavailableReasons.Add(Needs.Network, e.Message.ReplaceLineEndings(" "));
         }
 
         if (SmallDisk.WhyNot is { } reason)
         {
-            _missing.Add(Needs.Disks, reason);
+            _unavailableReasons.Add(Needs.Disks, reason);
         }
         else
         {
@@ -35,7 +35,7 @@ internal sealed class Dependencies : IDisposable
 
         if (WallClock.WhyNot is { } noClock)
         {
-            _missing.Add(Needs.Clocks, noClock.ReplaceLineEndings(" "));
+            _unavailableReasons.Add(Needs.Clocks, noClock.ReplaceLineEndings(" "));
         }
         else
         {
@@ -60,16 +60,16 @@ internal sealed class Dependencies : IDisposable
     {
         if (options.From is null)
         {
-            _missing[Needs.AnotherBuild] = "--from names no other build";
+            _unavailableReasons[Needs.AnotherBuild] = "--from names no other build";
         }
         else
         {
-            _missing[Needs.Registries] = "the build that --from names may have none";
+            _unavailableReasons[Needs.Registries] = "the build that --from names may have none";
         }
 
         if (options.Nodes == RealCluster.Replicas)
         {
-            _missing[Needs.SpareNodes] = "all nodes have all partitions; it needs --nodes 4 or more";
+            _unavailableReasons[Needs.SpareNodes] = "all nodes have all partitions; it needs --nodes 4 or more";
         }
 
         var wanted = options switch
@@ -85,10 +85,10 @@ internal sealed class Dependencies : IDisposable
             MountPowerCutDisks(options.Nodes);
         }
 
-        var byAvailability = wanted.ToLookup(kind => !_missing.ContainsKey(kind.Needs));
+        var byAvailability = wanted.ToLookup(kind => !_unavailableReasons.ContainsKey(kind.Needs));
         foreach (var kind in byAvailability[false])
         {
-            print($"left out: {kind.Name}: {_missing[kind.Needs]}");
+            print($"left out: {kind.Name}: {_unavailableReasons[kind.Needs]}");
         }
 
         if (!byAvailability[true].Any())
@@ -120,7 +120,7 @@ internal sealed class Dependencies : IDisposable
         }
         catch (InvalidOperationException e)
         {
-            _missing.Add(Needs.PowerCuts, e.Message.ReplaceLineEndings(" "));
+            _unavailableReasons.Add(Needs.PowerCuts, e.Message.ReplaceLineEndings(" "));
         }
     }
 }

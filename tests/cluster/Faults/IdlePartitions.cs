@@ -9,7 +9,7 @@ namespace Milena.Faults;
 /// </summary>
 internal sealed class IdlePartitions
 {
-    private const int PerTopic = 250;
+    private const int PartitionsPerTopic = 250;
     private const double BytesPerMebibyte = 1 << 20;
 
     private readonly RealCluster _cluster;
@@ -43,10 +43,10 @@ internal sealed class IdlePartitions
 
     private void CreateIdleTopics(int count)
     {
-        for (var made = 0; made < count; made += PerTopic)
+        for (var made = 0; made < count; made += PartitionsPerTopic)
         {
             _topics.Add(string.Create(CultureInfo.InvariantCulture, $"idle-{_topics.Count}"));
-            _cluster.CreateTopic(_topics[^1], Math.Min(PerTopic, count - made));
+            _cluster.CreateTopic(_topics[^1], Math.Min(PartitionsPerTopic, count - made));
             // On a busy machine, creating a topic can briefly drop a broker, and two brokers would reject the next
             // topic with three replicas.
             _cluster.WaitUntilAllInSync(_topics[^1]);

@@ -11,7 +11,7 @@ public sealed class ChangeAvroNameTests
     [InlineData("avro", "my_shop.db._2026_sales.Value", "order_id|_1x|gr__e")]
     public void Schemas_fields_and_keys_are_renamed_only_on_request(string mode, string schema, string fields)
     {
-        var table = TableOf(mode, "order id", "1x", "größe");
+        var table = CreateTable(mode, "order id", "1x", "größe");
         var names = fields.Split('|');
 
         var row = table.RowOf(["a", "b", "c"]);
@@ -22,12 +22,12 @@ public sealed class ChangeAvroNameTests
     }
 
     [Fact]
-    public void Two_columns_never_share_a_field() =>
+    public void Columns_whose_adjusted_names_collide_are_rejected() =>
         Assert.StartsWith(
             "The columns 'a b' and 'a_b' of",
-            Assert.Throws<ConnectException>(() => TableOf("avro", "a b", "a_b")).Message);
+            Assert.Throws<ConnectException>(() => CreateTable("avro", "a b", "a_b")).Message);
 
-    private static CapturedTable TableOf(string mode, params string[] names)
+    private static CapturedTable CreateTable(string mode, params string[] names)
     {
         var config = new MariaDbConnector().Config.Parse(new Dictionary<string, string?>
         {

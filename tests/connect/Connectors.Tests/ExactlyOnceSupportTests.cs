@@ -13,7 +13,7 @@ public sealed class ExactlyOnceSupportTests
     [InlineData("timestamp", false)]
     [InlineData("bulk", false)]
     [InlineData("", false)]
-    public void Tables_need_a_column_that_counts(string mode, bool expected) =>
+    public void The_JDBC_source_requires_an_incrementing_column(string mode, bool expected) =>
         Assert.Equal(
             expected, IsExactlyOnce(new JdbcSourceConnector(), ("connection.url", "jdbc:sqlite:/x"), ("mode", mode)));
 
@@ -21,14 +21,14 @@ public sealed class ExactlyOnceSupportTests
     [InlineData("NONE", true)]
     [InlineData("MOVE", false)]
     [InlineData("DELETE", false)]
-    public void Folders_need_files_that_stay(string cleanup, bool expected) =>
+    public void The_spool_directory_source_requires_cleanup_policy_NONE(string cleanup, bool expected) =>
         Assert.Equal(
             expected,
             IsExactlyOnce(
                 new SpoolDirLineDelimitedSourceConnector(), ("input.path", "/x"), ("cleanup.policy", cleanup)));
 
     [Fact]
-    public void One_file_needs_nothing() =>
+    public void The_file_stream_source_supports_exactly_once_by_default() =>
         Assert.True(IsExactlyOnce(new FileStreamSourceConnector(), ("file", "/x"), ("topic", "x")));
 
     private static bool? IsExactlyOnce(SourceConnector connector, params (string Name, string Value)[] settings) =>

@@ -36,7 +36,7 @@ public sealed class PlainJsonTests
     [InlineData(
         "ClickHouse",
         """[1,1E+20,0.1,12.50,"a","2024-05-01","12:30:00.5000000","2024-05-01T12:30:00.5Z",{"1":"é\"\n\uD83D\uDE00"},{"a":null},true,-128]""")]
-    public void Each_connector_has_its_form(string connector, string expected)
+    public void Each_connector_keeps_its_JSON_format(string connector, string expected)
     {
         List<object?> value =
         [
@@ -56,7 +56,7 @@ public sealed class PlainJsonTests
     [InlineData("MQTT", @"\uD83D")]
     [InlineData("JDBC", @"\uFFFD")]
     [InlineData("ClickHouse", @"\uFFFD")]
-    public void Half_an_emoji_is_kept_unless_the_database_refuses_it(string connector, string half) => Assert.Equal(
+    public void A_lone_surrogate_is_preserved_unless_the_database_rejects_it(string connector, string half) => Assert.Equal(
         $$"""[{"{{half}}":"cut \"{{half}}é\uD83D\uDE00\u0000"},1]""",
         JsonOf(connector, [Map("\ud83d", "cut \"\ud83dé😀\0"), 1]));
 
@@ -73,7 +73,7 @@ public sealed class PlainJsonTests
     [InlineData("timestamp", -62_135_769_600_000, "0000-12-30T00:00:00Z")]
     [InlineData("timestamp", long.MaxValue, "+292278994-08-17T07:12:55.807Z")]
     [InlineData("timestamp", long.MinValue, "-292275055-05-16T16:47:04.192Z")]
-    public void Times_reach_as_far_as_those_of_Kafka(string type, object number, string text)
+    public void Dates_and_times_cover_Kafkas_full_range(string type, object number, string text)
     {
         var schema = type switch
         {
@@ -106,7 +106,7 @@ public sealed class PlainJsonTests
     }
 
     [Fact]
-    public void Keys_of_all_types_have_names_of_their_own()
+    public void Map_keys_of_any_type_become_distinct_property_names()
     {
         var keys = new object[]
         {
@@ -123,7 +123,7 @@ public sealed class PlainJsonTests
     }
 
     [Fact]
-    public void A_value_without_JSON_is_named_with_the_fix()
+    public void The_error_for_an_unserializable_value_suggests_a_fix()
     {
         var loop = new Dictionary<object, object?>();
         loop[1] = loop;

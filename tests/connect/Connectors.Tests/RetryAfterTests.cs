@@ -19,7 +19,7 @@ public sealed class RetryAfterTests
     [InlineData("token")]
     [InlineData("Salesforce")]
     [InlineData("ClickHouse")]
-    public async Task A_sink_tells_the_worker_how_long(string kind)
+    public async Task A_sink_passes_the_Retry_After_delay_to_the_worker(string kind)
     {
         await using var service = await TestService.StartAsync(_ => CreateBusyResponse("120"));
         var url = service.Address.ToString();
@@ -57,17 +57,17 @@ public sealed class RetryAfterTests
     [InlineData("Fri, 01 May 2020 12:02:00 GMT", 120)]
     [InlineData("Fri, 01 May 2020 11:00:00 GMT", 0)]
     [InlineData("soon", 0)]
-    public async Task A_date_is_read_by_the_clock_of_the_service(string retryAfter, int seconds)
+    public async Task A_Retry_After_date_is_relative_to_the_response_Date_header(string retryAfter, int seconds)
     {
         await using var service = await TestService.StartAsync(_ => CreateBusyResponse(retryAfter));
-        await using var source = await HttpSourceTests.SourceOf(service.Address).StartAsync();
+        await using var source = await HttpSourceTests.CreateSource(service.Address).StartAsync();
 
         Assert.Equal(
             TimeSpan.FromSeconds(seconds), (await Assert.ThrowsAsync<RetriableException>(source.PollAsync)).RetryAfter);
     }
 
     [Fact]
-    public async Task Without_a_wish_the_pause_doubles_up_to_a_minute()
+    public async Task Without_Retry_After_the_backoff_doubles_up_to_a_minute()
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse("", 503));
         await using var sink =
@@ -86,7 +86,7 @@ public sealed class RetryAfterTests
     }
 
     [Fact]
-    public async Task Elasticsearch_is_not_asked_again_earlier()
+    public async Task The_Elasticsearch_client_waits_for_the_Retry_After_delay()
     {
         var times = new List<long>();
         await using var service = await TestService.StartAsync(_ =>
@@ -103,7 +103,7 @@ public sealed class RetryAfterTests
                 ["connection.timeout.ms"] = "60000",
             }));
 
-        await server.SendAsync(HttpMethod.Get, "", default, server.NewTimeout(), default);
+        await server.SendAsync(HttpMethod.Get, "", default, server.CreateRetryBudget(), default);
 
         // Timers are coarser than the stopwatch.
         Assert.True(Stopwatch.GetElapsedTime(times[0], times[1]) > TimeSpan.FromSeconds(0.9));

@@ -141,7 +141,7 @@ public sealed class AvroCompatibilityTests
 
     [Theory]
     [MemberData(nameof(Readable))]
-    public void Data_is_readable_after(string change, string reader, string writer)
+    public void Compatible_changes_report_no_problem(string change, string reader, string writer)
     {
         Assert.NotEmpty(change);
         Assert.Empty(Parse(reader).FindProblemsReading(Parse(writer)));
@@ -149,7 +149,7 @@ public sealed class AvroCompatibilityTests
 
     [Theory]
     [MemberData(nameof(Unreadable))]
-    public void Data_is_unreadable_after(string change, string reader, string writer, string message)
+    public void Incompatible_changes_report_the_expected_problem(string change, string reader, string writer, string message)
     {
         var problems = Parse(reader).FindProblemsReading(Parse(writer));
         Assert.True(
@@ -158,7 +158,7 @@ public sealed class AvroCompatibilityTests
     }
 
     [Fact]
-    public void Every_problem_is_named_at_once_and_a_shared_type_once()
+    public void All_problems_are_reported_without_repeats_for_a_shared_type()
     {
         var reader = Parse("""
             {"type":"record","name":"R","fields":[
@@ -174,7 +174,7 @@ public sealed class AvroCompatibilityTests
     }
 
     [Fact]
-    public void A_check_for_forward_compatibility_calls_the_reader_old() => Assert.Contains(
+    public void Forward_compatibility_messages_refer_to_the_reader_as_the_old_schema() => Assert.Contains(
         "(path '/fields/0' of the old schema) has no default, and data of the new schema lacks it",
         Assert.Single(
             Parse(Old)
@@ -182,7 +182,7 @@ public sealed class AvroCompatibilityTests
                     Parse("""{"type":"record","name":"R","fields":[]}"""), new ReadingCheck(ReaderIsOlder: true))));
 
     [Fact]
-    public void Comparing_huge_unions_ends()
+    public void Comparing_huge_unions_stops_with_a_too_large_error()
     {
         var names = Enumerable.Range(0, 4000)
             .Select(

@@ -43,7 +43,7 @@ public sealed class AvroDataTests
         """{"n.R":{"a":1}}""")]
     // This could also be a map, but input that is valid in Avro's JSON encoding keeps its standard meaning.
     [InlineData("""["string",{"type":"map","values":"string"}]""", """{"string":"a"}""", """{"string":"a"}""")]
-    public void A_branch_need_not_be_named_where_one_alone_fits(string union, string json, string read)
+    public void The_union_branch_name_is_optional_if_only_one_branch_matches(string union, string json, string read)
     {
         var schema = Parse(union);
         Assert.Equal(read, schema.Read(schema.Write(json)));
@@ -66,11 +66,11 @@ public sealed class AvroDataTests
         "/a: The field 'a' is missing, and has no default.")]
     [InlineData("\"int\"", "2147483648", "is no value of the type 'int'.")]
     [InlineData("\"float\"", "1e39", "is no value of the type 'float'.")]
-    public void What_does_not_fit_is_refused_by_its_place(string schema, string json, string message) =>
+    public void Invalid_data_is_rejected_with_its_path(string schema, string json, string message) =>
         Assert.Contains(message, Assert.Throws<FormatException>(() => Parse(schema).Write(json)).Message);
 
     [Fact]
-    public void Another_schema_reads_by_aliases_defaults_promotions_and_symbols()
+    public void Schema_resolution_applies_aliases_defaults_promotions_and_enum_defaults()
     {
         var writer = Parse(
             """{"type":"record","name":"a.R","fields":[{"name":"old","type":"int"},{"name":"gone","type":["null","string"]},{"name":"e","type":{"type":"enum","name":"E","symbols":["A","B"]}},{"name":"u","type":["int","string"]}]}""");

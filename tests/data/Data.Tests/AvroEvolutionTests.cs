@@ -18,14 +18,14 @@ public sealed class AvroEvolutionTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void What_the_check_allows_can_be_read(int seed)
+    public void Data_is_readable_whenever_the_compatibility_check_passes(int seed)
     {
         var random = new Random(seed);
         int allowed = 0, rejected = 0;
         for (var i = 0; i < 200; i++)
         {
             var schemas = new RandomAvro(random);
-            var older = schemas.Record(depth: 4);
+            var older = schemas.GenerateRecord(depth: 4);
             string writerText = older.ToJsonString(), readerText = schemas.Evolve(older).ToJsonString();
             // Swap the schemas at random to cover both backward and forward compatibility.
             var isReaderOlder = random.Next(2) == 0;
@@ -82,7 +82,7 @@ public sealed class AvroEvolutionTests
             Assert.True(ownWriter.IsData(data.ToArray()));
             Assert.Equal(data.ToArray(), ownWriter.Write(ownWriter.Read(data.ToArray())));
             var resolvedData = ownReader.Write(resolved.ReadText(data.ToArray()));
-            Assert.Equal(ValueOf(ownReader.Read(referenceData ?? resolvedData)), ValueOf(ownReader.Read(resolvedData)));
+            Assert.Equal(NormalizeJson(ownReader.Read(referenceData ?? resolvedData)), NormalizeJson(ownReader.Read(resolvedData)));
         }
     }
 
@@ -111,17 +111,17 @@ public sealed class AvroEvolutionTests
     /// Omits the names of numeric union branches. Apache.Avro chooses the first branch that can hold a number, while
     /// Milena, like the Java library, chooses the branch of the number's own type.
     /// </summary>
-    private static string ValueOf(string json) =>
-        ValueOf(JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 1_000 }).RootElement);
+    private static string NormalizeJson(string json) =>
+        NormalizeJson(JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 1_000 }).RootElement);
 
-    private static string ValueOf(JsonElement json) => json.ValueKind switch
+    private static string NormalizeJson(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Number => json.GetSingle().ToString("R", CultureInfo.InvariantCulture),
-        JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(ValueOf))}]",
+        JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(NormalizeJson))}]",
         JsonValueKind.Object
             when json.EnumerateObject().ToList() is [{ Name: "int" or "long" or "float" or "double" } only] =>
-                ValueOf(only.Value),
-        JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(member => $"{member.Name}:{ValueOf(member.Value)}"))}}}",
+                NormalizeJson(only.Value),
+        JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(member => $"{member.Name}:{NormalizeJson(member.Value)}"))}}}",
         _ => json.GetRawText(),
     };
 

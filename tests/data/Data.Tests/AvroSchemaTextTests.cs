@@ -116,7 +116,7 @@ public sealed class AvroSchemaTextTests
 
     [Theory]
     [MemberData(nameof(Canonical))]
-    public void The_canonical_text_is_that_of_the_java_library(string text, string canonical)
+    public void The_canonical_text_matches_the_Java_library(string text, string canonical)
     {
         Assert.Equal(canonical, Parse(text).CanonicalText);
         Assert.Equal(canonical, Parse(canonical).CanonicalText);
@@ -124,7 +124,7 @@ public sealed class AvroSchemaTextTests
 
     [Theory]
     [MemberData(nameof(Invalid))]
-    public void An_invalid_schema_is_refused_with_its_place(string text, string message) =>
+    public void An_invalid_schema_is_rejected_with_the_error_location(string text, string message) =>
         Assert.Contains(message, Assert.Throws<InvalidSchemaException>(() => Parse(text)).Message);
 
     [Theory]
@@ -159,7 +159,7 @@ public sealed class AvroSchemaTextTests
     }
 
     [Fact]
-    public void Referenced_types_stay_names_and_are_written_out_on_request()
+    public void Referenced_types_are_inlined_only_in_the_resolved_text()
     {
         var street =
             new ReferencedSchema("street", """{"type":"record","name":"Street","namespace":"geo","fields":[]}""", []);
@@ -224,7 +224,7 @@ public sealed class AvroSchemaTextTests
     }
 
     [Fact]
-    public void Nesting_of_types_is_bounded_where_the_text_is_flat()
+    public void Nesting_through_named_type_references_is_bounded()
     {
         // Each record holds the next one.
         var chain = Enumerable.Range(0, 20_000)

@@ -23,7 +23,7 @@ public sealed class DisplayJsonTests
     [InlineData("""["null","bytes"]""", """{"bytes":"\u0000\u0001\u0002"}""", "\"AAEC\"")]
     [InlineData("""["null",{"type":"map","values":"int"}]""", """{"map":{"map":1}}""", """{"map":1}""")]
     [InlineData("\"float\"", "0.1", "0.1")]
-    public void Avro_is_shown_as_people_write_it_and_taken_back_unchanged(string text, string encoded, string shown)
+    public void Avro_values_round_trip_through_their_readable_form(string text, string encoded, string shown)
     {
         var schema = (AvroSchema)ParsedSchema.Parse(SchemaFormat.Avro, text);
         var data = Write(schema.CreateJsonCodec(), encoded);
@@ -59,7 +59,7 @@ public sealed class DisplayJsonTests
     }
 
     [Fact]
-    public void Common_types_of_Protobuf_have_their_fields()
+    public void Google_and_Confluent_Protobuf_types_are_shown_as_ordinary_messages()
     {
         var codec = ParsedSchema.Parse(SchemaFormat.Protobuf, """
             syntax = "proto3";
@@ -84,7 +84,7 @@ public sealed class DisplayJsonTests
             """{"a":1}"""));
 
     [Fact]
-    public void Half_an_emoji_is_refused_with_its_place()
+    public void An_unpaired_surrogate_is_rejected_with_its_path()
     {
         var codec = ParsedSchema.Parse(SchemaFormat.Json, "{}").CreateJsonCodec();
 

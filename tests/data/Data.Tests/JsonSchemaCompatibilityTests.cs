@@ -241,7 +241,7 @@ public sealed class JsonSchemaCompatibilityTests
 
     [Theory]
     [MemberData(nameof(Readable))]
-    public void Data_is_valid_after(string change, string reader, string writer)
+    public void Compatible_changes_report_no_problem(string change, string reader, string writer)
     {
         Assert.NotEmpty(change);
         Assert.Empty(Parse(reader).FindProblemsReading(Parse(writer)));
@@ -249,7 +249,7 @@ public sealed class JsonSchemaCompatibilityTests
 
     [Theory]
     [MemberData(nameof(Unreadable))]
-    public void Data_may_be_invalid_after(string change, string reader, string writer, string message)
+    public void Incompatible_changes_report_the_expected_problem(string change, string reader, string writer, string message)
     {
         var problems = Parse(reader).FindProblemsReading(Parse(writer));
         Assert.True(
@@ -258,7 +258,7 @@ public sealed class JsonSchemaCompatibilityTests
     }
 
     [Fact]
-    public void The_lenient_policy_lets_optional_properties_come_and_go()
+    public void The_lenient_policy_allows_adding_and_removing_optional_properties()
     {
         var withTwoProperties = """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}}}""";
         Assert.Empty(Parse(withTwoProperties).FindProblemsReading(Parse(Open), new ReadingCheck(Lenient: true)));
@@ -301,7 +301,7 @@ public sealed class JsonSchemaCompatibilityTests
     [InlineData("""{"$ref":"#"}""", "leads to itself")]
     [InlineData(
         """{"$ref":"#/$defs/a","$defs":{"a":{"$ref":"#/$defs/b"},"b":{"$ref":"#/$defs/a"}}}""", "leads to itself")]
-    public void An_invalid_schema_is_refused_with_its_place(string text, string message) =>
+    public void An_invalid_schema_is_rejected_with_the_error_location(string text, string message) =>
         Assert.Contains(message, Assert.Throws<InvalidSchemaException>(() => Parse(text)).Message);
 
     [Fact]

@@ -59,7 +59,7 @@ public sealed class JsonSchemaDataTests
 
     [Theory]
     [MemberData(nameof(Rejected))]
-    public void What_does_not_fit_is_refused_by_its_place_and_its_rule(
+    public void Invalid_data_is_rejected_with_its_path_and_the_violated_keyword(
         string text, string valid, string invalid, string message)
     {
         var schema = ParsedSchema.Parse(SchemaFormat.Json, text);
@@ -75,7 +75,7 @@ public sealed class JsonSchemaDataTests
     }
 
     [Fact]
-    public void The_document_keeps_its_numbers_and_its_characters() =>
+    public void Writing_keeps_number_notation_and_adds_no_escapes() =>
         Assert.Equal("""{"a":1.50,"b":"ä<","c":12345678901234567890}""", System.Text.Encoding.UTF8.GetString(
             ParsedSchema.Parse(SchemaFormat.Json, "{}")
                 .Write("""{ "a": 1.50, "b": "\u00e4<", "c": 12345678901234567890 }""")));
@@ -83,7 +83,7 @@ public sealed class JsonSchemaDataTests
     [Theory]
     [InlineData("12.50")]
     [InlineData("\"BOI=\"")]
-    public void Decimals_of_Connect_are_numbers_or_their_bytes(string price)
+    public void Connect_decimals_may_be_numbers_or_base64(string price)
     {
         var schema = ParsedSchema.Parse(
             SchemaFormat.Json,
@@ -93,7 +93,7 @@ public sealed class JsonSchemaDataTests
     }
 
     [Fact]
-    public void References_lead_to_the_schemas_that_were_given()
+    public void External_references_resolve_to_the_supplied_schemas()
     {
         var schema = ParsedSchema.Parse(
             SchemaFormat.Json, """{"properties":{"a":{"$ref":"other.json#/definitions/x"}}}""",
@@ -109,7 +109,7 @@ public sealed class JsonSchemaDataTests
         "\"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!\"",
         "takes too long")]
     [InlineData("""{"pattern":"("}""", "\"a\"", "is not understood")]
-    public void A_schema_that_cannot_be_checked_refuses_all(string text, string json, string message)
+    public void A_schema_that_cannot_be_evaluated_rejects_the_data(string text, string json, string message)
     {
         var schema = ParsedSchema.Parse(SchemaFormat.Json, text, isRegistered: true);
         Assert.Contains(message, Assert.Throws<FormatException>(() => schema.Write(json)).Message);
@@ -117,7 +117,7 @@ public sealed class JsonSchemaDataTests
     }
 
     [Fact]
-    public void Alternatives_within_alternatives_end()
+    public void Exponentially_nested_anyOf_stops_with_an_error()
     {
         var definitions = string.Join(',', Enumerable.Range(0, 60).Select(i => $$"""
             "d{{i}}":{"anyOf":[{"$ref":"#/definitions/d{{i + 1}}"},{"$ref":"#/definitions/d{{i + 1}}"}]}
@@ -133,19 +133,19 @@ public sealed class JsonSchemaDataTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Random_documents_are_judged_as_elsewhere(int seed)
+    public void Validation_of_random_documents_agrees_with_JsonSchema_Net(int seed)
     {
         var random = new Random(seed);
         var schemas = new RandomJsonSchema(random);
         int valid = 0, invalid = 0;
         for (var i = 0; i < 300; i++)
         {
-            JsonObject original = schemas.Schema(depth: 3), evolved = schemas.Evolve(original);
+            JsonObject original = schemas.GenerateSchema(depth: 3), evolved = schemas.Evolve(original);
             var schema = ParsedSchema.Parse(SchemaFormat.Json, evolved.ToJsonString());
             var referenceValidator = ReferenceValidator.Of(evolved.ToJsonString());
             for (var j = 0; j < 5; j++)
             {
-                var document = JsonSerializer.SerializeToUtf8Bytes(schemas.Data(original));
+                var document = JsonSerializer.SerializeToUtf8Bytes(schemas.GenerateData(original));
                 var expected = referenceValidator.Evaluate(JsonSerializer.Deserialize<JsonElement>(document)).IsValid;
                 Assert.True(
                     expected == schema.IsData(document),

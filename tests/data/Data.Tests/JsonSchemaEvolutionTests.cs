@@ -15,14 +15,14 @@ public sealed class JsonSchemaEvolutionTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void What_the_check_allows_stays_valid(int seed)
+    public void Data_stays_valid_whenever_the_compatibility_check_passes(int seed)
     {
         var random = new Random(seed);
         var schemas = new RandomJsonSchema(random);
         int allowed = 0, rejected = 0;
         for (var i = 0; i < 300; i++)
         {
-            var older = schemas.Schema(depth: 3);
+            var older = schemas.GenerateSchema(depth: 3);
             var newer = schemas.Evolve(older);
             var reader = ParsedSchema.Parse(SchemaFormat.Json, newer.ToJsonString());
             if (reader.FindProblemsReading(ParsedSchema.Parse(SchemaFormat.Json, older.ToJsonString())).Count > 0)
@@ -36,7 +36,7 @@ public sealed class JsonSchemaEvolutionTests
             var after = ReferenceValidator.Of(newer.ToJsonString());
             for (var j = 0; j < 10; j++)
             {
-                var data = JsonSerializer.SerializeToElement(schemas.Data(older));
+                var data = JsonSerializer.SerializeToElement(schemas.GenerateData(older));
                 Assert.True(
                     before.Evaluate(data).IsValid, $"The test made invalid data: {data}\n{older.ToJsonString()}");
                 Assert.True(reader.IsData(JsonSerializer.SerializeToUtf8Bytes(data)));

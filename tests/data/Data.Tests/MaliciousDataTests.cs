@@ -15,7 +15,7 @@ public sealed class MaliciousDataTests
     [InlineData("\"string\"", "80808080808080808020")]
     [InlineData("\"bytes\"", "01")]
     [InlineData("""{"type":"array","items":"null"}""", "FFFFFFFFFFFFFFFFFF01")]
-    public void Counts_and_lengths_are_not_believed(string text, string data)
+    public void Huge_or_negative_counts_and_lengths_are_rejected(string text, string data)
     {
         var schema = ParsedSchema.Parse(SchemaFormat.Avro, text);
         Assert.False(schema.IsData(Convert.FromHexString(data)));
@@ -23,7 +23,7 @@ public sealed class MaliciousDataTests
     }
 
     [Fact]
-    public void Empty_records_within_records_do_not_multiply()
+    public void Exponential_expansion_of_empty_records_is_rejected()
     {
         // Each level doubles the previous one, so empty data would expand to 2^40 values.
         var type = "\"null\"";
@@ -38,7 +38,7 @@ public sealed class MaliciousDataTests
     }
 
     [Fact]
-    public void Defaults_within_defaults_do_not_multiply()
+    public void Exponential_expansion_of_defaults_is_rejected()
     {
         var type = """{"type":"record","name":"R","fields":[{"name":"s","type":"string","default":"text"}]}""";
         for (var i = 0; i < 40; i++)
@@ -81,12 +81,12 @@ public sealed class MaliciousDataTests
         """{"a":{%:1}}""")]
     [InlineData(SchemaFormat.Json, """{"type":"number"}""", "%")]
     [InlineData(SchemaFormat.Json, "{}", "%")]
-    public void Escapes_that_are_no_characters_are_refused(SchemaFormat format, string text, string json) =>
+    public void Unpaired_surrogates_are_rejected(SchemaFormat format, string text, string json) =>
         Assert.Throws<FormatException>(
             () => ParsedSchema.Parse(format, text).Write(json.Replace("%", "\"\\uD800\"", StringComparison.Ordinal)));
 
     [Fact]
-    public void Checking_allocates_nothing()
+    public void IsData_does_not_allocate()
     {
         var avro = ParsedSchema.Parse(
             SchemaFormat.Avro,

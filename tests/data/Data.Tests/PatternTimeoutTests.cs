@@ -11,7 +11,7 @@ public sealed class PatternTimeoutTests
     /// take minutes, during which the registry could write nothing else.
     /// </summary>
     [Fact]
-    public void Names_are_held_against_patterns_for_a_short_time_only()
+    public void Matching_property_names_against_patterns_is_time_limited()
     {
         var random = new Random(1);
         var names = Enumerable.Range(0, Count)

@@ -27,7 +27,7 @@ public sealed class ProtobufDescriptorTests
     [InlineData("")]
     [InlineData("syntax = \"proto3\";")]
     [InlineData("edition = \"2023\";")]
-    public void Every_combination_of_declarations_is_the_same_schema_as_a_descriptor(string syntax)
+    public void Every_combination_of_declarations_round_trips_through_a_descriptor(string syntax)
     {
         // Each bit selects one declaration. A completely empty text is skipped.
         for (var mask = syntax.Length == 0 ? 1 : 0; mask < 1 << Declarations.Length; mask++)
@@ -64,7 +64,7 @@ public sealed class ProtobufDescriptorTests
     [Theory]
     [InlineData("nonsense")]
     [InlineData("CgF4")]
-    public void Other_base64_is_no_schema(string text) => Assert.Throws<InvalidSchemaException>(() => Parse(text));
+    public void Base64_that_is_not_a_descriptor_is_rejected(string text) => Assert.Throws<InvalidSchemaException>(() => Parse(text));
 
     [Fact]
     public void A_reference_may_be_named_after_its_message()

@@ -14,14 +14,14 @@ public sealed class ProtobufEvolutionTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void What_the_check_allows_can_be_read(int seed)
+    public void Data_is_readable_whenever_the_compatibility_check_passes(int seed)
     {
         var random = new Random(seed);
         var schemas = new RandomProtobuf(random);
         int allowed = 0, rejected = 0;
         for (var i = 0; i < 300; i++)
         {
-            var from = schemas.Make();
+            var from = schemas.GenerateSchema();
             var to = schemas.Evolve(from);
             // The older schema reads the newer one's data, or the other way round.
             (from, to) = random.Next(2) == 0 ? (from, to) : (to, from);
@@ -37,7 +37,7 @@ public sealed class ProtobufEvolutionTests
             var resolved = reader.CreateJsonReader(writer);
             for (var j = 0; j < 5; j++)
             {
-                var json = schemas.Data(from, from.M).ToJsonString();
+                var json = schemas.GenerateData(from, from.M).ToJsonString();
                 try
                 {
                     var data = writer.Write(json);

@@ -131,7 +131,7 @@ public sealed class ProtobufSchemaTests
 
     [Theory]
     [MemberData(nameof(Readable))]
-    public void Data_is_readable_after(string change, string reader, string writer)
+    public void Compatible_changes_report_no_problem(string change, string reader, string writer)
     {
         Assert.NotEmpty(change);
         Assert.Empty(Parse(reader).FindProblemsReading(Parse(writer)));
@@ -139,7 +139,7 @@ public sealed class ProtobufSchemaTests
 
     [Theory]
     [MemberData(nameof(Unreadable))]
-    public void Data_is_unreadable_after(string change, string reader, string writer, string message)
+    public void Incompatible_changes_report_the_expected_problem(string change, string reader, string writer, string message)
     {
         var problems = Parse(reader).FindProblemsReading(Parse(writer));
         Assert.True(
@@ -148,7 +148,7 @@ public sealed class ProtobufSchemaTests
     }
 
     [Fact]
-    public void A_message_of_an_import_is_compared_where_it_is_used()
+    public void Changes_in_an_imported_message_are_reported_at_the_field_that_uses_it()
     {
         ParsedSchema ParseWithImport(string imported) => ParsedSchema.Parse(
             SchemaFormat.Protobuf, "import \"n.proto\"; message M { optional x.N n = 1; }",
@@ -230,7 +230,7 @@ public sealed class ProtobufSchemaTests
             .NormalizedText);
 
     [Fact]
-    public void Normalized_text_has_one_way_to_write_an_option()
+    public void Normalized_text_does_not_depend_on_option_syntax()
     {
         const string start = "syntax = \"proto2\"; package p; import \"google/protobuf/descriptor.proto\"; message O { optional int32 min = 1; optional int32 max = 2; repeated string tags = 3; } ";
         const string extend = " extend google.protobuf.FieldOptions { optional O o = 50000; }";
@@ -284,7 +284,7 @@ public sealed class ProtobufSchemaTests
     [InlineData("message M { map<double, string> a = 1; }", "keys of the type 'double'")]
     [InlineData("message M { /* }", "the comment has no end")]
     [InlineData("import \"x\nmessage M {}", "the string has no end")]
-    public void An_invalid_schema_is_refused_with_its_place(string text, string message) =>
+    public void An_invalid_schema_is_rejected_with_the_error_location(string text, string message) =>
         Assert.Contains(message, Assert.Throws<InvalidSchemaException>(() => Parse(text)).Message);
 
     private static ParsedSchema Parse(string text) => ParsedSchema.Parse(SchemaFormat.Protobuf, text);

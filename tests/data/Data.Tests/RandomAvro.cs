@@ -8,17 +8,17 @@ internal sealed class RandomAvro(Random random)
     // "bytes" is omitted: the specification allows reading bytes as a string, but Apache.Avro for .NET cannot.
     private static readonly string[] Primitives = ["null", "boolean", "int", "long", "float", "double", "string"];
 
-    private int _names;
+    private int _nextNameNumber;
 
-    public JsonNode Record(int depth)
+    public JsonNode GenerateRecord(int depth)
     {
-        var name = $"R{_names++}";
+        var name = $"R{_nextNameNumber++}";
         var fields = new JsonArray();
         for (var i = random.Next(1, 5); i > 0; i--)
         {
             // Records are recursive through unions, as lists and trees are.
             var type = random.Next(8) == 0 ? new JsonArray("null", name) : GenerateType(depth - 1);
-            fields.Add(new JsonObject { ["name"] = $"f{_names++}", ["type"] = type });
+            fields.Add(new JsonObject { ["name"] = $"f{_nextNameNumber++}", ["type"] = type });
         }
 
         return new JsonObject { ["type"] = "record", ["name"] = name, ["fields"] = fields };
@@ -31,7 +31,7 @@ internal sealed class RandomAvro(Random random)
         for (var changes = random.Next(1, 4); changes > 0; changes--)
         {
             var places = EnumerateTypedObjects(evolved).ToList();
-            Change(places[random.Next(places.Count)]);
+            ApplyRandomChange(places[random.Next(places.Count)]);
         }
 
         return evolved;
@@ -45,16 +45,16 @@ internal sealed class RandomAvro(Random random)
         5 => new JsonObject
         {
             ["type"] = "enum",
-            ["name"] = $"E{_names++}",
+            ["name"] = $"E{_nextNameNumber++}",
             ["symbols"] = new JsonArray("A", "B", "C"),
         },
-        6 => new JsonObject { ["type"] = "fixed", ["name"] = $"F{_names++}", ["size"] = random.Next(1, 4) },
-        7 => Record(depth - 1),
+        6 => new JsonObject { ["type"] = "fixed", ["name"] = $"F{_nextNameNumber++}", ["size"] = random.Next(1, 4) },
+        7 => GenerateRecord(depth - 1),
         _ => new JsonArray(
             [.. Primitives.Where(_ => random.Next(3) == 0).Append("int").Distinct().Select(name => (JsonNode)name)]),
     };
 
-    private void Change(JsonObject type)
+    private void ApplyRandomChange(JsonObject type)
     {
         switch (type["type"] is JsonValue kind ? (string?)kind : null)
         {
@@ -116,7 +116,7 @@ internal sealed class RandomAvro(Random random)
             4 => (new JsonObject { ["type"] = "array", ["items"] = "long" }, new JsonArray()),
             _ => ((JsonNode)"bytes", (JsonNode?)"\u00FF"),
         };
-        var field = new JsonObject { ["name"] = $"f{_names++}", ["type"] = type };
+        var field = new JsonObject { ["name"] = $"f{_nextNameNumber++}", ["type"] = type };
         if (random.Next(5) > 0)
         {
             field["default"] = value;

@@ -7,7 +7,7 @@ internal sealed class RandomJsonSchema(Random random)
 {
     private static readonly string[] Names = ["a", "b", "c", "d", "e"];
 
-    public JsonObject Schema(int depth)
+    public JsonObject GenerateSchema(int depth)
     {
         switch (depth <= 0 ? random.Next(5) : random.Next(9))
         {
@@ -35,7 +35,7 @@ internal sealed class RandomJsonSchema(Random random)
                 return new JsonObject
                 {
                     ["type"] = "array",
-                    ["items"] = Schema(depth - 1),
+                    ["items"] = GenerateSchema(depth - 1),
                     ["maxItems"] = random.Next(2, 4),
                 };
             default:
@@ -47,7 +47,7 @@ internal sealed class RandomJsonSchema(Random random)
                 };
                 foreach (var name in Names.Where(_ => random.Next(2) == 0))
                 {
-                    schema["properties"]![name] = Schema(depth - 1);
+                    schema["properties"]![name] = GenerateSchema(depth - 1);
                     if (random.Next(2) == 0)
                     {
                         schema["required"]!.AsArray().Add(name);
@@ -56,7 +56,7 @@ internal sealed class RandomJsonSchema(Random random)
 
                 if (random.Next(3) > 0)
                 {
-                    schema["additionalProperties"] = random.Next(3) > 0 ? false : Schema(0);
+                    schema["additionalProperties"] = random.Next(3) > 0 ? false : GenerateSchema(0);
                 }
 
                 return schema;
@@ -69,13 +69,13 @@ internal sealed class RandomJsonSchema(Random random)
         for (var changes = random.Next(1, 3); changes > 0; changes--)
         {
             var places = EnumerateSchemas(evolved).ToList();
-            Change(places[random.Next(places.Count)]);
+            ApplyRandomChange(places[random.Next(places.Count)]);
         }
 
         return evolved;
     }
 
-    public JsonNode? Data(JsonNode? schema)
+    public JsonNode? GenerateData(JsonNode? schema)
     {
         if (schema is not JsonObject type)
         {
@@ -108,7 +108,7 @@ internal sealed class RandomJsonSchema(Random random)
                 return new JsonArray(
                 [
                     .. Enumerable.Range(0, random.Next(((int?)type["maxItems"] ?? 5) + 1))
-                        .Select(_ => Data(type["items"])),
+                        .Select(_ => GenerateData(type["items"])),
                 ]);
             default:
                 var properties = type["properties"]!.AsObject();
@@ -118,11 +118,11 @@ internal sealed class RandomJsonSchema(Random random)
                 {
                     if (properties.ContainsKey(name))
                     {
-                        value[name] = Data(properties[name]);
+                        value[name] = GenerateData(properties[name]);
                     }
                     else if (type["additionalProperties"] is not JsonValue)
                     {
-                        value[name] = Data(type["additionalProperties"]);
+                        value[name] = GenerateData(type["additionalProperties"]);
                     }
                 }
 
@@ -130,7 +130,7 @@ internal sealed class RandomJsonSchema(Random random)
         }
     }
 
-    private void Change(JsonObject schema)
+    private void ApplyRandomChange(JsonObject schema)
     {
         if (schema["properties"] is JsonObject properties)
         {
@@ -139,7 +139,7 @@ internal sealed class RandomJsonSchema(Random random)
             switch (random.Next(5))
             {
                 case 0 when !properties.ContainsKey(name):
-                    properties[name] = Schema(0);
+                    properties[name] = GenerateSchema(0);
                     break;
                 case 1 when required.All(other => (string)other! != name):
                     properties.Remove(name);
@@ -148,7 +148,7 @@ internal sealed class RandomJsonSchema(Random random)
                     schema.Remove("additionalProperties");
                     break;
                 case 3:
-                    schema["additionalProperties"] = random.Next(2) == 0 ? false : Schema(0);
+                    schema["additionalProperties"] = random.Next(2) == 0 ? false : GenerateSchema(0);
                     break;
                 default:
                     schema["required"] = new JsonArray(

@@ -38,12 +38,12 @@ internal sealed class RandomProtobuf(Random random)
         }
     }
 
-    public Schema Make() => new(GenerateFields(), GenerateFields());
+    public Schema GenerateSchema() => new(GenerateFields(), GenerateFields());
 
     public Schema Evolve(Schema schema) =>
-        random.Next(3) == 0 ? schema with { N = Change(schema.N) } : schema with { M = Change(schema.M) };
+        random.Next(3) == 0 ? schema with { N = ApplyRandomChange(schema.N) } : schema with { M = ApplyRandomChange(schema.M) };
 
-    public JsonObject Data(Schema schema, IReadOnlyList<Field> fields, int depth = 0)
+    public JsonObject GenerateData(Schema schema, IReadOnlyList<Field> fields, int depth = 0)
     {
         var data = new JsonObject();
         foreach (var field in fields.Where(_ => random.Next(4) > 0))
@@ -74,8 +74,8 @@ internal sealed class RandomProtobuf(Random random)
 
     private JsonNode? GenerateValue(Schema schema, string type, int depth) => type switch
     {
-        "M" => Data(schema, schema.M, depth + 1),
-        "N" => Data(schema, schema.N, depth + 1),
+        "M" => GenerateData(schema, schema.M, depth + 1),
+        "N" => GenerateData(schema, schema.N, depth + 1),
         "E" => random.Next(2) == 0 ? "C" : "B",
         "bool" => random.Next(2) == 0,
         "string" => new string('ä', random.Next(3)),
@@ -103,7 +103,7 @@ internal sealed class RandomProtobuf(Random random)
             "oneof",
         }[random.Next(6)]);
 
-    private IReadOnlyList<Field> Change(IReadOnlyList<Field> fields)
+    private IReadOnlyList<Field> ApplyRandomChange(IReadOnlyList<Field> fields)
     {
         var at = random.Next(fields.Count);
         var changed = fields.ToList();

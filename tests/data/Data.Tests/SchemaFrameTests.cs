@@ -42,6 +42,6 @@ public sealed class SchemaFrameTests
     [InlineData("000000000101")]
     [InlineData("0000000001FFFFFFFFFF")]
     [InlineData("0000000001FEFFFFFF0F")]
-    public void Other_bytes_are_no_frame_of_protobuf(string hex) =>
+    public void Truncated_or_malformed_Protobuf_frames_are_rejected(string hex) =>
         Assert.False(SchemaFrame.TryRead(Convert.FromHexString(hex), SchemaFormat.Protobuf, out _, out _));
 }

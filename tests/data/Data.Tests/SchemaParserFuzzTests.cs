@@ -8,9 +8,9 @@ namespace Milena.Data.Tests;
 [Trait("Set", "Full")]
 public sealed class SchemaParserFuzzTests
 {
-    private const string Odd = "\"\\{}[]:,;0-.\0\uD800eu\n";
+    private const string SpecialCharacters = "\"\\{}[]:,;0-.\0\uD800eu\n";
 
-    private static readonly Dictionary<SchemaFormat, string[]> Seeds = new()
+    private static readonly Dictionary<SchemaFormat, string[]> ValidSchemas = new()
     {
         [SchemaFormat.Avro] =
         [
@@ -39,7 +39,7 @@ public sealed class SchemaParserFuzzTests
     public static TheoryData<SchemaFormat, int> Cases()
     {
         var data = new TheoryData<SchemaFormat, int>();
-        foreach (var format in Seeds.Keys)
+        foreach (var format in ValidSchemas.Keys)
         {
             for (var seed = 0; seed < 10; seed++)
             {
@@ -55,7 +55,7 @@ public sealed class SchemaParserFuzzTests
     public void A_damaged_schema_is_read_or_refused(SchemaFormat format, int seed)
     {
         var random = new Random(seed);
-        var seeds = Seeds[format];
+        var seeds = ValidSchemas[format];
         int read = 0, rejected = 0;
         for (var i = 0; i < 2_000; i++)
         {
@@ -103,7 +103,7 @@ public sealed class SchemaParserFuzzTests
                 1 => text.Insert(at, text.Substring(at, length)),
                 2 => text.Insert(at, other.Substring(from, Math.Min(random.Next(40), other.Length - from))),
                 3 => text.Remove(at, 1).Insert(at, ((char)random.Next(32, 127)).ToString()),
-                _ => text.Remove(at, 1).Insert(at, Odd[random.Next(Odd.Length)].ToString()),
+                _ => text.Remove(at, 1).Insert(at, SpecialCharacters[random.Next(SpecialCharacters.Length)].ToString()),
             };
         }
 

@@ -19,8 +19,8 @@ namespace Milena.Operations.Tests;
 [Trait("Set", "Full")]
 public sealed class SlowLinkTests : IAsyncLifetime
 {
-    private const string Slow = "it starts services over the slow link; PROFILE=nightly has it";
-    private const string AsText = "--set key.converter=StringConverter --set value.converter=StringConverter";
+    private const string SkipReason = "it starts services over the slow link; PROFILE=nightly has it";
+    private const string StringConverterOptions = "--set key.converter=StringConverter --set value.converter=StringConverter";
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-slow-link-");
     private DistantBroker _broker = null!;
@@ -51,7 +51,7 @@ public sealed class SlowLinkTests : IAsyncLifetime
     [SkippableFact]
     public async Task A_commit_of_a_view_carries_many_records()
     {
-        Skip.IfNot(TestProfile.IsNightly, Slow);
+        Skip.IfNot(TestProfile.IsNightly, SkipReason);
         await _broker.FillInputAsync();
         using var node = new NodeProcess();
         await StartService(node, "sql").SucceedAsync("""
@@ -68,7 +68,7 @@ public sealed class SlowLinkTests : IAsyncLifetime
     [InlineData("disabled")]
     public async Task A_source_and_a_sink_move_records_in_batches(string exactlyOnce)
     {
-        Skip.IfNot(TestProfile.IsNightly, Slow);
+        Skip.IfNot(TestProfile.IsNightly, SkipReason);
         var source = Path.Combine(_folder.FullName, "source");
         var sink = Path.Combine(_folder.FullName, "sink");
         await File.WriteAllLinesAsync(source, DistantBroker.Values);
@@ -78,13 +78,13 @@ public sealed class SlowLinkTests : IAsyncLifetime
             "connect.offset.flush.interval.ms=40");
 
         await commands.SucceedAsync(
-            $"connect apply source --set connector.class=FileStreamSource --set topic=output --set 'file={source}' {AsText} "
+            $"connect apply source --set connector.class=FileStreamSource --set topic=output --set 'file={source}' {StringConverterOptions} "
                 + "--set batch.size=1 --set transaction.boundary=interval");
         Assert.Equal(DistantBroker.Values, await _broker.ReadAsync("output"));
         AssertRecordsShareRequests(exactlyOnce == "enabled" ? ApiKey.EndTxn : ApiKey.Produce);
 
         await commands.SucceedAsync(
-            $"connect apply sink --set connector.class=FileStreamSink --set topics=output --set 'file={sink}' {AsText} "
+            $"connect apply sink --set connector.class=FileStreamSink --set topics=output --set 'file={sink}' {StringConverterOptions} "
                 + "--set consumer.override.max.poll.records=1");
         await Wait.WhenAsync(
             _broker.Cluster.NextChange,

@@ -10,7 +10,7 @@ namespace Milena.Repository.Tests;
 public sealed class AddressTests : IDisposable
 {
     private const int Port = 9092;
-    private static readonly string[] OwnMachine =
+    private static readonly string[] UnshareArguments =
         [
             "--user", "--map-root-user", "--uts", "--net", "sh", "-c",
             "hostname kafka1.example.com && ip link set lo up && exec \"$@\"", "sh",
@@ -19,14 +19,14 @@ public sealed class AddressTests : IDisposable
     private readonly NodeProcess _node = new();
 
     [SkippableFact]
-    public void A_node_tells_clients_the_full_name_of_its_machine_and_is_reached_over_both_protocols()
+    public void A_node_advertises_its_fully_qualified_host_name_and_listens_on_IPv4_and_IPv6()
     {
         Skip.If(
-            !OperatingSystem.IsLinux() || ExternalProgram.Run("unshare", [.. OwnMachine, "true"]).ExitCode != 0,
+            !OperatingSystem.IsLinux() || ExternalProgram.Run("unshare", [.. UnshareArguments, "true"]).ExitCode != 0,
             "Namespaces are not permitted here.");
         _node.StartCommand(
         [
-            "unshare", .. OwnMachine, "milena", "start", "--data", _node.Data, "--set",
+            "unshare", .. UnshareArguments, "milena", "start", "--data", _node.Data, "--set",
             $"listeners=PLAINTEXT://:{Port}",
         ]);
         _node.AwaitOutput("kcat -b");

@@ -9,7 +9,7 @@ public sealed class AheadOfTimeTests
     [Theory]
     [InlineData("/packages")]
     [InlineData("/packages/")]
-    public async Task Its_package_is_found_with_and_without_a_slash_at_the_end_of_the_packages_folder(string folder)
+    public async Task The_Crossgen2_package_is_found_with_or_without_a_trailing_slash_in_the_package_root(string folder)
     {
         string[] arguments =
         [

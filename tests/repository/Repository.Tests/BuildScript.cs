@@ -17,12 +17,12 @@ internal static class BuildScript
 
     private const string EndOfCall = "-- end of call, exit code ";
 
-    private static readonly Lazy<string> Restored = new(Restore);
+    private static readonly Lazy<string> RestoredPowerShellPath = new(Restore);
 
     public static string File => Checkout.PathOf("build.ps1");
 
     /// <summary>The assembly that <c>dotnet</c> runs as <c>pwsh</c>.</summary>
-    public static string PowerShell => Restored.Value;
+    public static string PowerShell => RestoredPowerShellPath.Value;
 
     public sealed record Result(IReadOnlyList<string> Output, string Error, int ExitCode)
     {

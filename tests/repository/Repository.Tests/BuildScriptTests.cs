@@ -24,7 +24,7 @@ public sealed class BuildScriptTests
     ];
 
     /// <summary>The results of the calls without side effects, keyed by arguments. They run in one process.</summary>
-    private static readonly Lazy<Task<Dictionary<string, BuildScript.Result>>> Harmless = new(async () =>
+    private static readonly Lazy<Task<Dictionary<string, BuildScript.Result>>> ReadOnlyCallResults = new(async () =>
     {
         string[] calls = ["", "help", "biuld", .. DryRuns.Select(run => $"{run.Arguments} -DryRun")];
         return calls.Zip(await BuildScript.RunEachAsync(calls)).ToDictionary();
@@ -33,9 +33,9 @@ public sealed class BuildScriptTests
     [Theory]
     [InlineData("")]
     [InlineData("help")]
-    public async Task Without_a_target_or_asked_for_help_it_lists_its_targets(string arguments)
+    public async Task No_target_or_help_lists_the_targets(string arguments)
     {
-        var result = (await Harmless.Value)[arguments];
+        var result = (await ReadOnlyCallResults.Value)[arguments];
         Assert.Equal(("", 0), (result.Error, result.ExitCode));
         Assert.All(Targets, target => Assert.Matches($@"(?m)^  {target}\s+\S", result.Text));
     }
@@ -43,7 +43,7 @@ public sealed class BuildScriptTests
     [Fact]
     public async Task A_dry_run_prints_the_command_of_its_target()
     {
-        var calls = await Harmless.Value;
+        var calls = await ReadOnlyCallResults.Value;
         var results = Array.ConvertAll(DryRuns, run => calls[$"{run.Arguments} -DryRun"]);
         Assert.All(results, result => Assert.Equal(("", 0), (result.Error, result.ExitCode)));
         Assert.Equal(DryRuns.Select(run => run.Command), results.Select(result => result.Output[^1]));
@@ -89,15 +89,15 @@ public sealed class BuildScriptTests
     }
 
     [Fact]
-    public async Task The_tests_run_by_the_command_that_the_readme_names()
+    public async Task The_test_target_runs_the_command_from_the_README()
     {
-        var named = Page.Readme.TheBlock("bash", "dotnet test").Lines
+        var named = Page.Readme.GetSingleBlock("bash", "dotnet test").Lines
             .Single(line => line.Command.StartsWith("dotnet test", StringComparison.Ordinal)).Command;
-        Assert.StartsWith(named, (await Harmless.Value)["test -DryRun"].Text, StringComparison.Ordinal);
+        Assert.StartsWith(named, (await ReadOnlyCallResults.Value)["test -DryRun"].Text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Benchmarks_are_run_where_there_are_some()
+    public async Task Bench_runs_only_if_the_benchmark_project_exists()
     {
         using var copy = new ScriptCopy();
         Assert.Equal(
@@ -109,7 +109,7 @@ public sealed class BuildScriptTests
     }
 
     [Fact]
-    public async Task Clean_removes_what_builds_leave_and_nothing_else_but_a_dry_run_only_says_so()
+    public async Task Clean_deletes_only_build_output_and_a_dry_run_deletes_nothing()
     {
         using var copy = new ScriptCopy();
         string[] built = ["src/A/bin/Release/a.dll", "src/A/obj/a.json", "tests/A.Tests/bin/a.dll", "out/milena/a.dll"];
@@ -133,7 +133,7 @@ public sealed class BuildScriptTests
     }
 
     [Fact]
-    public async Task Publish_lays_a_node_with_its_notice_that_starts_and_takes_a_client()
+    public async Task Publish_produces_a_working_node_with_third_party_notices()
     {
         var folder = Directory.CreateTempSubdirectory("milena-published-");
         try
@@ -165,7 +165,7 @@ public sealed class BuildScriptTests
     }
 
     [Fact]
-    public async Task Pack_says_so_where_no_project_is_packable()
+    public async Task Pack_reports_when_no_project_is_packable()
     {
         using var copy = new ScriptCopy();
         copy.AddFile(
@@ -178,16 +178,16 @@ public sealed class BuildScriptTests
     }
 
     [Fact]
-    public async Task An_unknown_target_is_one_line_and_exit_code_2()
+    public async Task An_unknown_target_prints_one_error_line_and_exits_with_code_2()
     {
-        var result = (await Harmless.Value)["biuld"];
+        var result = (await ReadOnlyCallResults.Value)["biuld"];
         Assert.Equal(2, result.ExitCode);
         Assert.Empty(result.Output);
         Assert.Equal("build.ps1: there is no target 'biuld'. Try: ./build.ps1 help", result.Error.TrimEnd());
     }
 
     [Fact]
-    public async Task A_command_that_fails_ends_it_with_its_exit_code()
+    public async Task The_script_exits_with_the_code_of_a_failed_command()
     {
         using var copy = new ScriptCopy();
         var result = await BuildScript.RunAsync("pack", copy.Script);

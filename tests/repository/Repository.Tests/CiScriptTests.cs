@@ -14,7 +14,7 @@ public sealed class CiScriptTests
     [InlineData("ReportTests")]
     public async Task The_tests_of_the_Python_scripts_pass(string testClass)
     {
-        Clients.Need("python3", "apt-get install python3");
+        Clients.Require("python3", "apt-get install python3");
         var result = await ExternalProgram.RunAsync(
             "python3", "-B", Checkout.InProject("Repository.Tests", "ci_tests.py"), testClass);
         Assert.True(result.ExitCode == 0, result.Text);

@@ -28,14 +28,14 @@ internal static class ComposeFile
             .Select(need => need.Key)
             .Distinct()
             .ToList();
-        setupServices.ForEach(name => Complete(host, path, name));
+        setupServices.ForEach(name => RunToCompletion(host, path, name));
         return services.Where(service => !setupServices.Contains(service.Key))
             .ToDictionary(
                 service => service.Key, service => host.Start(CreateContainerSpec(host, service.Key, service.Value!)));
     }
 
     /// <summary>Runs one service to its end.</summary>
-    public static void Complete(ContainerHost host, string path, string service)
+    public static void RunToCompletion(ContainerHost host, string path, string service)
     {
         var container = host.Start(CreateContainerSpec(host, service, Read(path)[service]!));
         Assert.True(container.WaitForExit() == 0, container.Text);
@@ -43,7 +43,7 @@ internal static class ComposeFile
 
     public static JsonObject Read(string path)
     {
-        DeploymentTools.Need("docker-compose");
+        DeploymentTools.SkipIfMissing("docker-compose");
         // Kafka's examples read their image name from IMAGE. The output of "config" is itself a compose file, so it
         // escapes $ as $$.
         var json = Clients.Run(

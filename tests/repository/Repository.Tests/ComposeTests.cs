@@ -11,7 +11,7 @@ public sealed class ComposeTests
     [SkippableTheory]
     [InlineData("compose.yaml")]
     [InlineData("compose.services.yaml")]
-    public void HTTP_services_without_logins_are_published_on_this_machine_alone(string file)
+    public void Unauthenticated_HTTP_services_are_published_only_on_loopback(string file)
     {
         var ports = ComposeFile.Read(Checkout.PathOf("deploy", "compose", file))
             .SelectMany(service => service.Value!["ports"]!.AsArray())
@@ -21,7 +21,7 @@ public sealed class ComposeTests
     }
 
     [SkippableFact]
-    public void No_node_with_TLS_has_the_key_of_the_certificate_authority_or_the_volume_of_another()
+    public void Each_TLS_node_mounts_only_its_own_volume_and_not_the_CA_key()
     {
         var nodes = ComposeFile.Read(Checkout.PathOf("deploy", "compose", "compose.tls.yaml"))
             .Where(service => service.Key != "setup")
@@ -36,7 +36,7 @@ public sealed class ComposeTests
     public void Three_nodes_become_a_cluster_that_the_machine_and_containers_reach()
     {
         using var host = StartServices(Checkout.PathOf("deploy", "compose", "compose.yaml"));
-        host.Await("for port in 9404 9405 9406; do curl -fsS localhost:$port/health/ready; done");
+        host.RunUntilSuccess("for port in 9404 9405 9406; do curl -fsS localhost:$port/health/ready; done");
         AssertServes(host, "-b localhost:9093");
         host.Connect("client");
         var client = host.Start(
@@ -45,30 +45,30 @@ public sealed class ComposeTests
     }
 
     [SkippableFact]
-    public void The_cluster_with_TLS_lets_in_only_those_that_log_in_and_keeps_its_passwords_at_the_next_start()
+    public void The_TLS_cluster_requires_authentication_and_keeps_its_passwords_when_setup_reruns()
     {
         var file = Checkout.PathOf("deploy", "compose", "compose.tls.yaml");
         using var host = StartServices(file);
         host.Run("cp volumes/secured/clients/* .");
         AssertServes(host, "-F librdkafka.properties");
         Assert.Contains("probe", host.Run("milena topic list --config client.properties"), StringComparison.Ordinal);
-        host.Await("[ $(curl -sS --cacert ca.pem -o /dev/null -w '%{http_code}' https://localhost:9021) = 401 ]");
-        host.Await("milena schema subjects --config client.properties");
+        host.RunUntilSuccess("[ $(curl -sS --cacert ca.pem -o /dev/null -w '%{http_code}' https://localhost:9021) = 401 ]");
+        host.RunUntilSuccess("milena schema subjects --config client.properties");
 
-        ComposeFile.Complete(host, file, "setup");
+        ComposeFile.RunToCompletion(host, file, "setup");
         host.Run("cmp client.properties volumes/secured/clients/client.properties");
     }
 
     [SkippableFact]
-    public void Separate_services_work_on_the_records_of_the_brokers_and_keep_none_themselves()
+    public void Service_only_nodes_use_the_brokers_and_host_no_replicas()
     {
         using var host = StartServices(Checkout.PathOf("deploy", "compose", "compose.services.yaml"));
         AssertServes(host, "-b localhost:9094");
-        host.Await(
+        host.RunUntilSuccess(
             "curl -fsS localhost:8082/topics | grep probe; curl -fsS localhost:8083/connectors; curl -fsS localhost:9021");
-        host.Await(
+        host.RunUntilSuccess(
             """milena sql -e "CREATE STREAM IF NOT EXISTS s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO', PARTITIONS=10);" """);
-        host.Await("curl -fsS localhost:8081/subjects | grep s-value");
+        host.RunUntilSuccess("curl -fsS localhost:8081/subjects | grep s-value");
 
         var cluster = JsonNode.Parse(host.Run("kcat -b localhost:9092 -L -J"))!;
         Assert.Equal([1, 2, 3], cluster["brokers"]!.AsArray().Select(broker => (int)broker!["id"]!).Order());
@@ -91,15 +91,15 @@ public sealed class ComposeTests
         using var host = StartServices(file);
         var options = $"--server localhost:{port}{(hasTls ? " --config docker/examples/fixtures/client-secrets/client-ssl.properties" : "")}";
         host.Run($"ln -s '{sources}/docker' docker");
-        host.Await($"milena topic create probe --if-not-exists --replicas {ComposeFile.Read(file).Count} {options}");
-        host.Await($"milena produce probe --value hello {options}");
+        host.RunUntilSuccess($"milena topic create probe --if-not-exists --replicas {ComposeFile.Read(file).Count} {options}");
+        host.RunUntilSuccess($"milena produce probe --value hello {options}");
         host.Run("grep -q cluster.id=4L6g3nShT-eMCtK--X86sw $(find root-* -name meta.properties)");
     }
 
     private static ContainerHost StartServices(string file)
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts several nodes; PROFILE=nightly has it");
-        Clients.Need("kcat", "apt-get install kcat");
+        Clients.Require("kcat", "apt-get install kcat");
         var host = new ContainerHost();
         try
         {
@@ -115,8 +115,8 @@ public sealed class ComposeTests
 
     private static void AssertServes(ContainerHost host, string options)
     {
-        host.Await($"kcat {options} -L | grep ' 3 brokers'");
-        host.Await($"echo hello | kcat {options} -t probe -P");
+        host.RunUntilSuccess($"kcat {options} -L | grep ' 3 brokers'");
+        host.RunUntilSuccess($"echo hello | kcat {options} -t probe -P");
         Assert.Equal("hello\n", host.Run($"kcat {options} -t probe -C -c 1 -q"));
     }
 }

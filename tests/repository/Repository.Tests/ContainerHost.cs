@@ -28,7 +28,7 @@ internal sealed class ContainerHost : IDisposable
 
     private readonly List<RunningProgram> _programs = [];
     private readonly Dictionary<RunningProgram, string> _pidFiles = [];
-    private readonly Dictionary<string, (string Address, string Network)> _known = [];
+    private readonly Dictionary<string, (string Address, string Network)> _containerNetworks = [];
     private readonly ContainerImage _image;
     private readonly string _network;
 
@@ -36,7 +36,7 @@ internal sealed class ContainerHost : IDisposable
     {
         Skip.IfNot(
             OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "Only root on Linux may make namespaces.");
-        Clients.Need("ip", "apt-get install iproute2");
+        Clients.Require("ip", "apt-get install iproute2");
         using (var probe = new RunningProgram(
             "unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "ip", "link", "add", "type", "veth"))
         {
@@ -64,10 +64,10 @@ internal sealed class ContainerHost : IDisposable
     /// <summary>Attaches a container to the network, and registers its name and aliases in the hosts file.</summary>
     public void Connect(string name, params string[] aliases)
     {
-        var address = $"10.99.0.{_known.Count + 2}";
+        var address = $"10.99.0.{_containerNetworks.Count + 2}";
         var network = NewNetwork();
-        var link = $"link{_known.Count}";
-        _known[name] = (address, network);
+        var link = $"link{_containerNetworks.Count}";
+        _containerNetworks[name] = (address, network);
         File.AppendAllText(Hosts, $"{address} {name} {string.Join(' ', aliases)}\n");
         Run($"""
             ip link add name {link} type veth peer name eth0 netns {network}
@@ -79,8 +79,8 @@ internal sealed class ContainerHost : IDisposable
     /// <summary>Forwards a host port to a container port.</summary>
     public void Publish(int port, string container, int target)
     {
-        Clients.Need("socat", "apt-get install socat");
-        Start("socat", $"TCP4-LISTEN:{port},fork,reuseaddr", $"TCP4:{_known[container].Address}:{target}");
+        Clients.Require("socat", "apt-get install socat");
+        Start("socat", $"TCP4-LISTEN:{port},fork,reuseaddr", $"TCP4:{_containerNetworks[container].Address}:{target}");
     }
 
     /// <summary>
@@ -102,10 +102,10 @@ internal sealed class ContainerHost : IDisposable
     {
         var root = Path.Combine(Folder, $"root-{_programs.Count}");
         Clients.Run("cp", null, ["-al", _image.Root, root]);
-        var launch = _image.Launch(
+        var launch = _image.CreateLaunchCommand(
             root, container with { Mounts = [new(Hosts, "/etc/hosts", IsReadOnly: true), .. container.Mounts] });
         var program = TrackForDisposal(
-            new RunningProgram(["nsenter", "-n", "-t", _known[container.Name].Network, .. launch]));
+            new RunningProgram(["nsenter", "-n", "-t", _containerNetworks[container.Name].Network, .. launch]));
         _pidFiles[program] = Path.Combine(root, "pid");
         return program;
     }
@@ -125,7 +125,7 @@ internal sealed class ContainerHost : IDisposable
     public string Run(string script) => Clients.Run("env", null, OnMachine("bash", "-ec", script));
 
     /// <summary>Repeats commands on the machine until they succeed.</summary>
-    public void Await(string script)
+    public void RunUntilSuccess(string script)
     {
         var lastOutput = "";
         Wait.Until(Succeeds, () => $"{script}: {lastOutput}\n{Logs}");

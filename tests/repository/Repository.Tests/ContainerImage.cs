@@ -42,7 +42,7 @@ internal sealed class ContainerImage
     /// <summary>
     /// The command line that runs <paramref name="container"/> with <paramref name="root"/>, a copy of this image.
     /// </summary>
-    public string[] Launch(string root, ContainerSpec container) =>
+    public string[] CreateLaunchCommand(string root, ContainerSpec container) =>
     [
         "unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child",
         "bash", Checkout.InProject("Repository.Tests", "container.sh"),
@@ -74,7 +74,7 @@ internal sealed class ContainerImage
                 Clients.Run(
                     "env",
                     null,
-                    Launch(Root, new ContainerSpec("build") { Command = ["sh", "-c", line["RUN ".Length..]] }));
+                    CreateLaunchCommand(Root, new ContainerSpec("build") { Command = ["sh", "-c", line["RUN ".Length..]] }));
                 // The copies of the image must not share these files.
                 RunShell("rm pid && rm -r dev");
                 break;

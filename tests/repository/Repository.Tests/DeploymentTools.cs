@@ -3,7 +3,7 @@ namespace Milena.Repository.Tests;
 /// <summary>Skips tests, even in CI, when a required tool that Debian does not package is missing.</summary>
 internal static class DeploymentTools
 {
-    public static void Need(params string[] programs)
+    public static void SkipIfMissing(params string[] programs)
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
         var missing = Array.Find(

@@ -15,7 +15,7 @@ public sealed class DeveloperGuideTests(SharedReader shared)
     public void The_Java_program_reads_its_record()
     {
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
-        Clients.Need("javac", "apt-get install default-jdk-headless");
+        Clients.Require("javac", "apt-get install default-jdk-headless");
         var reader = shared.Reader;
         Save(reader, "java", "Books.java");
         Assert.Equal(
@@ -27,7 +27,7 @@ public sealed class DeveloperGuideTests(SharedReader shared)
     [SkippableFact]
     public void The_Go_program_reads_its_record()
     {
-        Clients.Need("go", "apt-get install golang-go golang-github-confluentinc-confluent-kafka-go-dev");
+        Clients.Require("go", "apt-get install golang-go golang-github-confluentinc-confluent-kafka-go-dev");
         var reader = shared.Reader;
         var source = Save(reader, "go", "books.go");
         // With an empty cache, Go compiles the client library too.
@@ -39,16 +39,16 @@ public sealed class DeveloperGuideTests(SharedReader shared)
     [SkippableFact]
     public void The_Python_program_reads_its_record()
     {
-        Clients.NeedPythonModules("apt-get install python3-confluent-kafka", "confluent_kafka");
+        Clients.RequirePythonModules("apt-get install python3-confluent-kafka", "confluent_kafka");
         var node = shared.Reader.Node;
-        Assert.Equal("Emma\n", Clients.Python(KafkaClients.TheBlock("python", Page.Address).At(node).Text));
+        Assert.Equal("Emma\n", Clients.Python(KafkaClients.GetSingleBlock("python", Page.Address).At(node).Text));
     }
 
     [SkippableFact]
     public void A_topic_with_validation_takes_only_records_with_a_schema()
     {
         var reader = shared.Reader;
-        var output = reader.Run(Page.Guide("develop/schemas").TheBlock("bash", "milena schema register"));
+        var output = reader.Run(Page.Guide("develop/schemas").GetSingleBlock("bash", "milena schema register"));
         Assert.EndsWith("{\"title\":\"Emma\"}\n", output, StringComparison.Ordinal);
         var failure = Assert.Throws<InvalidOperationException>(
             () => reader.Run("milena produce books-catalog --value Emma --value-format text"));
@@ -56,31 +56,31 @@ public sealed class DeveloperGuideTests(SharedReader shared)
     }
 
     [SkippableFact]
-    public async Task The_scheduled_reminder_arrives_and_the_calls_of_the_client_are_accepted()
+    public async Task The_delayed_delivery_examples_work_with_kcat_and_the_client()
     {
-        Clients.Need("kcat", "apt-get install kcat");
+        Clients.Require("kcat", "apt-get install kcat");
         var page = Page.Guide("develop/delayed-delivery");
         var reader = shared.Reader;
-        Assert.EndsWith("not shipped yet\n", reader.Run(page.TheBlock("bash", "kcat")), StringComparison.Ordinal);
+        Assert.EndsWith("not shipped yet\n", reader.Run(page.GetSingleBlock("bash", "kcat")), StringComparison.Ordinal);
         Assert.Equal("", await CSharpProgram.RunAsync($"""
             using Milena.Client;
             await using var client = MilenaClient.Connect("{reader.Node.Address}");
-            {page.TheBlock("csharp", "ScheduleAsync").Text}
+            {page.GetSingleBlock("csharp", "ScheduleAsync").Text}
             """));
     }
 
     [SkippableFact]
     public void The_rules_are_registered_and_reject_a_negative_price()
     {
-        Clients.Need("curl", "apt-get install curl");
+        Clients.Require("curl", "apt-get install curl");
         var page = Page.Guide("develop/schema-rules");
         var reader = shared.Reader;
         var failure = Assert.Throws<InvalidOperationException>(
-            () => reader.Run(page.TheBlock("bash", "milena produce")));
+            () => reader.Run(page.GetSingleBlock("bash", "milena produce")));
         // The exception also quotes the script, whose comment has only the beginning of this text.
         Assert.Contains("Rule failed: positive. Expr failed", failure.Message, StringComparison.Ordinal);
         Assert.Contains(
-            "\"version\":1", reader.Run(page.TheBlock("bash", "encrypt.kek.name")), StringComparison.Ordinal);
+            "\"version\":1", reader.Run(page.GetSingleBlock("bash", "encrypt.kek.name")), StringComparison.Ordinal);
     }
 
     [SkippableTheory]
@@ -88,29 +88,29 @@ public sealed class DeveloperGuideTests(SharedReader shared)
     [InlineData("vnd.kafka.v2", "Ulysses")]
     public void The_REST_proxy_returns_the_record_that_it_was_given(string example, string title)
     {
-        Clients.Need("curl", "apt-get install curl");
-        Clients.Need("jq", "apt-get install jq");
+        Clients.Require("curl", "apt-get install curl");
+        Clients.Require("jq", "apt-get install jq");
         var reader = shared.Reader;
-        var output = reader.Run(Page.Guide("develop/rest-proxy").TheBlock("bash", example));
+        var output = reader.Run(Page.Guide("develop/rest-proxy").GetSingleBlock("bash", example));
         Assert.Contains($"{{\"title\":\"{title}\"}}", output, StringComparison.Ordinal);
     }
 
     [SkippableFact]
     public void A_key_is_reached_by_commands_HTTP_and_SQL()
     {
-        Clients.Need("curl", "apt-get install curl");
-        Clients.Need("jq", "apt-get install jq");
+        Clients.Require("curl", "apt-get install curl");
+        Clients.Require("jq", "apt-get install jq");
         var page = Page.Guide("develop/event-store-access");
         var reader = shared.Reader;
         Assert.EndsWith(
             "{\"amount\":-30}\n{\"amount\":5}\n",
-            reader.Run(page.TheBlock("bash", "milena key")),
+            reader.Run(page.GetSingleBlock("bash", "milena key")),
             StringComparison.Ordinal);
         Assert.StartsWith(
             """{"version":3}{"version":3,"records":[{""",
-            reader.Run(page.TheBlock("bash", "curl")),
+            reader.Run(page.GetSingleBlock("bash", "curl")),
             StringComparison.Ordinal);
-        var lines = SqlGuideTests.Run(reader, page.TheBlock("sql", "EXPLAIN"));
+        var lines = SqlGuideTests.Run(reader, page.GetSingleBlock("sql", "EXPLAIN"));
         Assert.Contains(
             lines, line => line.Contains("Key index lookup on ACCOUNT_EVENTS: 1 key", StringComparison.Ordinal));
         Assert.Equal(["BALANCE", "95"], lines[^2..]);
@@ -118,6 +118,6 @@ public sealed class DeveloperGuideTests(SharedReader shared)
 
     /// <returns>The path of the file, in the reader's folder.</returns>
     private static string Save(ReaderOfGuide reader, string language, string file) =>
-        reader.Run($"cat > {file} <<'END'\n{KafkaClients.TheBlock(language, Page.Address).Text}END\nrealpath {file}")
+        reader.Run($"cat > {file} <<'END'\n{KafkaClients.GetSingleBlock(language, Page.Address).Text}END\nrealpath {file}")
             .TrimEnd();
 }

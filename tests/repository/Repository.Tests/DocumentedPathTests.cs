@@ -18,7 +18,7 @@ public sealed class DocumentedPathTests : IDisposable
     [InlineData("helm/Chart.yaml")]
     [InlineData("helm/values.yaml")]
     [InlineData("monitoring/prometheus.yml")]
-    public void A_file_that_cannot_forward_stays_in_its_place(string file) =>
+    public void Files_that_cannot_be_redirected_remain_at_their_documented_paths(string file) =>
         Assert.True(File.Exists(Checkout.PathOf("deploy", file)));
 
     [SkippableTheory]
@@ -26,9 +26,9 @@ public sealed class DocumentedPathTests : IDisposable
     [InlineData("compose.yaml", "deploy")]
     [InlineData("compose.tls.yaml", "milena-tls")]
     [InlineData("compose.services.yaml", "milena-services")]
-    public void A_compose_file_starts_the_same_services_on_the_volumes_of_the_releases(string file, string project)
+    public void A_documented_compose_path_keeps_its_services_and_volume_names(string file, string project)
     {
-        DeploymentTools.Need("docker-compose");
+        DeploymentTools.SkipIfMissing("docker-compose");
         var documented = Read(Checkout.PathOf("deploy", file));
         var current = Read(Checkout.PathOf("deploy", "compose", file));
         Assert.All(
@@ -51,7 +51,7 @@ public sealed class DocumentedPathTests : IDisposable
     [InlineData("package.sh", "no kind", 2, "package.sh file|tar|deb|rpm")]
     [InlineData("rolling-upgrade.sh", "no program", 2, "rolling-upgrade.sh OLD NEW")]
     [InlineData("three-nodes.sh", "a folder", 0, "--node-id 3 --data a folder/3")]
-    public async Task A_shell_script_gets_its_arguments_and_gives_its_exit_code_also_behind_a_link(
+    public async Task Shell_scripts_forward_arguments_and_exit_codes_even_through_a_symlink(
         string script, string argument, int exitCode, string output)
     {
         foreach (var path in (string[])[Checkout.PathOf("deploy", script), LinkTo(script)])
@@ -64,7 +64,7 @@ public sealed class DocumentedPathTests : IDisposable
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task The_script_for_Windows_gets_its_named_arguments_also_behind_a_link()
+    public async Task The_Windows_script_forwards_named_arguments_even_through_a_symlink()
     {
         // Windows permits links only to administrators.
         var script = OperatingSystem.IsWindows()

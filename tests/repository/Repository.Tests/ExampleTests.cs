@@ -15,14 +15,14 @@ public sealed partial class ExampleTests
 
     [Theory]
     [MemberData(nameof(Examples))]
-    public async Task Each_example_starts_a_node_that_takes_a_client(string file)
+    public async Task Each_example_configuration_starts_a_working_node(string file)
     {
         using var node = new NodeProcess().Start("--config", Path.Combine(Configurations, file));
         await ConfluentClient.AssertServesAsync(node.Address);
     }
 
     [Fact]
-    public async Task Kafkas_own_configuration_starts_a_node_that_names_what_it_does_not_act_on()
+    public async Task A_Kafka_configuration_starts_a_node_that_warns_about_ignored_settings()
     {
         using var node = new NodeProcess();
         var file = Path.Combine(node.Data, "server.properties");
@@ -70,7 +70,7 @@ public sealed partial class ExampleTests
     }
 
     [Fact]
-    public void The_unit_does_not_start_a_node_again_that_a_wrong_setting_ended()
+    public void The_systemd_unit_does_not_restart_after_a_configuration_error()
     {
         var (exitCode, _) = NodeProcess.RunToFailure("start", "--set", "num.partitions=many");
         Assert.Equal($"{exitCode}", UnitSetting("RestartPreventExitStatus"));

@@ -9,7 +9,7 @@ namespace Milena.Repository.Tests;
 [Collection(SharedReader.Collection)]
 public sealed class GuideTests(SharedReader shared)
 {
-    private static readonly Page Start = Page.Guide("start");
+    private static readonly Page GettingStartedPage = Page.Guide("start");
 
     /// <summary>The output assertion for each command of the guide's kcat tour, keyed by the command's comment.</summary>
     private static readonly Dictionary<string, Action<string>> Tour = new()
@@ -24,11 +24,11 @@ public sealed class GuideTests(SharedReader shared)
     };
 
     [Fact]
-    public void Each_example_of_the_first_steps_is_one_that_a_test_runs() =>
-        Assert.Equal(["bash", "bash", "sql", "bash"], Start.Blocks.Select(block => block.Language));
+    public void The_getting_started_page_has_no_untested_code_blocks() =>
+        Assert.Equal(["bash", "bash", "sql", "bash"], GettingStartedPage.Blocks.Select(block => block.Language));
 
     [Fact]
-    public void Beside_the_files_of_the_shop_the_tutorial_has_only_its_picture_and_its_requests() =>
+    public void The_tutorial_has_only_a_diagram_and_requests_besides_the_sample_files() =>
         Assert.Equal(
             ["text", "bash"],
             ShopSample.Tutorial.Blocks.ExceptBy(ShopSample.Files.Values, block => block.Text)
@@ -49,9 +49,9 @@ public sealed class GuideTests(SharedReader shared)
     public void The_command_line_finds_the_larger_order() => FindLargerOrder(shared.Reader);
 
     [SkippableFact]
-    public void Each_line_of_the_tour_prints_what_is_said_of_it()
+    public void Each_command_of_the_kcat_tour_prints_the_expected_output()
     {
-        Clients.Need("kcat", "apt-get install kcat");
+        Clients.Require("kcat", "apt-get install kcat");
         RunTour(shared.Reader.Node);
     }
 
@@ -61,7 +61,7 @@ public sealed class GuideTests(SharedReader shared)
     [SkippableFact]
     public void The_examples_of_connectors_bring_data_in_and_out()
     {
-        Clients.Need("sqlite3", "apt-get install sqlite3");
+        Clients.Require("sqlite3", "apt-get install sqlite3");
         const string Worker = """connect() { milena connect "$@" --worker http://127.0.0.1:8083; }""";
         string[] expected = ["""{"id":2,"title":"Ulysses","copies":5}""", "Dracula", "1|Alice", "running"];
         var blocks = Page.Guide("connect/README").Blocks.Select(
@@ -79,16 +79,16 @@ public sealed class GuideTests(SharedReader shared)
     {
         var page = Page.Guide("develop/share-groups");
         var reader = shared.Reader;
-        reader.Run(page.TheBlock("bash", "milena produce"));
-        var output = await CSharpProgram.RunAsync(page.TheBlock("csharp", Page.Address).At(reader.Node).Text);
+        reader.Run(page.GetSingleBlock("bash", "milena produce"));
+        var output = await CSharpProgram.RunAsync(page.GetSingleBlock("csharp", Page.Address).At(reader.Node).Text);
         Assert.Equal("resize a picture" + Environment.NewLine, output);
-        Assert.Matches(@"workers\s+share", reader.Run(page.TheBlock("bash", "milena group list")));
+        Assert.Matches(@"workers\s+share", reader.Run(page.GetSingleBlock("bash", "milena group list")));
     }
 
     [Fact]
     public void Each_command_for_troubleshooting_has_its_help()
     {
-        var commands = Page.Guide("operate/troubleshooting").Quotations.Select(text => text.Split(' '))
+        var commands = Page.Guide("operate/troubleshooting").InlineCode.Select(text => text.Split(' '))
             .Where(words => words is ["milena", _])
             .Select(words => words[1])
             .Where(word => !word.StartsWith('-'))
@@ -101,18 +101,18 @@ public sealed class GuideTests(SharedReader shared)
     }
 
     [Fact]
-    public void Each_file_that_is_named_is_there()
+    public void Each_path_mentioned_in_the_guides_exists()
     {
         string[] folders = ["src/", "tests/", "config/", "deploy/"];
         Page[] pages =
         [
             Page.Readme,
-            Start,
+            GettingStartedPage,
             Page.Guide("connect/README"),
             Page.Guide("operate/deploy"),
             Page.Guide("operate/migrate"),
         ];
-        var paths = pages.SelectMany(page => page.Quotations).Select(text => text.Split(' ')[0])
+        var paths = pages.SelectMany(page => page.InlineCode).Select(text => text.Split(' ')[0])
             .Where(text => folders.Any(folder => text.StartsWith(folder, StringComparison.Ordinal))).ToList();
         Assert.Contains("config/node.conf", paths);
         Assert.All(
@@ -122,14 +122,14 @@ public sealed class GuideTests(SharedReader shared)
 
     internal static void FindLargerOrder(ReaderOfGuide reader)
     {
-        var output = reader.Run(Start.TheBlock("bash", "milena produce")).ReplaceLineEndings("\n");
+        var output = reader.Run(GettingStartedPage.GetSingleBlock("bash", "milena produce")).ReplaceLineEndings("\n");
         Assert.EndsWith("{\"apples\": 7}\n", output, StringComparison.Ordinal);
         Assert.DoesNotContain("{\"apples\": 2}", output, StringComparison.Ordinal);
     }
 
     internal static void RunTour(NodeProcess node)
     {
-        var lines = Start.TheBlock("bash", "kcat -b").At(node).Lines.ToList();
+        var lines = GettingStartedPage.GetSingleBlock("bash", "kcat -b").At(node).Lines.ToList();
         Assert.Equal(Tour.Keys, lines.Select(line => line.Comment));
         foreach (var line in lines)
         {
@@ -142,11 +142,11 @@ public sealed class GuideTests(SharedReader shared)
 
     internal static void LoadAndQueryCrates(ReaderOfGuide reader)
     {
-        var load = Start.TheBlock("bash", "milena connect")
+        var load = GettingStartedPage.GetSingleBlock("bash", "milena connect")
             .With("connect apply", "connect apply --worker http://127.0.0.1:8083");
         Assert.Contains("""{"fruit":"apple","origin":"Poland","kg":25}""", reader.Run(load), StringComparison.Ordinal);
 
-        var output = reader.Run($"milena sql --output csv <<'END'\n{Start.TheBlock("sql", "crates").Text}END");
+        var output = reader.Run($"milena sql --output csv <<'END'\n{GettingStartedPage.GetSingleBlock("sql", "crates").Text}END");
         // A query's number depends on the statements that the node has run before.
         output = Regex.Replace(output, @"CSAS_HEAVY_CRATES_\d+", "CSAS_HEAVY_CRATES_N");
         string[] expected =

@@ -12,8 +12,8 @@ public sealed class GuidesOnDemoTests
     [SkippableFact]
     public void The_guides_for_connectors_SQL_and_resources_do_not_collide()
     {
-        Clients.Need("curl", "apt-get install curl");
-        Clients.Need("sqlite3", "apt-get install sqlite3");
+        Clients.Require("curl", "apt-get install curl");
+        Clients.Require("sqlite3", "apt-get install sqlite3");
         using var reader = new ReaderOfGuide(
             new CodeBlock("bash", $"milena demo --console-listen 127.0.0.1:{FreePorts.One()}"),
             "registry",
@@ -29,7 +29,7 @@ public sealed class GuidesOnDemoTests
 
         Assert.Contains(
             "customers-copy",
-            reader.Run(Page.Guide("connect/rest-api").TheBlock("bash", "curl")),
+            reader.Run(Page.Guide("connect/rest-api").GetSingleBlock("bash", "curl")),
             StringComparison.Ordinal);
 
         SqlGuideTests.Run(reader, SqlGuideTests.SqlOf("README"));
@@ -37,12 +37,12 @@ public sealed class GuidesOnDemoTests
         SqlGuideTests.Run(reader, SqlGuideTests.SqlOf("statements").With("/tmp/", $"{reader.Run("pwd").TrimEnd()}/"));
 
         var resources = Page.Guide("operate/resources");
-        reader.Run($"cat > payments.yaml <<'END'\n{resources.TheBlock("yaml", "payments_large").Text}END");
+        reader.Run($"cat > payments.yaml <<'END'\n{resources.GetSingleBlock("yaml", "payments_large").Text}END");
         Assert.Contains(
             "+ stream PAYMENTS_LARGE",
             reader.Run($"milena apply payments.yaml {reader.ServiceOptions}"),
             StringComparison.Ordinal);
-        var roundTrip = resources.TheBlock("bash", "milena export").Lines.Select(
+        var roundTrip = resources.GetSingleBlock("bash", "milena export").Lines.Select(
             line => $"{line.Command} {reader.ServiceOptions}");
         Assert.StartsWith("Nothing would change.", reader.Run(string.Join('\n', roundTrip)), StringComparison.Ordinal);
     }

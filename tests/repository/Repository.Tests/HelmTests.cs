@@ -25,7 +25,7 @@ public sealed class HelmTests
     [InlineData("would let everybody in", "http.enabled=true,ingress.hosts.console=console.example.com")]
     public void Values_that_cannot_work_are_refused(string reason, string values)
     {
-        DeploymentTools.Need("helm");
+        DeploymentTools.SkipIfMissing("helm");
         using var helm = new RunningProgram("helm", "template", "streams", Chart, "--set", values);
         Assert.Equal(1, helm.WaitForExit());
         Assert.Contains(reason, helm.Text, StringComparison.Ordinal);
@@ -34,7 +34,7 @@ public sealed class HelmTests
     [SkippableFact]
     public void Settings_reach_the_node_as_they_were_written_and_each_node_advertises_its_load_balancer()
     {
-        DeploymentTools.Need("helm");
+        DeploymentTools.SkipIfMissing("helm");
         var values = """
             settings: { log.segment.bytes: 1073741824, log.cleaner.min.cleanable.ratio: 0.25, ssl.key.password: "a$$b" }
             external: { type: LoadBalancer, host: "kafka-{n}.example.com", annotations: { name: "kafka-{n}" } }
@@ -54,7 +54,7 @@ public sealed class HelmTests
     [SkippableFact]
     public void Pods_have_what_the_restricted_policy_demands_and_keep_the_owner_of_existing_volumes()
     {
-        DeploymentTools.Need("helm");
+        DeploymentTools.SkipIfMissing("helm");
         var rendered = Clients.Run("helm", "{}"u8.ToArray(), ["template", "streams", Chart, "-f", "-"]);
         string[] expected =
         [
@@ -71,8 +71,8 @@ public sealed class HelmTests
     public void Kubernetes_accepts_every_kind_of_access_and_the_pods_serve_clients_at_their_node_ports()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts Kubernetes' API server and three nodes; PROFILE=nightly has it");
-        DeploymentTools.Need("helm", "kube-apiserver", "etcd");
-        Clients.Need("kcat", "apt-get install kcat");
+        DeploymentTools.SkipIfMissing("helm", "kube-apiserver", "etcd");
+        Clients.Require("kcat", "apt-get install kcat");
         using var host = new ContainerHost();
         StartApiServer(host);
         Install(host, "streams", "external: { type: NodePort }");
@@ -106,13 +106,13 @@ public sealed class HelmTests
 
         names.ForEach(name => host.Start(CreatePodSpec(host, name, pod)));
         var kcat = $"kcat -b {ContainerHost.Address}:30090";
-        host.Await($"{kcat} -L | grep ' 3 brokers'");
+        host.RunUntilSuccess($"{kcat} -L | grep ' 3 brokers'");
         var brokers = host.Run($"{kcat} -L");
         Assert.All(
             [1, 2, 3],
             id => Assert.Contains(
                 $"broker {id} at {ContainerHost.Address}:3009{id}", brokers, StringComparison.Ordinal));
-        host.Await($"echo hello | {kcat} -t probe -P");
+        host.RunUntilSuccess($"echo hello | {kcat} -t probe -P");
         Assert.Equal("hello\n", host.Run($"{kcat} -t probe -C -c 1 -q"));
 
         // The preStop hook runs in the pod's network. It returns as soon as the cluster can tolerate losing the node.
@@ -133,7 +133,7 @@ public sealed class HelmTests
             $"--advertise-address={ContainerHost.Address}", "--service-cluster-ip-range=10.98.0.0/24",
             "--service-account-issuer=test",
             "--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key");
-        host.Await($"{Api}/readyz; {Api}/api/v1/namespaces/default");
+        host.RunUntilSuccess($"{Api}/readyz; {Api}/api/v1/namespaces/default");
     }
 
     /// <remarks>The server applies the objects itself, and refuses unknown fields and wrong values.</remarks>

@@ -16,7 +16,7 @@ public sealed class ImageTests : IDisposable
     /// of this machine.
     /// </remarks>
     [SkippableFact]
-    public async Task It_takes_the_settings_of_Kafkas_image_and_says_what_is_waited_for()
+    public async Task The_image_accepts_Kafka_variables_and_logs_the_line_that_Testcontainers_waits_for()
     {
         Skip.If(OperatingSystem.IsWindows(), "The script is for bash.");
         var port = FreePorts.InARow(3);
@@ -45,7 +45,7 @@ public sealed class ImageTests : IDisposable
     }
 
     [SkippableFact]
-    public void Without_settings_clients_on_the_same_machine_reach_it_at_the_published_port()
+    public void By_default_the_image_advertises_localhost_9092()
     {
         Skip.If(OperatingSystem.IsWindows(), "The script is for bash.");
         using var node = Start(["--listen", $"127.0.0.1:{FreePorts.One()}"]);
@@ -56,7 +56,7 @@ public sealed class ImageTests : IDisposable
     [SkippableFact]
     public void A_container_takes_its_secrets_from_files_runs_as_the_images_user_and_keeps_its_cluster_in_its_volume()
     {
-        Clients.Need("kcat", "apt-get install kcat");
+        Clients.Require("kcat", "apt-get install kcat");
         using var host = new ContainerHost();
         host.Run("""
             mkdir secrets && cd secrets && echo 'sesame, open' >password
@@ -124,7 +124,7 @@ public sealed class ImageTests : IDisposable
     [Theory]
     [InlineData("milena.cluster-id", "a/b")]
     [InlineData("milena.loggers", "Milena.Node=LOUD")]
-    public void A_wrong_cluster_id_or_level_of_a_logger_ends_the_start(string setting, string value)
+    public void An_invalid_cluster_id_or_log_level_fails_startup(string setting, string value)
     {
         var (code, error) = NodeProcess.RunToFailure("--set", $"{setting}={value}");
         Assert.Equal(2, code);
@@ -132,7 +132,7 @@ public sealed class ImageTests : IDisposable
     }
 
     [SkippableFact]
-    public void Initial_voters_with_different_cluster_ids_found_no_cluster()
+    public void Initial_voters_with_different_cluster_ids_do_not_form_a_cluster()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts two nodes; PROFILE=nightly has it");
         using var host = new ContainerHost();

@@ -15,7 +15,7 @@ public sealed partial class LogTests
     private const string Topic = "kept";
 
     [Fact]
-    public void A_start_and_a_stop_warn_of_nothing_though_clients_are_connected()
+    public void A_clean_start_and_stop_log_no_warnings_even_with_connected_clients()
     {
         using var node = new NodeProcess().Start();
         using var client = new WireClient("127.0.0.1", node.Port);
@@ -29,7 +29,7 @@ public sealed partial class LogTests
     }
 
     [Fact]
-    public void A_start_after_a_kill_says_that_the_partitions_are_checked_and_what_came_of_it()
+    public void A_start_after_a_kill_logs_the_result_of_partition_recovery()
     {
         using var node = new NodeProcess().Start();
         using (var client = new WireClient("127.0.0.1", node.Port))
@@ -44,7 +44,7 @@ public sealed partial class LogTests
     }
 
     [SkippableFact]
-    public void As_JSON_each_line_is_an_object_whatever_the_names_in_it()
+    public void JSON_log_lines_stay_valid_when_values_contain_special_characters()
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows has no such names.");
         var parent = Directory.CreateTempSubdirectory("milena-named-");

@@ -8,10 +8,10 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class LoopbackTests : IDisposable
 {
-    private const int Akka = 4053;
-    private const int Metrics = 9404;
+    private const int AkkaPort = 4053;
+    private const int MetricsPort = 9404;
 
-    private static readonly int[] HttpPorts = [8081, 8082, 8083, 8088, 9021, Metrics];
+    private static readonly int[] HttpPorts = [8081, 8082, 8083, 8088, 9021, MetricsPort];
     private static readonly int[] Ports = [9092, 4054, 5432, .. HttpPorts];
 
     private readonly NodeProcess _node = new();
@@ -33,12 +33,12 @@ public sealed class LoopbackTests : IDisposable
         _node.Variables.Clear();
         _node.StartCommand(
         [
-            "unshare", .. unshareArguments, "milena", "start", "--data", _node.Data, "--metrics-listen", $"localhost:{Metrics}",
+            "unshare", .. unshareArguments, "milena", "start", "--data", _node.Data, "--metrics-listen", $"localhost:{MetricsPort}",
         ]);
 
         string[] hosts = hasIPv6 ? ["127.0.0.1", "[::1]"] : ["127.0.0.1"];
         var expected = hosts.SelectMany(_ => Ports, (host, port) => $"{host}:{port}")
-            .Append($"127.0.0.1:{Akka}")
+            .Append($"127.0.0.1:{AkkaPort}")
             .ToHashSet();
         Wait.Until(
             () => expected.SetEquals(ListBoundAddresses()),
@@ -52,17 +52,17 @@ public sealed class LoopbackTests : IDisposable
         }
     }
 
-    private string RunBesideNode(string script) =>
+    private string RunInNodeNamespace(string script) =>
         ExternalProgram.Run(
             "nsenter", "--target", $"{_node.ProcessId}", "--user", "--net", "--preserve-credentials", "bash", "-c",
             script).Output;
 
-    private IEnumerable<string> ListBoundAddresses() => RunBesideNode("ss --listening --tcp --numeric --no-header")
+    private IEnumerable<string> ListBoundAddresses() => RunInNodeNamespace("ss --listening --tcp --numeric --no-header")
         .Split('\n', StringSplitOptions.RemoveEmptyEntries)
         .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[3])
         .Select(address => address.Replace("[::ffff:127.0.0.1]", "127.0.0.1", StringComparison.Ordinal));
 
     private string Exchange(string host, int port, string request, int responseBytes) =>
-        RunBesideNode(
+        RunInNodeNamespace(
             $"exec 3<>/dev/tcp/{host.Trim('[', ']')}/{port} && printf '{request}' >&3 && head -c {responseBytes} <&3");
 }

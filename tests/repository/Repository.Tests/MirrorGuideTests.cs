@@ -26,7 +26,7 @@ public sealed class MirrorGuideTests
     };
 
     [SkippableFact]
-    public void A_move_goes_there_and_back_and_a_second_site_takes_over()
+    public void The_migration_failback_and_failover_guides_work_in_sequence()
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts Kafka, and its tools twenty times.");
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");

@@ -19,9 +19,9 @@ public sealed partial class MonitoringTests : IDisposable
     private Process? _prometheus;
 
     [SkippableFact]
-    public async Task Every_expression_has_metrics_of_a_node_and_is_evaluated()
+    public async Task Every_alert_and_dashboard_expression_is_valid_and_uses_existing_metrics()
     {
-        Clients.Need("prometheus", "apt-get install --no-install-recommends prometheus");
+        Clients.Require("prometheus", "apt-get install --no-install-recommends prometheus");
         using var node = new NodeProcess();
         var metrics = FreePorts.One();
         node.Start(["--metrics-listen", $"127.0.0.1:{metrics}", .. NodeProcess.SmallCoordinators]);

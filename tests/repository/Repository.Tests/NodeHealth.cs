@@ -8,7 +8,7 @@ internal static class NodeHealth
 {
     /// <summary>Polls until the node is ready to serve clients.</summary>
     /// <param name="port">The node's <c>--metrics-listen</c> port on loopback.</param>
-    public static async Task ReadyAsync(int port)
+    public static async Task WaitUntilReadyAsync(int port)
     {
         using var client = new HttpClient();
         await Wait.UntilAsync(IsReadyAsync);

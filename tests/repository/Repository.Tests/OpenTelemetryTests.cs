@@ -13,7 +13,7 @@ public sealed class OpenTelemetryTests
     private readonly TestSignal _arrived = new();
 
     [SkippableFact]
-    public async Task Metrics_traces_and_logs_arrive_where_the_standard_variables_say()
+    public async Task Metrics_traces_and_logs_are_exported_as_configured_by_the_OTEL_variables()
     {
         Skip.If(OperatingSystem.IsWindows(), "The variables are set with env.");
         await using var collector = await MockHttpServer.StartAsync(CollectAsync);

@@ -17,16 +17,16 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
     private static readonly Page Tiered = Page.Guide("operate/tiered-storage");
 
     [SkippableFact]
-    public async Task A_node_with_a_bucket_takes_tiered_topics_and_the_S3_example_writes_records_with_text_keys()
+    public async Task The_S3_tiered_storage_and_S3_sink_examples_work()
     {
-        Clients.Need("curl", "apt-get install curl");
+        Clients.Require("curl", "apt-get install curl");
         using var bucket = await store.CreateBucketAsync();
-        using var reader = new ReaderOfGuide(Tiered.TheBlock("bash", "s3://").With("=...", $"={ObjectServer.Key}")
+        using var reader = new ReaderOfGuide(Tiered.GetSingleBlock("bash", "s3://").With("=...", $"={ObjectServer.Key}")
             .With("s3://bucket", $"s3://{bucket.Name}").With("http://127.0.0.1:9000", bucket.Url), "connect");
-        reader.Run(Tiered.TheBlock("bash", "milena topic create").With("invoices-archive", "orders"));
+        reader.Run(Tiered.GetSingleBlock("bash", "milena topic create").With("invoices-archive", "orders"));
         reader.Run("""seq 1000 | sed 's/.*/customer-&|{"id": &}/' | milena produce orders --separator '|'""");
 
-        var example = Page.Guide("connect/s3").TheBlock("json", "S3SinkConnector").With("shipments", "orders")
+        var example = Page.Guide("connect/s3").GetSingleBlock("json", "S3SinkConnector").With("shipments", "orders")
             .With("\"...\"", $"\"{ObjectServer.Key}\"")
             .With("\"s3.bucket.name\": \"lake\"", $"\"s3.bucket.name\": \"{bucket.Name}\"")
             .With("http://minio:9000", bucket.Url);
@@ -51,18 +51,18 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
     }
 
     [SkippableFact]
-    public void A_node_with_a_folder_takes_tiered_topics_and_the_other_commands_of_the_guides()
+    public void The_folder_tiered_storage_configuration_upgrade_and_security_examples_work()
     {
         var folder = Directory.CreateTempSubdirectory("milena-tier-");
         try
         {
             using var reader =
-                new ReaderOfGuide(Tiered.TheBlock("bash", "file://").With("/tmp/", $"{folder.FullName}/"));
-            reader.Run(Tiered.TheBlock("bash", "milena topic create"));
-            reader.Run(Page.Guide("operate/configuration").TheBlock("bash", "milena config set group"));
+                new ReaderOfGuide(Tiered.GetSingleBlock("bash", "file://").With("/tmp/", $"{folder.FullName}/"));
+            reader.Run(Tiered.GetSingleBlock("bash", "milena topic create"));
+            reader.Run(Page.Guide("operate/configuration").GetSingleBlock("bash", "milena config set group"));
             Assert.Matches(@"session\.timeout\.ms\s+50000", reader.Run("milena config describe group readers"));
-            reader.Run(Page.Guide("operate/upgrade").TheBlock("bash", "milena cluster upgrade"));
-            reader.Run(Page.Guide("operate/security").TheBlock("", "secure init"));
+            reader.Run(Page.Guide("operate/upgrade").GetSingleBlock("bash", "milena cluster upgrade"));
+            reader.Run(Page.Guide("operate/security").GetSingleBlock("", "secure init"));
             Assert.Contains("node-3.pem", reader.Run("ls secured"), StringComparison.Ordinal);
         }
         finally
@@ -72,40 +72,40 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
     }
 
     [SkippableFact]
-    public void The_settings_for_ACLs_turn_them_on_and_the_commands_grant_what_a_consumer_needs()
+    public void The_ACL_quota_and_role_examples_work()
     {
         var page = Page.Guide("operate/acls");
         // The test's node has no authentication, so its administrator is the anonymous user.
-        var settings = page.TheBlock("properties", "authorizer")
+        var settings = page.GetSingleBlock("properties", "authorizer")
             .With("User:admin", "User:ANONYMOUS")
             .Lines.Select(line => $"--set '{line.Command}'");
         using var reader = new ReaderOfGuide(new CodeBlock("bash", $"milena start {string.Join(' ', settings)}"));
         reader.Run("touch client.properties");
-        Assert.Contains("User:alice", reader.Run(page.TheBlock("bash", "milena acl allow")), StringComparison.Ordinal);
-        reader.Run(page.TheBlock("bash", "milena acl why"));
-        reader.Run(page.TheBlock("bash", "milena quota set"));
+        Assert.Contains("User:alice", reader.Run(page.GetSingleBlock("bash", "milena acl allow")), StringComparison.Ordinal);
+        reader.Run(page.GetSingleBlock("bash", "milena acl why"));
+        reader.Run(page.GetSingleBlock("bash", "milena quota set"));
         Assert.Matches(
             @"Group:sales\s+DeveloperRead",
-            reader.Run(Page.Guide("operate/roles").TheBlock("bash", "milena role grant")));
+            reader.Run(Page.Guide("operate/roles").GetSingleBlock("bash", "milena role grant")));
     }
 
     [SkippableFact]
-    public void A_running_node_opens_a_listener_starts_the_balancer_and_lists_its_largest_partition_last()
+    public void The_dynamic_listener_balancer_and_partition_size_examples_work()
     {
-        Clients.Need("curl", "apt-get install curl");
+        Clients.Require("curl", "apt-get install curl");
         var metrics = $"127.0.0.1:{FreePorts.One()}";
         var added = $"127.0.0.1:{FreePorts.One()}";
         using var reader = new ReaderOfGuide(new CodeBlock("bash", $"milena start --metrics-listen {metrics}"));
 
-        reader.Run(Page.Guide("operate/configuration").TheBlock("bash", "listeners=").With("127.0.0.1:9094", added));
+        reader.Run(Page.Guide("operate/configuration").GetSingleBlock("bash", "listeners=").With("127.0.0.1:9094", added));
         Assert.Contains(
             $"APPS://{added}", reader.Run("milena config describe broker 1 --output json"), StringComparison.Ordinal);
-        reader.Run(Page.Guide("operate/scaling").TheBlock("bash", "milena.balancer.enable"));
+        reader.Run(Page.Guide("operate/scaling").GetSingleBlock("bash", "milena.balancer.enable"));
 
         reader.Run("milena topic create invoices; milena topic create payments");
         reader.Run("seq 1000 | milena produce invoices; seq 10 | milena produce payments");
         var sizes = reader.Run(
-            Page.Guide("operate/storage").TheBlock("bash", "kafka_log_log_size").With("127.0.0.1:9404", metrics));
+            Page.Guide("operate/storage").GetSingleBlock("bash", "kafka_log_log_size").With("127.0.0.1:9404", metrics));
         Assert.Contains("topic=\"invoices\"", sizes.TrimEnd().Split('\n')[^1], StringComparison.Ordinal);
     }
 
@@ -118,11 +118,11 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         reader.Run($"milena topic create invoices; milena produce invoices --key alice --value '{Invoice}'");
 
         reader.Run(
-            Page.Guide("operate/backup").TheBlock("bash", "milena backup").With("other:9092", other.Node.Address));
+            Page.Guide("operate/backup").GetSingleBlock("bash", "milena backup").With("other:9092", other.Node.Address));
 
         // The record's timestamp is the current time, which may precede the guide's date, so use an earlier date.
         Assert.All(
-            Page.Guide("operate/records").TheBlock("sql", "total").With("2026-12-24", "2020-12-24").Lines, condition =>
+            Page.Guide("operate/records").GetSingleBlock("sql", "total").With("2026-12-24", "2020-12-24").Lines, condition =>
                 Assert.Equal(
                     $"{Invoice}\n",
                     other.Run(
@@ -130,15 +130,15 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
     }
 
     [SkippableFact]
-    public void The_steps_of_a_migration_bring_records_from_a_node_with_alerts_to_one_with_exactly_once()
+    public void The_alert_exactly_once_and_migration_by_backup_examples_work()
     {
         using var receiver = new TcpListener(IPAddress.Loopback, 0);
         receiver.Start();
-        using var source = new ReaderOfGuide(Page.Guide("operate/alerts").TheBlock("bash", "WEBHOOK")
+        using var source = new ReaderOfGuide(Page.Guide("operate/alerts").GetSingleBlock("bash", "WEBHOOK")
             .With("https://hooks.example.com", $"http://{receiver.LocalEndpoint}"));
-        using var target = new ReaderOfGuide(Page.Guide("connect/delivery").TheBlock("bash", "exactly.once"), "connect");
+        using var target = new ReaderOfGuide(Page.Guide("connect/delivery").GetSingleBlock("bash", "exactly.once"), "connect");
         source.Run("milena topic create orders; milena produce orders --key alice --value '2 apples'");
-        var steps = Page.Guide("operate/migrate").Quotations.Where(
+        var steps = Page.Guide("operate/migrate").InlineCode.Where(
             text => text.Contains(" /backups/", StringComparison.Ordinal));
         source.Run(new CodeBlock("bash", string.Join('\n', steps))
             .With("/backups/", "").With("kafka:9092", source.Node.Address).With("milena:9092", target.Node.Address));

@@ -14,7 +14,7 @@ public sealed class PackageDependencyTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task The_package_for_tests_needs_exact_versions_and_no_database_that_the_program_lacks()
+    public async Task The_Testing_package_pins_exact_versions_and_has_no_optional_database_drivers()
     {
         var packed = await BuildScript.StartAsync(
             "dotnet", "pack", Checkout.InProject("Testing"), "-c", Checkout.Configuration, "--no-build",

@@ -22,7 +22,7 @@ public sealed class PackagePageTests
         global using Microsoft.Extensions.Hosting;
         """;
 
-    private static readonly ConcurrentDictionary<string, MetadataReference> Loaded = new();
+    private static readonly ConcurrentDictionary<string, MetadataReference> ReferenceCache = new();
 
     /// <remarks>The example of <c>Schemas.Build</c> needs generated code, and has a test of its own.</remarks>
     public static TheoryData<string> Projects =>
@@ -41,7 +41,7 @@ public sealed class PackagePageTests
                 : [project]));
 
     [Fact]
-    public void The_example_of_schemas_in_the_build_compiles_with_the_record_of_its_schema()
+    public void The_Schemas_Build_example_compiles_with_its_generated_code()
     {
         var page = Page.OfPackage("Schemas.Build");
         var folder = Directory.CreateTempSubdirectory("milena-page-").FullName;
@@ -50,12 +50,12 @@ public sealed class PackagePageTests
             var schema = Path.Combine(folder, "Basket.avsc");
             var list = Path.Combine(folder, "list");
             var code = Path.Combine(folder, "code.cs");
-            File.WriteAllText(schema, page.TheBlock("json", "Basket").Text);
+            File.WriteAllText(schema, page.GetSingleBlock("json", "Basket").Text);
             File.WriteAllText(list, $"{schema}\t\tNONE\ttrue");
             var tool = Checkout.InProject(
                 "Schemas.Build", "bin", Checkout.Configuration, "net10.0", "Milena.Schemas.Build.dll");
             Assert.Equal("", Clients.Run("dotnet", null, [tool, folder, list, "check", code]));
-            Compile(page.TheBlock("csharp", "Basket").Text + File.ReadAllText(code), "Schemas.Serdes");
+            Compile(page.GetSingleBlock("csharp", "Basket").Text + File.ReadAllText(code), "Schemas.Serdes");
         }
         finally
         {
@@ -64,10 +64,10 @@ public sealed class PackagePageTests
     }
 
     [Fact]
-    public void The_calls_in_the_table_of_streams_compile_behind_its_first_example()
+    public void Inline_calls_on_the_Streams_page_compile_when_appended_to_its_first_example()
     {
         var page = Page.OfPackage("Streams");
-        var calls = page.Quotations
+        var calls = page.InlineCode
             .Where(
                 text => text.Contains('(')
                     && !text.Contains('…')
@@ -78,7 +78,7 @@ public sealed class PackagePageTests
             {string.Concat(calls.Select(call => $"{call};\n"))}
             record Basket
             """;
-        var program = page.TheBlock("csharp", "record Basket").With("record Basket", added).Text;
+        var program = page.GetSingleBlock("csharp", "record Basket").With("record Basket", added).Text;
         Compile($"using Milena.Schemas.Serdes;\n{program}", "Streams", "Schemas.Serdes");
     }
 
@@ -93,7 +93,7 @@ public sealed class PackagePageTests
         Compile("_ = new Microsoft.Extensions.DependencyInjection.ServiceCollection();", project);
 
     [Fact]
-    public void No_project_has_a_public_type_that_could_clash_with_an_application_s_own() => Assert.Empty(
+    public void No_project_declares_a_public_type_in_the_global_namespace() => Assert.Empty(
         Compile("", "Testing").GlobalNamespace.GetTypeMembers()
             .Where(type => type.DeclaredAccessibility == Accessibility.Public).Select(type => type.Name));
 
@@ -117,7 +117,7 @@ public sealed class PackagePageTests
         var compilation = CSharpCompilation.Create(
             "example",
             [CSharpSyntaxTree.ParseText(usings), tree],
-            files.Select(file => Loaded.GetOrAdd(file, path => MetadataReference.CreateFromFile(path))),
+            files.Select(file => ReferenceCache.GetOrAdd(file, path => MetadataReference.CreateFromFile(path))),
             new CSharpCompilationOptions(outputKind, nullableContextOptions: NullableContextOptions.Enable));
         var errors = compilation.GetDiagnostics()
             .Where(problem => problem.Severity == DiagnosticSeverity.Error)

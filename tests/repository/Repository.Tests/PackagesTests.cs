@@ -40,8 +40,8 @@ public sealed partial class PackagesTests : IDisposable
     public async Task The_packages_work_as_their_pages_say()
     {
         Skip.IfNot(TestProfile.IsNightly, "it packs all packages and builds with them; PROFILE=nightly has it");
-        Clients.Need("bash", "the guide's lines are bash");
-        Clients.Need("curl", "apt-get install curl");
+        Clients.Require("bash", "the guide's lines are bash");
+        Clients.Require("curl", "apt-get install curl");
         var packages = Path.Combine(_folder, "packages");
         // The tests' own build is packed: building again would replace files that other tests are running.
         await RunAsync("dotnet", "pack", Checkout.Root, "-c", Checkout.Configuration, "--no-build", "-o", packages);
@@ -93,7 +93,7 @@ public sealed partial class PackagesTests : IDisposable
             </configuration>
             """);
         var addSource = Assert.Single(
-            Page.Guide("start").Quotations,
+            Page.Guide("start").InlineCode,
             text => text.StartsWith("dotnet nuget add source", StringComparison.Ordinal));
         await RunAsync(
             "dotnet", [.. addSource.Split(' ')[1..].Select(word => word == "\"$PWD/out/packages\"" ? packages : word),
@@ -128,12 +128,12 @@ public sealed partial class PackagesTests : IDisposable
         ShopSample.CopyTo(_folder);
         await RunAsync("dotnet", "restore", "Shop.Tests");
         var release = Assert.Single(
-            ShopSample.Tutorial.Quotations, text => text.Contains("ReleaseSchemas", StringComparison.Ordinal));
+            ShopSample.Tutorial.InlineCode, text => text.Contains("ReleaseSchemas", StringComparison.Ordinal));
         await RunAsync("dotnet", [.. release.Split(' ')[1..], "--no-restore"]);
         var tested = await RunAsync("dotnet", "test", "Shop.Tests", "--no-restore");
         Assert.Matches(@"Failed: +0, Passed: +[1-9]", tested);
         Assert.DoesNotMatch("warning (CS|MILENA|MSB)", tested);
-        await ShopSample.UseAsync(Path.Combine(_folder, "Shop"), cluster, registry);
+        await ShopSample.RunTutorialRequestsAsync(Path.Combine(_folder, "Shop"), cluster, registry);
 
         var order = Path.Combine(_folder, "Shop", "Schemas", "Order.avsc");
         await File.WriteAllTextAsync(

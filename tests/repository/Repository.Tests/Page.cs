@@ -53,7 +53,7 @@ public sealed partial class Page
                 .Matches(text)
                 .Select(match => new CodeBlock(match.Groups["language"].Value, match.Groups["text"].Value)),
         ];
-        Quotations = [.. Quotation().Matches(Block().Replace(text, "")).Select(match => match.Groups["text"].Value)];
+        InlineCode = [.. Quotation().Matches(Block().Replace(text, "")).Select(match => match.Groups["text"].Value)];
     }
 
     public static Page Readme { get; } = new("README.md");
@@ -61,7 +61,7 @@ public sealed partial class Page
     public IReadOnlyList<CodeBlock> Blocks { get; }
 
     /// <summary>The contents of the inline code spans outside fenced blocks.</summary>
-    public IReadOnlyList<string> Quotations { get; }
+    public IReadOnlyList<string> InlineCode { get; }
 
     /// <summary>A page of the folder <c>docs</c>.</summary>
     public static Page Guide(string name) => new($"docs/{name}.md");
@@ -69,7 +69,7 @@ public sealed partial class Page
     public static Page OfPackage(string project) => new(Checkout.InProject(project, "Package.md"));
 
     /// <summary>The one block that holds <paramref name="mark"/>.</summary>
-    public CodeBlock TheBlock(string language, string mark) =>
+    public CodeBlock GetSingleBlock(string language, string mark) =>
         Assert.Single(
             Blocks, block => block.Language == language && block.Text.Contains(mark, StringComparison.Ordinal));
 

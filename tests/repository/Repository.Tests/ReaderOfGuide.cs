@@ -28,7 +28,7 @@ internal sealed class ReaderOfGuide : IDisposable
     /// <param name="program">The <c>milena</c> executable for the node and the commands.</param>
     public ReaderOfGuide(string program, CodeBlock? start, string[] services)
     {
-        Clients.Need("bash", "the page's lines are bash");
+        Clients.Require("bash", "the page's lines are bash");
         // The script's arguments are the program, the word start, and the test's options.
         var script = $$"""
             own=("${@:2}")

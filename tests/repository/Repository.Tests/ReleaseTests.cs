@@ -51,7 +51,7 @@ public sealed class ReleaseTests : IDisposable
         Skip.IfNot(
             OperatingSystem.IsLinux() && (TestProfile.IsNightly || prebuiltFolder is not null),
             "it builds everything again; PROFILE=nightly has it");
-        Clients.Need("rpmbuild", "apt-get install rpm");
+        Clients.Require("rpmbuild", "apt-get install rpm");
         var release = prebuiltFolder ?? Build();
 
         var files = Directory.GetFiles(release).Select(file => Path.GetFileName(file)).Except(["SHA256SUMS"]);

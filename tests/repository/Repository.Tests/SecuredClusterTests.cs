@@ -22,7 +22,7 @@ public sealed class SecuredClusterTests : IDisposable
     }
 
     [Fact]
-    public async Task The_administrator_logs_in_at_a_cluster_of_three_and_at_its_services_and_others_do_not()
+    public async Task A_secured_cluster_and_its_services_accept_the_administrator_and_reject_a_wrong_password()
     {
         await RunSuccessfullyAsync("secure", "init", _folder);
         // Six consecutive ports: the three brokers, then the registry, Connect and SQL.

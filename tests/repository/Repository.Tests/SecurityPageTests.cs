@@ -16,8 +16,8 @@ public sealed partial class SecurityPageTests : IDisposable
     public async Task The_commands_start_a_node_with_tls_and_let_its_user_log_in()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "the page's lines are for the openssl and the shell tools of Linux");
-        Clients.Need("openssl", "apt-get install openssl");
-        Clients.Need("bash", "the page's lines are bash");
+        Clients.Require("openssl", "apt-get install openssl");
+        Clients.Require("bash", "the page's lines are bash");
         var page = await File.ReadAllTextAsync(Checkout.PathOf("docs/operate/security.md"));
         var blocks = BashBlock()
             .Matches(page.ReplaceLineEndings("\n"))

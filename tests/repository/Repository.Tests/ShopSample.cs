@@ -29,7 +29,7 @@ internal static class ShopSample
     }
 
     /// <summary>Starts the built shop, and sends it the guide's requests. Each is repeated until its response has the text of its comment.</summary>
-    public static async Task UseAsync(string project, string cluster, string registry)
+    public static async Task RunTutorialRequestsAsync(string project, string cluster, string registry)
     {
         var address = $"127.0.0.1:{FreePorts.One()}";
         string[] arguments =
@@ -55,7 +55,7 @@ internal static class ShopSample
     /// <returns>A description of the first failure, or null if all responses were as expected.</returns>
     private static async Task<string?> SendRequestsAsync(string address, Process shop)
     {
-        var requests = Tutorial.TheBlock("bash", "localhost:5000").With("localhost:5000", address).Lines.ToList();
+        var requests = Tutorial.GetSingleBlock("bash", "localhost:5000").With("localhost:5000", address).Lines.ToList();
         // The last request is the health check. Send it first as well, to wait until the shop has started.
         foreach (var (command, expected) in requests.Prepend(requests[^1]))
         {

@@ -43,16 +43,16 @@ public sealed class SqlGuideTests(SharedReader shared)
     }
 
     [SkippableFact]
-    public void The_HTTP_example_lists_the_stream_of_the_processing_log_which_the_query_reads()
+    public void The_processing_log_examples_work_over_SQL_and_HTTP()
     {
-        Clients.Need("curl", "apt-get install curl");
+        Clients.Require("curl", "apt-get install curl");
         var page = Page.Guide("sql/server");
-        using var reader = new ReaderOfGuide(page.TheBlock("bash", "ksql.logging.processing"), "sql");
+        using var reader = new ReaderOfGuide(page.GetSingleBlock("bash", "ksql.logging.processing"), "sql");
 
         Assert.Equal(["LOGGER,ERRORMESSAGE,CAUSE"], Run(reader, SqlOf("server")));
         Assert.Contains(
             "KSQL_PROCESSING_LOG",
-            reader.Run(page.TheBlock("bash", "curl").With("127.0.0.1:8088", reader.SqlAddress)),
+            reader.Run(page.GetSingleBlock("bash", "curl").With("127.0.0.1:8088", reader.SqlAddress)),
             StringComparison.Ordinal);
     }
 

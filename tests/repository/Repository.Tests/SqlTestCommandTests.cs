@@ -8,7 +8,7 @@ namespace Milena.Repository.Tests;
 public sealed class SqlTestCommandTests
 {
     [Fact]
-    public void The_example_of_its_page_gives_a_response_for_its_line()
+    public void The_documented_test_case_returns_the_expected_rows()
     {
         var page = File.ReadAllText(Checkout.PathOf("docs/sql/testing.md")).ReplaceLineEndings("\n");
         var cases = page.Split("<<'CASES'\n")[1].Split("CASES\n")[0];
@@ -19,11 +19,11 @@ public sealed class SqlTestCommandTests
     }
 
     [Fact]
-    public void The_assertions_of_its_page_hold_for_the_statements_of_the_example()
+    public void The_documented_assertions_pass_for_the_documented_test_case()
     {
         var page = Page.Guide("sql/testing");
-        var assertions = page.TheBlock("sql", "ASSERT").Lines.Select(line => JsonSerializer.Serialize(line.Command));
-        var example = page.TheBlock("bash", "CASES")
+        var assertions = page.GetSingleBlock("sql", "ASSERT").Lines.Select(line => JsonSerializer.Serialize(line.Command));
+        var example = page.GetSingleBlock("bash", "CASES")
             .With("], \"topics\"", $", {string.Join(", ", assertions)}], \"topics\"")
             .Text.Split('\n')[1];
         using var response = JsonDocument.Parse(

@@ -46,7 +46,7 @@ public sealed class StartScriptTests : IDisposable
         Voters,
         "KAFKA_CONTROLLER_LISTENER_NAMES=C",
         "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT, C:SSL")]
-    public void What_cannot_work_ends_the_start_with_a_reason(string reason, params string[] variables)
+    public void Invalid_or_unsupported_variables_fail_startup_with_a_reason(string reason, params string[] variables)
     {
         var (code, output) = Run(variables);
         Assert.Equal(2, code);
@@ -54,7 +54,7 @@ public sealed class StartScriptTests : IDisposable
     }
 
     [SkippableFact]
-    public void The_sections_for_brokers_in_a_login_file_become_settings_with_their_passwords_unchanged()
+    public void KafkaServer_sections_of_a_JAAS_file_become_settings_with_passwords_unchanged()
     {
         const string Password = """ "a;  b}\"//c/*$d{" """;
         var file = Path.Combine(_folder.FullName, "jaas.conf");

@@ -92,7 +92,7 @@ public sealed class SystemPackageTests : IDisposable
         using var node = new NodeProcess(DataFolder) { Executable = Path.Combine(first, "milena") };
         node.Start("--metrics-listen", $"127.0.0.1:{FreePorts.One()}");
         var block = Page.Guide("operate/upgrade")
-            .TheBlock("bash", "tar -xzf")
+            .GetSingleBlock("bash", "tar -xzf")
             .With("/opt/", $"{_folder}/")
             .With("milena-*.tar.gz", archive);
         await UpgradeAsync(block.Text, runsFrom: Path.Combine(_folder, "milena-2"));
@@ -106,7 +106,7 @@ public sealed class SystemPackageTests : IDisposable
         Skip.IfNot(
             OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess,
             "Only root may install packages, also into a folder.");
-        Clients.Need("rpmbuild", "apt-get install rpm");
+        Clients.Require("rpmbuild", "apt-get install rpm");
         var root = Path.Combine(_folder, "root");
         // rpm runs package scripts inside the root folder, so that folder needs a shell.
         await RunAsync(
@@ -142,12 +142,12 @@ public sealed class SystemPackageTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task One_file_serves_the_console_and_runs_native_libraries_plug_ins_and_functions_for_SQL()
+    public async Task The_single_file_build_supports_the_console_native_libraries_plugins_and_SQL_functions()
     {
         Skip.IfNot(
             TestProfile.IsNightly && OperatingSystem.IsLinux(),
             "publishing takes a minute; PROFILE=nightly has it on Linux");
-        Clients.Need("sqlite3", "apt-get install sqlite3");
+        Clients.Require("sqlite3", "apt-get install sqlite3");
         string[] pack =
             [
                 Checkout.PathOf("deploy/packaging/package.sh"),
@@ -159,11 +159,11 @@ public sealed class SystemPackageTests : IDisposable
             ];
         var program = (await RunAsync("bash", pack)).Trim();
         Compile(
-            Page.OfPackage("Connect.Api").TheBlock("csharp", "class GreetingSource").Text,
+            Page.OfPackage("Connect.Api").GetSingleBlock("csharp", "class GreetingSource").Text,
             "plugins/greetings/Shop.Greetings.dll");
         // A package for an older framework may ship this assembly. The node must load its own, not this empty one.
         Compile("", "plugins/greetings/System.Collections.dll");
-        Compile(Page.OfPackage("Sql.Api").TheBlock("csharp", "INITIALS").Text, "ext/Shop.Functions.dll");
+        Compile(Page.OfPackage("Sql.Api").GetSingleBlock("csharp", "INITIALS").Text, "ext/Shop.Functions.dll");
         await RunAsync(
             "sqlite3",
             $"{_folder}/shop.db",

@@ -10,21 +10,21 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class ThreeNodesTests : IDisposable
 {
-    private const int Ports = 41;
+    private const int PortCount = 41;
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-three-");
 
     [SkippableFact]
-    public async Task The_script_starts_three_nodes_that_hold_three_copies_and_stops_them()
+    public async Task The_script_starts_and_stops_a_cluster_with_replication_factor_3()
     {
         Skip.If(OperatingSystem.IsWindows(), "The script is for a POSIX shell.");
-        var port = FreePorts.InARow(Ports);
+        var port = FreePorts.InARow(PortCount);
         using var script = Start(port);
         script.AwaitOutput(() => script.Output.Split("Kafka clients").Length > 3, "three greetings");
         AssertCreatesThreeCopies(port);
 
         // The second node serves health checks at port + 5, and the registry at port + 26.
-        await NodeHealth.ReadyAsync(port + 5);
+        await NodeHealth.WaitUntilReadyAsync(port + 5);
         using var client = new HttpClient { Timeout = Wait.Timeout };
         await WaitForResponseAsync("[]", () => client.GetAsync(new Uri($"http://127.0.0.1:{port + 26}/subjects")));
         await WaitForResponseAsync(
@@ -37,10 +37,10 @@ public sealed class ThreeNodesTests : IDisposable
     }
 
     [SkippableFact]
-    public void The_script_ends_with_the_reason_where_a_port_is_taken()
+    public void The_script_fails_with_an_explanation_if_a_port_is_in_use()
     {
         Skip.If(OperatingSystem.IsWindows(), "The script is for a POSIX shell.");
-        var port = FreePorts.InARow(Ports);
+        var port = FreePorts.InARow(PortCount);
         // The second node's cluster port.
         using var listener = new TcpListener(IPAddress.Loopback, port + 12);
         listener.Start();

@@ -25,7 +25,7 @@ public sealed class FlatJsonTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Rows_and_damaged_rows_mean_the_same_as_to_the_general_reader(int seed)
+    public void The_fast_path_matches_the_general_format_for_valid_and_corrupted_rows(int seed)
     {
         var random = new Random(seed);
         T Pick<T>(params T[] all) => all[random.Next(all.Length)];

@@ -34,7 +34,7 @@ public sealed class ForeignValueTests
     [InlineData("\uFEFF{\"t\":\"a\",\"n\":2}", "a")]
     [InlineData("{\"t\":\"a\",\"n\":2.0}\0", "a")]
     [InlineData("{\"\\udc00\":1,\"t\":\"a\",\"n\":2,\"m\":{\"k\":1,\"k\":2}}", "a")]
-    public void Json_that_Kafka_reads_is_a_row(string json, string text) =>
+    public void Irregular_JSON_that_Kafka_accepts_is_readable(string json, string text) =>
         Assert.Equal([text, 2], ReadJson(json)[..2]);
 
     [Theory]

@@ -4,7 +4,7 @@ namespace Milena.Sql.Tests;
 
 public sealed class FunctionCatalogTests
 {
-    private const string Known = """
+    private const string KsqlDbFunctionNames = """
         ABS ACOS ASIN ATAN ATAN2 CBRT CEIL COS COSH COT DEGREES EXP FLOOR GREATEST LEAST LN LOG PI POWER RADIANS RANDOM ROUND SIGN SIN SINH SQRT TAN TANH TRUNC GEO_DISTANCE GENERATE_SERIES
         ARRAY_CONCAT ARRAY_CONTAINS ARRAY_DISTINCT ARRAY_EXCEPT ARRAY_INTERSECT ARRAY_JOIN ARRAY_LENGTH ARRAY_MAX ARRAY_MIN ARRAY_REMOVE ARRAY_SORT ARRAY_UNION AS_MAP AS_VALUE ELT ENTRIES FIELD
         MAP_KEYS MAP_VALUES MAP_UNION SLICE FILTER REDUCE TRANSFORM
@@ -19,13 +19,13 @@ public sealed class FunctionCatalogTests
         """;
 
     [Fact]
-    public void All_that_ksqlDB_has_are_there() =>
+    public void All_ksqlDB_functions_exist() =>
         Assert.Empty(
-            Known.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+            KsqlDbFunctionNames.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
                 .Except(FunctionCatalog.Standard.Descriptions.Select(function => function.Name)));
 
     [Fact]
-    public void Each_is_described_with_its_parameters() => Assert.All(FunctionCatalog.Standard.Descriptions, function =>
+    public void Each_function_has_a_description_and_named_parameters() => Assert.All(FunctionCatalog.Standard.Descriptions, function =>
     {
         Assert.EndsWith(".", function.Text, StringComparison.Ordinal);
         Assert.NotEmpty(function.Forms);

@@ -7,7 +7,7 @@ namespace Milena.Sql.Tests;
 /// <summary>Calls each overload of each scalar function with ordinary and extreme values.</summary>
 public sealed class FunctionFuzzTests
 {
-    private static readonly Dictionary<SqlType, object?[]> Known = new()
+    private static readonly Dictionary<SqlType, object?[]> SampleValues = new()
     {
         [SqlType.Boolean] = [true, false, null],
         [SqlType.Integer] = [0, 1, -1, 3, int.MaxValue, int.MinValue, null],
@@ -32,7 +32,7 @@ public sealed class FunctionFuzzTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void None_stops_a_query(int seed)
+    public void No_function_throws_an_exception_that_would_stop_a_query(int seed)
     {
         var random = new Random(seed);
         var scalarForms = FunctionCatalog.Standard.Descriptions
@@ -43,7 +43,7 @@ public sealed class FunctionFuzzTests
         {
             for (var round = 0; round < 100; round++)
             {
-                var genericType = Pick(random, [.. Known.Keys]);
+                var genericType = Pick(random, [.. SampleValues.Keys]);
                 var typeBindings = new[] { "T", "U", "V", "S", "ANY", "ORDERED" }.ToDictionary(letter => letter, _ => genericType);
                 typeBindings["K"] = SqlType.String;
                 typeBindings["DECIMAL"] = new DecimalType(10, 2);
@@ -81,7 +81,7 @@ public sealed class FunctionFuzzTests
 
     private static object? GenerateValue(SqlType type, Random random) => type switch
     {
-        _ when Known.TryGetValue(type, out var values) => Pick(random, values),
+        _ when SampleValues.TryGetValue(type, out var values) => Pick(random, values),
         ArrayType or MapType when random.Next(5) == 0 => null,
         ArrayType array => Enumerable.Range(0, random.Next(4)).Select(_ => GenerateValue(array.Item, random)).ToList(),
         MapType map => Enumerable.Range(0, random.Next(4))

@@ -33,12 +33,12 @@ public sealed class QueryCaseTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_case_has_its_result(string file, string name)
+    public void Each_case_returns_its_expected_result(string file, string name)
     {
         using var line = JsonDocument.Parse(Lines[(file, name)]);
         using var result = JsonDocument.Parse(SqlTests.Run(line.RootElement.GetProperty("case").GetRawText()));
         var wanted = line.RootElement.GetProperty("answer");
-        var difference = ResultComparison.Difference(wanted, result.RootElement);
+        var difference = ResultComparison.FindDifference(wanted, result.RootElement);
         Assert.True(difference is null, difference);
     }
 

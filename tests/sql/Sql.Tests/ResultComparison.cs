@@ -11,7 +11,7 @@ internal static class ResultComparison
     /// are compared only for the expected topics, and error messages are matched by substring.
     /// </summary>
     /// <returns>A description of the difference, or null if the results match.</returns>
-    public static string? Difference(JsonElement wanted, JsonElement result)
+    public static string? FindDifference(JsonElement wanted, JsonElement result)
     {
         if (!wanted.TryGetProperty("error", out _)
             && result.GetProperty("error") is { ValueKind: not JsonValueKind.Null } error)

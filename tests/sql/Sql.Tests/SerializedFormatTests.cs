@@ -42,7 +42,7 @@ public sealed class SerializedFormatTests
     [InlineData("JSON_SR", """
         {"I":-5,"L":3000000000,"T":"é","Y":"AP8=","SEEN":1700000000123,"TAGS":["x"],"SIZES":[{"key":"s","value":7}],"BOX":{"W":0.5}}
         """)]
-    public async Task A_row_is_data_of_the_schema_that_it_names(string format, string expected)
+    public async Task A_serialized_row_conforms_to_its_registered_schema(string format, string expected)
     {
         var schemas = new TestSchemas();
         var bytes = Write(Create(format, Columns, schemas), Row);
@@ -62,7 +62,7 @@ public sealed class SerializedFormatTests
     }
 
     [Fact]
-    public async Task Fields_without_a_value_are_left_out_where_the_schema_takes_no_null()
+    public async Task Null_fields_are_omitted_if_the_schema_does_not_allow_null()
     {
         var schemas = new TestSchemas();
         var registered = await schemas.RegisterAsync("t-value", new SchemaDefinition(
@@ -109,7 +109,7 @@ public sealed class SerializedFormatTests
     [InlineData("JSON_SR")]
     [InlineData("JSON")]
     [InlineData("DELIMITED")]
-    public void Damaged_data_is_refused_as_such(string format)
+    public void Corrupt_data_throws_only_deserialization_errors(string format)
     {
         Column[] simple =
             [.. Columns.Take(5), new("N", new DecimalType(9, 3)), new("DAY", SqlType.Date), new("CLOCK", SqlType.Time)];

@@ -30,19 +30,19 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     private MilenaClient Client => milena.Broker.Client;
 
     [Fact]
-    public async Task The_red_widgets_go_to_a_topic_of_their_own()
+    public async Task Filter_writes_matching_records_to_the_output_topic()
     {
         await CreateTopicAsync("widgets", 3);
         await CreateTopicAsync("widgets-red", 3);
         var builder = new StreamsBuilder();
-        builder.Stream<string, Widget>(Name("widgets"))
+        builder.Stream<string, Widget>(UniqueName("widgets"))
             .Filter((_, widget) => widget.Colour == "RED")
-            .To(Name("widgets-red"));
-        await using var app = builder.Start(Client, Name("red-widgets"));
+            .To(UniqueName("widgets-red"));
+        await using var app = builder.Start(Client, UniqueName("red-widgets"));
         var json = SerdeSource.Default.For<Widget>();
         for (var i = 0; i < 30; i++)
         {
-            await Client.SendAsync(Name("widgets"), $"w{i}", new Widget(i % 3 == 0 ? "RED" : "BLUE", i), json);
+            await Client.SendAsync(UniqueName("widgets"), $"w{i}", new Widget(i % 3 == 0 ? "RED" : "BLUE", i), json);
         }
 
         var red = await ReadAsync<string, Widget>("widgets-red", 10, values: json);
@@ -50,18 +50,18 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task Counts_go_on_where_they_were_when_the_application_starts_elsewhere()
+    public async Task A_new_instance_restores_the_counts_of_the_previous_one()
     {
         await CreateTopicAsync("words", 2);
         await CreateTopicAsync("counts", 1);
         var total = 0;
         for (var round = 0; round < 3; round++)
         {
-            await using var app = CountWords().Start(Client, Name("count"));
+            await using var app = CountWords().Start(Client, UniqueName("count"));
             await app.WhenRunningAsync(_deadline);
             foreach (var word in new[] { "tea", "milk", "tea" })
             {
-                await Client.SendAsync(Name("words"), word, "x");
+                await Client.SendAsync(UniqueName("words"), word, "x");
             }
 
             total += 3;
@@ -86,11 +86,11 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         {
             Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) },
         };
-        await using var first = CountWords().Start(Client, Name("count"), options);
+        await using var first = CountWords().Start(Client, UniqueName("count"), options);
         await first.WhenRunningAsync(_deadline);
         await SendWordsAsync(40);
         await ReadAsync<string, long>("counts", 40);
-        await using var second = CountWords().Start(Client, Name("count"), options);
+        await using var second = CountWords().Start(Client, UniqueName("count"), options);
         await first.WhenAsync(
             () => CountEntries(second) > 0
                 && CountEntries(first) > 0
@@ -105,15 +105,15 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task Records_with_new_keys_meet_in_one_task()
+    public async Task GroupBy_repartitions_records_by_their_new_key()
     {
         await CreateTopicAsync("orders", 3);
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("orders")).GroupBy((_, product) => product).Count("products");
-        await using var app = builder.Start(Client, Name("products"));
+        builder.Stream<string, string>(UniqueName("orders")).GroupBy((_, product) => product).Count("products");
+        await using var app = builder.Start(Client, UniqueName("products"));
         for (var i = 0; i < 60; i++)
         {
-            await Client.SendAsync(Name("orders"), $"customer{i}", $"product{i % 5}");
+            await Client.SendAsync(UniqueName("orders"), $"customer{i}", $"product{i % 5}");
         }
 
         await app.WhenAsync(
@@ -122,29 +122,29 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             "all are counted");
         Assert.All(app.KeyValueStore<string, long>("products").All(), entry => Assert.Equal(12, entry.Value));
         var topics = (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
-            .Where(topic => topic.StartsWith(Name("products") + "-", StringComparison.Ordinal));
+            .Where(topic => topic.StartsWith(UniqueName("products") + "-", StringComparison.Ordinal));
         Assert.Equal(
-            [Name("products") + "-products-changelog", Name("products") + "-products-repartition"], topics.Order());
+            [UniqueName("products") + "-products-changelog", UniqueName("products") + "-products-repartition"], topics.Order());
     }
 
     [Fact]
-    public async Task Records_with_new_keys_are_deleted_when_they_are_processed()
+    public async Task Processed_records_are_purged_from_the_repartition_topic()
     {
         await CreateTopicAsync("orders", 1);
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("orders")).GroupBy((_, product) => product).Count("products");
+        builder.Stream<string, string>(UniqueName("orders")).GroupBy((_, product) => product).Count("products");
         var shortIntervals = new StreamsOptions
         {
             CommitInterval = TimeSpan.FromMilliseconds(200),
             PurgeInterval = TimeSpan.FromMilliseconds(200),
         };
-        await using var app = builder.Start(Client, Name("products"), shortIntervals);
+        await using var app = builder.Start(Client, UniqueName("products"), shortIntervals);
         for (var i = 0; i < 20; i++)
         {
-            await Client.SendAsync(Name("orders"), $"customer{i}", "tea");
+            await Client.SendAsync(UniqueName("orders"), $"customer{i}", "tea");
         }
 
-        var partition = new Model.TopicPartition($"{Name("products")}-products-repartition", 0);
+        var partition = new Model.TopicPartition($"{UniqueName("products")}-products-repartition", 0);
         await using var consumer = Client.CreateConsumer<string, string>(null);
         await app.WhenRunningAsync(_deadline);
         await Wait.UntilAsync(
@@ -154,23 +154,23 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task A_global_table_is_whole_before_the_first_record_looks_into_it()
+    public async Task A_global_table_is_fully_loaded_before_the_first_join()
     {
         await CreateTopicAsync("products", 2);
         await CreateTopicAsync("orders", 2);
         await CreateTopicAsync("named", 1);
         for (var i = 0; i < 100; i++)
         {
-            await Client.SendAsync(Name("products"), $"p{i}", $"product {i}");
-            await Client.SendAsync(Name("orders"), $"o{i}", $"p{i}");
+            await Client.SendAsync(UniqueName("products"), $"p{i}", $"product {i}");
+            await Client.SendAsync(UniqueName("orders"), $"o{i}", $"p{i}");
         }
 
         var builder = new StreamsBuilder();
-        var products = builder.GlobalTable<string, string>(Name("products"));
-        builder.Stream<string, string>(Name("orders"))
+        var products = builder.GlobalTable<string, string>(UniqueName("products"));
+        builder.Stream<string, string>(UniqueName("orders"))
             .Join(products, (_, product) => product, (_, name) => name)
-            .To(Name("named"));
-        await using var app = builder.Start(Client, Name("names"));
+            .To(UniqueName("named"));
+        await using var app = builder.Start(Client, UniqueName("names"));
         Assert.Equal(
             Enumerable.Range(0, 100).Select(i => $"product {i}").Order(),
             (await ReadAsync<string, string>("named", 100)).Select(record => record.Value!).Order());
@@ -180,8 +180,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     public async Task An_application_waits_for_its_topics()
     {
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("late")).GroupByKey().Count("counts");
-        var app = builder.Start(Client, Name("waits"));
+        builder.Stream<string, string>(UniqueName("late")).GroupByKey().Count("counts");
+        var app = builder.Start(Client, UniqueName("waits"));
         var counts = app.KeyValueStore<string, long>("counts");
         Assert.Equal(StreamsState.Starting, app.State);
         Assert.Equal(
@@ -201,27 +201,27 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await CreateTopicAsync("first", 1);
         await CreateTopicAsync("second", 1);
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>([Name("first"), Name("second")]).GroupByKey().Count("counts");
+        builder.Stream<string, string>([UniqueName("first"), UniqueName("second")]).GroupByKey().Count("counts");
         // A member that assigns partitions from stale metadata learns a second later that the topic is gone.
         await using var client = milena.Broker.CreateClient(
             new ClientOptions { MetadataMaxAge = TimeSpan.FromSeconds(1) });
         await using var app = builder.Start(
             client,
-            Name("both"),
+            UniqueName("both"),
             new StreamsOptions
             {
                 Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) },
             });
         var counts = app.KeyValueStore<string, long>("counts");
-        await Client.SendAsync(Name("first"), "tea", "x");
-        await Client.SendAsync(Name("second"), "tea", "x");
+        await Client.SendAsync(UniqueName("first"), "tea", "x");
+        await Client.SendAsync(UniqueName("second"), "tea", "x");
         await app.WhenAsync(
             () => app.State == StreamsState.Running && counts.TryGet("tea", out var tea) && tea == 2,
             "both are counted");
-        (await Client.Admin.DeleteTopicsAsync([Name("first")])).ThrowIfFailed();
+        (await Client.Admin.DeleteTopicsAsync([UniqueName("first")])).ThrowIfFailed();
         await milena.Broker.WhenAsync(
-            async () => (await Client.Admin.DescribeGroupAsync(Name("both"))).Members is [{ Partitions.Count: 1 }]);
-        await Client.SendAsync(Name("second"), "tea", "x");
+            async () => (await Client.Admin.DescribeGroupAsync(UniqueName("both"))).Members is [{ Partitions.Count: 1 }]);
+        await Client.SendAsync(UniqueName("second"), "tea", "x");
         await app.WhenAsync(
             () => app.Failure is not null || (counts.TryGet("tea", out var tea) && tea == 3), "the third is counted");
         Assert.Null(app.Failure);
@@ -234,16 +234,16 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(new Regex($"^{_id}-orders"), name: "orders").GroupByKey().Count("orders-count");
         builder.Stream<string, string>(new Regex("-eu$"), name: "europe").GroupByKey().Count("europe-count");
-        await using var app = builder.Start(Client, Name("patterns"));
+        await using var app = builder.Start(Client, UniqueName("patterns"));
         var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_deadline));
         Assert.Contains(
-            $"{Name("orders-eu")} would be read by orders with the pattern ^{_id}-orders and by europe with the pattern -eu$",
+            $"{UniqueName("orders-eu")} would be read by orders with the pattern ^{_id}-orders and by europe with the pattern -eu$",
             failure.Message,
             StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_pattern_keeps_its_options_and_leaves_the_applications_own_topics_out()
+    public async Task A_topic_pattern_keeps_its_regex_options_and_excludes_internal_topics()
     {
         await CreateTopicAsync("Words", 1);
         await CreateTopicAsync("counts", 1);
@@ -255,9 +255,9 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
                 new Regex(
                     $"^{_id}-w # words, and what else begins so",
                     RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace))
-                .GroupBy((_, word) => word).Count("totals").ToStream().To(Name("counts"));
-            await using var app = builder.Start(Client, Name("w"));
-            await Client.SendAsync(Name("Words"), "key", "tea");
+                .GroupBy((_, word) => word).Count("totals").ToStream().To(UniqueName("counts"));
+            await using var app = builder.Start(Client, UniqueName("w"));
+            await Client.SendAsync(UniqueName("Words"), "key", "tea");
             await app.WhenAsync(
                 () => app.State == StreamsState.Running
                     && app.KeyValueStore<string, long>("totals").TryGet("tea", out var tea)
@@ -268,21 +268,21 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
 
         Assert.Equal([1L, 2L], (await ReadAsync<string, long>("counts", 2)).Select(record => record.Value));
         var all = (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).ToList();
-        Assert.Contains(Name("w-totals-changelog"), all);
+        Assert.Contains(UniqueName("w-totals-changelog"), all);
     }
 
     [Fact]
-    public async Task Joined_topics_with_different_partitions_are_refused_by_name()
+    public async Task Joining_topics_with_different_partition_counts_fails_and_names_them()
     {
         await CreateTopicAsync("three", 3);
         await CreateTopicAsync("two", 2);
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("three"))
-            .Join(builder.Table<string, string>(Name("two")), (one, other) => one + other)
-            .To(Name("out"));
-        await using var app = builder.Start(Client, Name("join"));
+        builder.Stream<string, string>(UniqueName("three"))
+            .Join(builder.Table<string, string>(UniqueName("two")), (one, other) => one + other)
+            .To(UniqueName("out"));
+        await using var app = builder.Start(Client, UniqueName("join"));
         var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_deadline));
-        Assert.Contains($"{Name("three")}: 3, {Name("two")}: 2", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"{UniqueName("three")}: 3, {UniqueName("two")}: 2", failure.Message, StringComparison.Ordinal);
         Assert.Equal((StreamsState.Failed, failure), (app.State, app.Failure));
     }
 
@@ -292,12 +292,12 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await CreateTopicAsync("numbers", 1);
         await CreateTopicAsync("out", 1);
         await CreateTopicAsync("dead", 1);
-        await Client.SendAsync(Name("numbers"), "a", 1L);
-        await Client.SendAsync(Name("numbers"), "b", "no number");
-        await Client.SendAsync(Name("numbers"), "c", 3L);
+        await Client.SendAsync(UniqueName("numbers"), "a", 1L);
+        await Client.SendAsync(UniqueName("numbers"), "b", "no number");
+        await Client.SendAsync(UniqueName("numbers"), "c", 3L);
         var builder = new StreamsBuilder();
-        builder.Stream<string, long>(Name("numbers")).To(Name("out"));
-        await using (var app = builder.Start(Client, Name("strict")))
+        builder.Stream<string, long>(UniqueName("numbers")).To(UniqueName("out"));
+        await using (var app = builder.Start(Client, UniqueName("strict")))
         {
             var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_deadline));
             Assert.Contains("offset 1 cannot be read", failure.Message, StringComparison.Ordinal);
@@ -305,18 +305,18 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
 
         await using var tolerant = builder.Start(
             Client,
-            Name("patient"),
-            new StreamsOptions { OnUnreadable = _ => ErrorResponse.Continue, DeadLetterTopic = Name("dead") });
+            UniqueName("patient"),
+            new StreamsOptions { OnUnreadable = _ => ErrorResponse.Continue, DeadLetterTopic = UniqueName("dead") });
         var dead = Assert.Single(await ReadAsync<string, string>("dead", 1));
         Assert.Equal(("b", "no number"), (dead.Key, dead.Value));
         await tolerant.WhenAsync(
             () => tolerant.Dropped.GetValueOrDefault("it cannot be read") == 1, "the record is counted");
-        await using var results = Client.CreateConsumer<string, long>([Name("out")], null);
+        await using var results = Client.CreateConsumer<string, long>([UniqueName("out")], null);
         Assert.Equal("c", (await results.FirstAsync(record => record.Value == 3, _deadline)).Key);
     }
 
     [Fact]
-    public async Task Changes_can_wait_for_a_commit_and_state_can_go_to_the_disk()
+    public async Task Updates_are_coalesced_until_commit_and_state_spills_to_disk()
     {
         await CreateTopicAsync("words", 1);
         await CreateTopicAsync("counts", 1);
@@ -333,11 +333,11 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             Disk = new Disk.RocksDisk(folder),
             StateMemoryBytes = 100_000
         };
-        await using (var app = CountWords().Start(Client, Name("count"), options))
+        await using (var app = CountWords().Start(Client, UniqueName("count"), options))
         {
             var last = new Dictionary<string, long>();
             var reported = 0;
-            await using var consumer = Client.CreateConsumer<string, long>([Name("counts")], null);
+            await using var consumer = Client.CreateConsumer<string, long>([UniqueName("counts")], null);
             while (last.Count < 2000 || last.Values.Any(count => count < 3))
             {
                 var record = await consumer.NextAsync(_deadline);
@@ -351,26 +351,26 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             Assert.Equal(2000, app.KeyValueStore<string, long>("counts").All().Count(entry => entry.Value == 3));
         }
 
-        Assert.Equal([$"{Name("count")}.state"], Directory.GetDirectories(folder).Select(Path.GetFileName));
+        Assert.Equal([$"{UniqueName("count")}.state"], Directory.GetDirectories(folder).Select(Path.GetFileName));
         Directory.Delete(folder, recursive: true);
     }
 
     [Fact]
-    public async Task What_a_scheduled_action_writes_is_never_lost_in_silence()
+    public async Task A_failed_write_from_a_punctuator_fails_the_application()
     {
         await CreateTopicAsync("quiet", 1);
         (await Client.Admin.CreateTopicsAsync(
         [
-            new NewTopic(Name("small"), 1)
+            new NewTopic(UniqueName("small"), 1)
             {
                 Configs = new Dictionary<string, string> { ["max.message.bytes"] = "1000" },
             },
         ])).ThrowIfFailed();
-        var topology = new Topology().AddSource<string, string>("source", Name("quiet"))
+        var topology = new Topology().AddSource<string, string>("source", UniqueName("quiet"))
             .AddProcessor("clock", () => new Clock(), "source")
-            .AddSink<string, string>("sink", Name("small"), ["clock"]);
+            .AddSink<string, string>("sink", UniqueName("small"), ["clock"]);
         await using var app = topology.Start(
-            Client, Name("clock"), new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(200) });
+            Client, UniqueName("clock"), new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(200) });
         var failure = await Assert.ThrowsAsync<ClientException>(() => app.Completion.WaitAsync(_deadline));
         Assert.Equal(Model.ErrorCode.MessageTooLarge, failure.Code);
     }
@@ -378,15 +378,15 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     private static long CountEntries(StreamsApplication app) =>
         app.State == StreamsState.Running ? app.KeyValueStore<string, long>("counts").Count : 0;
 
-    private string Name(string name) => $"{_id}-{name}";
+    private string UniqueName(string name) => $"{_id}-{name}";
 
     private Task CreateTopicAsync(string topic, int partitions) =>
-        Client.Admin.CreateTopicAsync(Name(topic), partitions);
+        Client.Admin.CreateTopicAsync(UniqueName(topic), partitions);
 
     private StreamsBuilder CountWords()
     {
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("words")).GroupByKey().Count("counts").ToStream().To(Name("counts"));
+        builder.Stream<string, string>(UniqueName("words")).GroupByKey().Count("counts").ToStream().To(UniqueName("counts"));
         return builder;
     }
 
@@ -394,7 +394,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     {
         for (var i = 0; i < count; i++)
         {
-            await Client.PostAsync(Name("words"), $"word{i}", "x", _deadline);
+            await Client.PostAsync(UniqueName("words"), $"word{i}", "x", _deadline);
         }
 
         await Client.Producer.FlushAsync(_deadline);
@@ -403,7 +403,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     private async Task<List<ConsumedRecord<TKey, TValue>>> ReadAsync<TKey, TValue>(
         string topic, int count, ISerde<TValue>? values = null)
     {
-        await using var consumer = Client.CreateConsumer<TKey, TValue>([Name(topic)], null, values: values);
+        await using var consumer = Client.CreateConsumer<TKey, TValue>([UniqueName(topic)], null, values: values);
         var records = new List<ConsumedRecord<TKey, TValue>>();
         while (records.Count < count)
         {

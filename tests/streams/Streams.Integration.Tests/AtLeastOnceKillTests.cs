@@ -18,7 +18,7 @@ public sealed class AtLeastOnceKillTests : IDisposable
     private readonly List<(Process Process, string Topology)> _instances = [];
 
     [Fact]
-    public async Task Every_record_counts_however_often_instances_are_killed()
+    public async Task Every_record_is_processed_at_least_once_despite_kills()
     {
         await using var broker = await MilenaTestBroker.StartAsync(cancellation: Wait.Token());
         var client = broker.Client;

@@ -11,7 +11,7 @@ namespace Milena.Streams.Integration.Tests;
 public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     private const int Words = 20;
-    private const int Round = 300;
+    private const int RecordsPerRound = 300;
 
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
 
@@ -20,14 +20,14 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]
-    public async Task Each_record_counts_once_whatever_becomes_of_transactions(int seed, bool onDisk)
+    public async Task Each_record_is_counted_once_despite_aborts_fencing_and_rebalances(int seed, bool onDisk)
     {
         var deadline = Wait.Token();
-        await Client.Admin.CreateTopicAsync(Name("words"), 2);
-        await Client.Admin.CreateTopicAsync(Name("counts"), 2);
+        await Client.Admin.CreateTopicAsync(UniqueName("words"), 2);
+        await Client.Admin.CreateTopicAsync(UniqueName("counts"), 2);
         var mustFail = 0;
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("words"))
+        builder.Stream<string, string>(UniqueName("words"))
             .GroupBy((_, word) => word).Count("totals").ToStream()
             .Peek((_, _) =>
             {
@@ -36,7 +36,7 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
                     throw new InvalidOperationException($"As the seed {seed} wants it.");
                 }
             })
-            .To(Name("counts"));
+            .To(UniqueName("counts"));
         using var disk = onDisk ? new TemporaryFolder() : null;
         var options = new StreamsOptions
         {
@@ -52,7 +52,7 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
         };
         var random = new Random(seed);
         var sent = new Dictionary<string, long>();
-        await using (var app = builder.Start(Client, Name("app"), options))
+        await using (var app = builder.Start(Client, UniqueName("app"), options))
         {
             await SendAsync();
             await app.WhenRunningAsync(deadline);
@@ -68,7 +68,7 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
                     case 1:
                         // Fence one thread's producer by taking over its transactional ID.
                         await using (var other = Client.CreateProducer(
-                            new ProducerOptions { TransactionalId = $"{Name("app")}-one-{random.Next(1, 3)}" }))
+                            new ProducerOptions { TransactionalId = $"{UniqueName("app")}-one-{random.Next(1, 3)}" }))
                         {
                             await using var taken = await other.BeginTransactionAsync(deadline);
                         }
@@ -77,7 +77,7 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
                     default:
                         // Cause rebalances by adding and removing an instance.
                         await using (var second = builder.Start(
-                            Client, Name("app"), options with { InstanceId = null, Threads = 1 }))
+                            Client, UniqueName("app"), options with { InstanceId = null, Threads = 1 }))
                         {
                             await second.WhenRunningAsync(deadline);
                             await SendAsync();
@@ -98,11 +98,11 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
 
         async Task SendAsync()
         {
-            for (var i = 0; i < Round; i++)
+            for (var i = 0; i < RecordsPerRound; i++)
             {
                 var word = $"word-{random.Next(Words)}";
                 sent[word] = sent.GetValueOrDefault(word) + 1;
-                await Client.PostAsync(Name("words"), $"{i}", word, deadline);
+                await Client.PostAsync(UniqueName("words"), $"{i}", word, deadline);
             }
 
             await Client.Producer.FlushAsync(deadline);
@@ -110,29 +110,29 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task Results_of_services_are_committed_with_their_records()
+    public async Task Results_of_async_calls_are_committed_with_their_input_records()
     {
         var deadline = Wait.Token();
-        await Client.Admin.CreateTopicAsync(Name("words"), 1);
-        await Client.Admin.CreateTopicAsync(Name("counts"), 1);
+        await Client.Admin.CreateTopicAsync(UniqueName("words"), 1);
+        await Client.Admin.CreateTopicAsync(UniqueName("counts"), 1);
         var calls = 0;
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("words"))
+        builder.Stream<string, string>(UniqueName("words"))
             .MapValuesAsync(async (word, cancellation) =>
             {
                 // The first call is the slowest, so the calls complete out of order.
                 await Task.Delay(Interlocked.Increment(ref calls) == 1 ? 300 : 1, cancellation);
                 return (long)word.Length;
             })
-            .To(Name("counts"));
+            .To(UniqueName("counts"));
         for (var i = 0; i < 50; i++)
         {
-            await Client.SendAsync(Name("words"), $"{i}", new string('x', i));
+            await Client.SendAsync(UniqueName("words"), $"{i}", new string('x', i));
         }
 
         for (var round = 0; round < 2; round++)
         {
-            await using var app = builder.Start(Client, Name("app"), new StreamsOptions { ExactlyOnce = true });
+            await using var app = builder.Start(Client, UniqueName("app"), new StreamsOptions { ExactlyOnce = true });
             await app.WhenRunningAsync(deadline);
             var lengths = await ReadAsync(50, deadline);
             Assert.All(lengths, length => Assert.Equal([long.Parse(length.Key, null)], length.Value));
@@ -141,23 +141,23 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
     }
 
     [Fact]
-    public void Transactions_that_would_end_before_their_commit_are_refused() => Assert.Contains(
+    public void A_commit_interval_beyond_the_transaction_timeout_is_rejected() => Assert.Contains(
         "CommitInterval",
         Assert.Throws<ArgumentException>(
             () => new StreamsBuilder()
                 .Start(
                     Client,
-                    Name("app"),
+                    UniqueName("app"),
                     new StreamsOptions { ExactlyOnce = true, CommitInterval = TimeSpan.FromMinutes(1) })).Message,
         StringComparison.Ordinal);
 
-    private string Name(string name) => $"{_id}-{name}";
+    private string UniqueName(string name) => $"{_id}-{name}";
 
     /// <summary>The committed results, by key, in their order.</summary>
     private async Task<Dictionary<string, List<long>>> ReadAsync(long records, CancellationToken cancellation)
     {
         await using var consumer = Client.CreateConsumer<string, long>(
-            [Name("counts")], null, new ConsumerOptions { ReadCommitted = true });
+            [UniqueName("counts")], null, new ConsumerOptions { ReadCommitted = true });
         var results = new Dictionary<string, List<long>>();
         for (var i = 0L; i < records; i++)
         {

@@ -33,7 +33,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     private CancellationToken Deadline { get; } = Wait.Token();
 
     [Fact]
-    public async Task It_begins_with_the_host_and_commits_when_the_host_stops()
+    public async Task The_application_starts_with_the_host_and_commits_when_the_host_stops()
     {
         using var host = BuildHost();
         var app = host.Services.GetRequiredService<StreamsApplication>();
@@ -73,7 +73,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     }
 
     [Fact]
-    public async Task Lookups_work_by_their_released_names()
+    public async Task Lookups_still_work_under_their_previously_released_method_names()
     {
         using var host = BuildHost();
         var app = host.Services.GetRequiredService<StreamsApplication>();
@@ -99,7 +99,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     }
 
     [Fact]
-    public async Task Each_instance_has_a_key_or_names_the_one_that_has_it()
+    public async Task A_lookup_returns_the_value_or_the_address_of_the_owning_instance()
     {
         await SendAsync(createTopic: true);
         using var first = BuildHost(options => options with { ApplicationServer = "first" });
@@ -124,7 +124,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Threads_come_and_go_and_each_record_counts_once(bool exactlyOnce)
+    public async Task Changing_the_thread_count_neither_loses_nor_duplicates_records(bool exactlyOnce)
     {
         await SendAsync(createTopic: true);
         // A static member whose session outlasts the test: its tasks move only if the removed thread leaves the group.
@@ -214,7 +214,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     }
 
     [Fact]
-    public async Task A_host_ends_after_its_shutdown_timeout_although_the_application_does_not()
+    public async Task The_host_stops_after_its_shutdown_timeout_even_if_the_application_hangs()
     {
         await SendAsync(createTopic: true);
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -244,7 +244,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [InlineData("Treads", "2", "Treads")]
     [InlineData("Threads", "0", "Threads is 0")]
     [InlineData("Producer:Linger", "soon", "Streams:Producer:Linger")]
-    public async Task A_wrong_setting_stops_the_start_and_is_named(string key, string value, string named)
+    public async Task An_invalid_setting_fails_startup_with_its_name(string key, string value, string named)
     {
         using var host = BuildHost(settings: new() { [$"Streams:{key}"] = value });
         var error = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(Deadline));
@@ -252,7 +252,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     }
 
     [Fact]
-    public void Later_changes_come_on_top_of_the_section_and_defaults_follow_them()
+    public void Configure_applies_after_the_configuration_section_and_updates_dependent_defaults()
     {
         using var host = BuildHost(
             settings: new() { ["Streams:Threads"] = "2", ["Streams:Tags:zone"] = "a" }, add: services =>
@@ -267,7 +267,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Theory]
     [InlineData("EmitsEagerly", "StandbyReplicas")]
     [InlineData("TellsAtOnce", "StandbyCopies")]
-    public void A_section_takes_the_current_and_the_released_names(string emits, string standbys)
+    public void The_configuration_section_accepts_current_and_legacy_option_names(string emits, string standbys)
     {
         using var host = BuildHost(settings: new() { [$"Streams:{emits}"] = "false", [$"Streams:{standbys}"] = "2" });
         var options = host.Services.GetRequiredService<IOptionsMonitor<MilenaStreamsOptions>>().Get(_id).Streams;
@@ -292,7 +292,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [InlineData(SchemaFormat.Avro)]
     [InlineData(SchemaFormat.Json)]
     [InlineData(null)]
-    public async Task A_topology_has_the_formats_of_its_client_and_keeps_tuples_in_each(SchemaFormat? format)
+    public async Task A_topology_uses_the_serdes_of_its_client_and_stores_tuples_with_each_format(SchemaFormat? format)
     {
         using var host = BuildHost(
             add: services => services.AddSingleton(

@@ -54,7 +54,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_a_task_has_changed_elsewhere_is_fetched(bool tombstonesStay)
+    public async Task Changes_made_by_another_instance_are_restored_from_the_changelog(bool tombstonesStay)
     {
         await RunAsync(WithLocalState, ("tea", "green"), ("milk", "cold"));
         await RunAsync(new StreamsOptions(), ("tea", "black"), ("milk", null));
@@ -74,7 +74,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     }
 
     [Fact]
-    public async Task State_of_a_changelog_that_was_made_again_is_not_used()
+    public async Task Local_state_is_discarded_if_the_changelog_was_recreated()
     {
         await RunAsync(WithLocalState, ("tea", "green"));
         await Client.Admin.DeleteTopicAsync(Changelog);
@@ -84,7 +84,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     }
 
     [Fact]
-    public async Task A_restore_that_ends_half_way_leaves_nothing_that_the_next_start_believes()
+    public async Task Local_state_is_discarded_after_an_interrupted_restore()
     {
         var options = new StreamsOptions { Disk = new RocksDisk(_folder), StateMemoryBytes = 50_000 };
         var keys = Enumerable.Range(0, Keys).Select(i => $"key-{i}").ToList();

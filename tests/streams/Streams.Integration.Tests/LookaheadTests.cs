@@ -11,7 +11,7 @@ public sealed class LookaheadTests(BrokerFixture milena) : IClassFixture<BrokerF
 {
     private const string Topic = "ahead";
     private const int Count = 50_000;
-    private const int OldOffset = 15_000;
+    private const int OutOfOrderOffset = 15_000;
 
     private static readonly long BeginMs = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
 
@@ -21,7 +21,7 @@ public sealed class LookaheadTests(BrokerFixture milena) : IClassFixture<BrokerF
         await milena.Broker.Client.Admin.CreateTopicAsync(Topic, 1);
         for (var offset = 0; offset < Count; offset++)
         {
-            var time = DateTimeOffset.FromUnixTimeMilliseconds(BeginMs + (offset == OldOffset ? 7 : offset));
+            var time = DateTimeOffset.FromUnixTimeMilliseconds(BeginMs + (offset == OutOfOrderOffset ? 7 : offset));
             await milena.Broker.Client.PostAsync(Topic, "key", "value", timestamp: time);
         }
 

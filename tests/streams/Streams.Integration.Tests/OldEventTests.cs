@@ -37,7 +37,7 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Their_counts_go_on_after_a_restart(bool changelogIsThere)
+    public async Task Counts_of_old_windows_survive_retention_and_a_restart(bool changelogIsThere)
     {
         await Client.Admin.CreateTopicAsync(_id, 1, configs: UnlimitedRetention);
         if (changelogIsThere)
@@ -66,7 +66,7 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
     }
 
     [Fact]
-    public async Task The_application_deletes_the_changes_of_windows_that_it_has_released()
+    public async Task The_application_purges_changelog_records_of_expired_windows()
     {
         await Client.Admin.CreateTopicAsync(_id, 1, configs: UnlimitedRetention);
         await using (Start())

@@ -15,7 +15,7 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
     private CancellationToken Deadline { get; } = Wait.Token();
 
     [Fact]
-    public async Task A_partition_responds_only_when_it_has_the_records_of_the_bound_and_knows_its_position_after_a_restart()
+    public async Task A_partition_answers_only_after_reaching_the_position_bound_and_keeps_its_position_after_a_restart()
     {
         await Client.Admin.CreateTopicAsync(_id, 2, cancellation: Deadline);
         _builder.Table<string, string>(_id, store: "names");
@@ -66,7 +66,7 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
     }
 
     [Fact]
-    public async Task A_history_tells_when_its_values_held_and_stays_on_the_local_disk_with_suppressed_changes()
+    public async Task Versioned_values_and_suppressed_updates_survive_a_restart_from_local_state()
     {
         await Client.Admin.CreateTopicsAsync([new(_id, 1), new($"{_id}-out", 1)], cancellation: Deadline);
         _builder.Table<string, string>(
@@ -118,7 +118,7 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
     }
 
     [Fact]
-    public async Task The_copy_of_a_key_lies_in_another_zone_and_serves_where_it_is_said_to_be()
+    public async Task A_standby_moves_to_another_zone_and_serves_queries_at_its_reported_host()
     {
         await Client.Admin.CreateTopicAsync(_id, 1, cancellation: Deadline);
         await Client.SendAsync(_id, "key", "x", Deadline);

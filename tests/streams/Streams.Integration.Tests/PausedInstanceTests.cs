@@ -13,7 +13,7 @@ public sealed class PausedInstanceTests
     private const string Changelog = "still-counts-changelog";
 
     [SkippableFact]
-    public async Task An_instance_that_wakes_up_leaves_the_state_alone_that_others_have_gone_on_with()
+    public async Task A_resumed_zombie_instance_does_not_overwrite_newer_state()
     {
         Skip.If(OperatingSystem.IsWindows(), "it has no SIGSTOP");
         await using var broker = await MilenaTestBroker.StartAsync(cancellation: Wait.Token());

@@ -7,8 +7,8 @@ namespace Milena.Streams.Integration.Tests;
 public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
-    private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _results = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _recordReachedStep = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _releaseCalls = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly StreamsBuilder _builder = new();
 
     private MilenaClient Client => milena.Broker.Client;
@@ -25,14 +25,14 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
     [InlineData("schedule", false)]
     [InlineData("schedule", true)]
     [InlineData("record", false)]
-    public async Task A_task_that_ends_writes_their_results_and_commits_its_records(string cause, bool exactlyOnce)
+    public async Task A_stopping_task_writes_the_results_of_pending_calls_and_commits(string cause, bool exactlyOnce)
     {
         var input = _builder.Stream<string, string>(Input);
         var caused = cause switch
         {
-            "table" => input.Peek((_, _) => _reached.SetResult()).GroupByKey().Reduce((_, value) => value).ToStream(),
-            "schedule" => input.Process(() => new Postponing()).Peek((_, _) => _reached.SetResult()),
-            _ => input.Peek((_, _) => _reached.SetResult()),
+            "table" => input.Peek((_, _) => _recordReachedStep.SetResult()).GroupByKey().Reduce((_, value) => value).ToStream(),
+            "schedule" => input.Process(() => new Postponing()).Peek((_, _) => _recordReachedStep.SetResult()),
+            _ => input.Peek((_, _) => _recordReachedStep.SetResult()),
         };
         caused.MapValuesAsync(QueryAsync).To(Output);
         // The clock is frozen, so the only commit happens at shutdown, and its wait for the call cannot time out.
@@ -44,7 +44,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
                 Time = new RunningClock(speed: 0),
             });
         var stopping = app.DisposeAsync();
-        _results.SetResult();
+        _releaseCalls.SetResult();
         await stopping;
 
         await Client.SendAsync(Output, "key", "end", Deadline);
@@ -59,9 +59,9 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task The_record_behind_a_held_update_is_not_committed_while_the_service_is_silent()
+    public async Task The_input_of_a_cached_update_is_not_committed_while_its_call_is_pending()
     {
-        _builder.Stream<string, string>(Input).Peek((_, _) => _reached.SetResult())
+        _builder.Stream<string, string>(Input).Peek((_, _) => _recordReachedStep.SetResult())
             .GroupByKey().Reduce((_, value) => value).ToStream().MapValuesAsync(QueryAsync).To(Output);
         await using var app =
             await StartAsync(new StreamsOptions { EmitsEagerly = false, Time = new RunningClock(speed: 10) });
@@ -75,7 +75,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
     [InlineData("store", 3_600_000, 0)]
     [InlineData("history", 3_600_000)]
     [InlineData("schedule", 3_600_000)]
-    public async Task A_call_that_outlasts_the_stop_is_made_again_although_its_step_emits_only_once(
+    public async Task A_call_abandoned_at_shutdown_is_repeated_even_if_its_processor_emits_only_once(
         string cause, int commitMs, int cache = 1 << 20)
     {
         _builder.AddKeyValueStore(new Materialized<string, string>
@@ -85,7 +85,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         });
         var input = _builder.Stream<string, string>(Input);
         (cause == "schedule" ? input.Process(() => new Postponing()) : input.Process(() => new FirstOnly(), ["seen"]))
-            .Peek((_, _) => _reached.TrySetResult()).MapValuesAsync(QueryAsync).To(Output);
+            .Peek((_, _) => _recordReachedStep.TrySetResult()).MapValuesAsync(QueryAsync).To(Output);
         var options = new StreamsOptions
         {
             CommitInterval = TimeSpan.FromMilliseconds(commitMs),
@@ -96,7 +96,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         Assert.Equal(0, await SumCommittedOffsetsAsync());
         Assert.Equal(0, await GetChangelogEndOffsetAsync());
 
-        _results.SetResult();
+        _releaseCalls.SetResult();
         await using var app = _builder.Start(Client, _id, options);
         await using var reader = Client.CreateConsumer<string, string>([Output], group: null);
         Assert.Equal("order", (await reader.NextAsync(Deadline)).Value);
@@ -117,11 +117,11 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
     public async Task A_task_that_has_waited_for_its_calls_commits_and_takes_the_next_record()
     {
         _builder.Stream<string, string>(Input).GroupByKey().Reduce((_, value) => value).ToStream()
-            .Peek((_, _) => _reached.TrySetResult()).MapValuesAsync(QueryAsync).To(Output);
+            .Peek((_, _) => _recordReachedStep.TrySetResult()).MapValuesAsync(QueryAsync).To(Output);
         await using var app = await StartAsync(new StreamsOptions { CommitInterval = TimeSpan.Zero });
         await Client.SendAsync(Input, "other", "order", Deadline);
         Assert.Equal(0, await SumCommittedOffsetsAsync());
-        _results.SetResult();
+        _releaseCalls.SetResult();
         await milena.Broker.WhenCommittedAsync(_id, atLeast: 2);
     }
 
@@ -132,7 +132,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         _builder.Stream<string, string>(Input)
             .MapValuesAsync(async (value, cancellation) =>
             {
-                var isFirstCall = _reached.TrySetResult();
+                var isFirstCall = _recordReachedStep.TrySetResult();
                 if (isFirstCall)
                 {
                     throw new IOException(await QueryAsync(value, cancellation));
@@ -143,13 +143,13 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
             .ForEach((_, _) => ended.SetResult());
         await using var app = await StartAsync(new StreamsOptions());
         await app.PauseAsync(Deadline);
-        _results.SetResult();
+        _releaseCalls.SetResult();
         await ended.Task.WaitAsync(Deadline);
     }
 
     private async Task<string> QueryAsync(string value, CancellationToken cancellation)
     {
-        await _results.Task.WaitAsync(cancellation);
+        await _releaseCalls.Task.WaitAsync(cancellation);
         return value;
     }
 
@@ -158,7 +158,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         await Client.Admin.CreateTopicsAsync([new(Input, 1), new(Output, 1)], cancellation: Deadline);
         await Client.SendAsync(Input, "key", "order", Deadline);
         var app = _builder.Start(Client, _id, options);
-        await _reached.Task.WaitAsync(Deadline);
+        await _recordReachedStep.Task.WaitAsync(Deadline);
         return app;
     }
 

@@ -8,7 +8,7 @@ namespace Milena.Streams.Integration.Tests;
 public sealed class PoisonRecordTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task A_held_update_that_fails_does_not_repeat_earlier_ones_in_every_attempt()
+    public async Task A_failing_cached_update_does_not_repeat_earlier_updates_on_every_retry()
     {
         await milena.Broker.Client.Admin.CreateTopicAsync("words", 1);
         foreach (var word in new[] { "one", "two", "bad", "three" })

@@ -11,7 +11,7 @@ namespace Milena.Streams.Integration.Tests;
 public sealed class SampleShopTests
 {
     [Fact]
-    public async Task The_page_of_the_package_shows_it()
+    public async Task The_package_page_contains_the_sample_source()
     {
         var page = Checkout.InProject("Streams.Hosting", "Package.md");
         var program = Checkout.InProject("Streams.Sample", "Program.cs");

@@ -33,7 +33,7 @@ public sealed class StallDetectorTests(BrokerFixture milena) : IClassFixture<Bro
     }
 
     [Fact]
-    public async Task Markers_and_records_of_aborted_or_open_transactions_are_no_input()
+    public async Task Transaction_markers_and_uncommitted_records_do_not_count_as_a_stall()
     {
         var detector = await CreateDetectorAsync();
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = _name });
@@ -50,7 +50,7 @@ public sealed class StallDetectorTests(BrokerFixture milena) : IClassFixture<Bro
     }
 
     [Fact]
-    public async Task Records_before_the_first_offsets_are_no_input()
+    public async Task Records_before_the_start_offsets_do_not_count_as_a_stall()
     {
         IReadOnlyDictionary<TopicPartition, long> first = new Dictionary<TopicPartition, long> { [new(_name, 0)] = 1 };
         var detector = await CreateDetectorAsync(new StreamsOptions { FirstOffsets = _ => Task.FromResult(first) });

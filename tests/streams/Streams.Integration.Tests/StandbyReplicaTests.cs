@@ -19,7 +19,7 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
     private volatile bool _isSilent;
 
     [Fact]
-    public async Task Tasks_move_to_copies_of_their_state_when_an_instance_joins_and_when_one_falls_silent()
+    public async Task Tasks_move_to_standby_replicas_when_an_instance_joins_or_fails()
     {
         var broker = milena.Broker;
         await broker.Client.Admin.CreateTopicAsync("load", Partitions);

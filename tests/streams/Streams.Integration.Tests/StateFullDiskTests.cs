@@ -12,7 +12,7 @@ public sealed class StateFullDiskTests
     private const int Keys = 24_000;
 
     [SkippableFact]
-    public async Task An_application_stops_with_the_reason_when_its_disk_is_full_and_goes_on_with_a_larger_one()
+    public async Task An_application_fails_on_a_full_disk_and_recovers_on_a_larger_one()
     {
         var folder = Directory.CreateTempSubdirectory("milena-full-").FullName;
         string[] smallDisk =

@@ -17,7 +17,7 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     /// The records of one fetch would outlast their transaction together, and be begun again for ever.
     /// </remarks>
     [Fact]
-    public async Task Records_that_take_long_are_committed_before_the_last_one_that_lies_ready()
+    public async Task Slow_records_are_committed_before_the_whole_fetched_batch_is_processed()
     {
         var deadline = Wait.Token();
         await CreateTopicsAsync();
@@ -26,7 +26,7 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
         var time = new RunningClock();
         var processed = 0;
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("words"))
+        builder.Stream<string, string>(UniqueName("words"))
             .MapValues(word =>
             {
                 time.Advance(TimeSpan.FromSeconds(1));
@@ -38,9 +38,9 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
 
                 return (long)word.Length;
             })
-            .To(Name("counts"));
+            .To(UniqueName("counts"));
         await using var app = builder.Start(
-            Client, Name("app"), new StreamsOptions { ExactlyOnce = true, Time = time });
+            Client, UniqueName("app"), new StreamsOptions { ExactlyOnce = true, Time = time });
         await ReadAsync(1, deadline);
         firstResultRead.Set();
         await ReadAsync(Records, deadline);
@@ -51,22 +51,22 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     /// instance restores only the state that has been written by then.
     /// </remarks>
     [Fact]
-    public async Task All_state_is_written_before_the_group_is_asked_for_its_consent()
+    public async Task All_state_is_written_before_TxnOffsetCommit()
     {
         var deadline = Wait.Token();
         await CreateTopicsAsync();
         await SendAsync(deadline);
         var late = new LateWrites();
-        var transport = new WatchedTransport { Asking = (key, _) => late.Note(key) };
+        var transport = new WatchedTransport { Asking = (key, _) => late.RecordRequest(key) };
         await using var client = MilenaClient.Connect(transport, milena.Broker.BootstrapServers);
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("words")).GroupByKey().Count("totals").ToStream().To(Name("counts"));
-        await using (builder.Start(client, Name("app"), new StreamsOptions { ExactlyOnce = true }))
+        builder.Stream<string, string>(UniqueName("words")).GroupByKey().Count("totals").ToStream().To(UniqueName("counts"));
+        await using (builder.Start(client, UniqueName("app"), new StreamsOptions { ExactlyOnce = true }))
         {
             await ReadAsync(Records, deadline);
         }
 
-        Assert.True(late.Consents > 0);
+        Assert.True(late.OffsetCommits > 0);
         Assert.Equal(0, late.Count);
     }
 
@@ -74,39 +74,39 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_comes_while_an_application_is_away_is_not_left_out_because_it_began_at_the_end(
+    public async Task An_application_that_started_at_latest_processes_records_written_while_it_was_stopped(
         bool exactlyOnce)
     {
         var deadline = Wait.Token();
         await CreateTopicsAsync();
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("words")).MapValues(word => (long)word.Length).To(Name("counts"));
+        builder.Stream<string, string>(UniqueName("words")).MapValues(word => (long)word.Length).To(UniqueName("counts"));
         var options = new StreamsOptions { ExactlyOnce = exactlyOnce, OffsetReset = OffsetReset.Latest };
-        await using (var app = builder.Start(Client, Name("app"), options))
+        await using (var app = builder.Start(Client, UniqueName("app"), options))
         {
             await app.WhenRunningAsync(deadline);
         }
 
         await SendAsync(deadline);
-        await using (builder.Start(Client, Name("app"), options))
+        await using (builder.Start(Client, UniqueName("app"), options))
         {
             await ReadAsync(Records, deadline);
         }
     }
 
-    private string Name(string name) => $"{_id}-{name}";
+    private string UniqueName(string name) => $"{_id}-{name}";
 
     private async Task CreateTopicsAsync()
     {
-        await Client.Admin.CreateTopicAsync(Name("words"), 1);
-        await Client.Admin.CreateTopicAsync(Name("counts"), 1);
+        await Client.Admin.CreateTopicAsync(UniqueName("words"), 1);
+        await Client.Admin.CreateTopicAsync(UniqueName("counts"), 1);
     }
 
     private async Task SendAsync(CancellationToken cancellation)
     {
         for (var i = 0; i < Records; i++)
         {
-            await Client.PostAsync(Name("words"), $"{i}", "word", cancellation);
+            await Client.PostAsync(UniqueName("words"), $"{i}", "word", cancellation);
         }
 
         await Client.Producer.FlushAsync(cancellation);
@@ -116,7 +116,7 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     private async Task ReadAsync(int records, CancellationToken cancellation)
     {
         await using var consumer = Client.CreateConsumer<string, long>(
-            [Name("counts")], null, new ConsumerOptions { ReadCommitted = true });
+            [UniqueName("counts")], null, new ConsumerOptions { ReadCommitted = true });
         for (var i = 0; i < records; i++)
         {
             await consumer.NextAsync(cancellation);
@@ -128,25 +128,25 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     /// </summary>
     private sealed class LateWrites
     {
-        private volatile bool _hasConsent;
-        private int _consents;
+        private volatile bool _isAfterOffsetCommit;
+        private int _offsetCommits;
         private int _count;
 
-        public int Consents => _consents;
+        public int OffsetCommits => _offsetCommits;
 
         public int Count => _count;
 
-        public void Note(ApiKey key)
+        public void RecordRequest(ApiKey key)
         {
             if (key is ApiKey.TxnOffsetCommit or ApiKey.EndTxn)
             {
-                _hasConsent = key == ApiKey.TxnOffsetCommit;
-                if (_hasConsent)
+                _isAfterOffsetCommit = key == ApiKey.TxnOffsetCommit;
+                if (_isAfterOffsetCommit)
                 {
-                    Interlocked.Increment(ref _consents);
+                    Interlocked.Increment(ref _offsetCommits);
                 }
             }
-            else if (key == ApiKey.Produce && _hasConsent)
+            else if (key == ApiKey.Produce && _isAfterOffsetCommit)
             {
                 Interlocked.Increment(ref _count);
             }

@@ -9,7 +9,7 @@ public sealed class TransientFailureTests(BrokerFixture milena) : IClassFixture<
     [Theory]
     [InlineData("reading")]
     [InlineData("processing")]
-    public async Task A_good_record_is_tried_again_although_bad_ones_are_left_out(string failing)
+    public async Task A_transient_failure_is_retried_even_if_the_error_handler_skips_bad_records(string failing)
     {
         var deadline = Wait.Token();
         var client = milena.Broker.Client;

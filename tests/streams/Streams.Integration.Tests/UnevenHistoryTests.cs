@@ -14,7 +14,7 @@ namespace Milena.Streams.Integration.Tests;
 [Trait("Set", "Full")]
 public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
-    private const int Many = 9000;
+    private const int DenseStepCount = 9000;
 
     private static readonly DateTimeOffset Begin = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(10);
@@ -23,17 +23,17 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
 
     private static readonly Dictionary<string, Func<KStream<string, string>, KStream<string, string>>> Topologies = new()
     {
-        ["hours"] = events => Text(ByColour(events).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count()),
+        ["hours"] = events => FormatCounts(ByColour(events).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count()),
         ["suppressed"] = events =>
-            Text(ByColour(events).WindowedBy(Hours).Count().Suppress(Suppressed.UntilWindowCloses())),
+            FormatCounts(ByColour(events).WindowedBy(Hours).Count().Suppress(Suppressed.UntilWindowCloses())),
         ["sessions"] = events =>
-            Text(ByColour(events)
+            FormatCounts(ByColour(events)
                 .WindowedBy(new SessionWindows(TimeSpan.FromMinutes(5), TimeSpan.Zero), EmitStrategy.OnWindowClose)
                 .Count()),
         ["two repartitions"] = events =>
-            Text(ByColour(events.Repartition(2)).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count()),
+            FormatCounts(ByColour(events.Repartition(2)).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count()),
         ["join"] = Joined,
-        ["hours of a join"] = events => Text(Joined(events).GroupByKey()
+        ["hours of a join"] = events => FormatCounts(Joined(events).GroupByKey()
             .WindowedBy(
                 TimeWindows.Tumbling(TimeSpan.FromHours(1), TimeSpan.FromMinutes(1)), EmitStrategy.OnWindowClose)
             .Count()),
@@ -60,7 +60,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     [InlineData("two repartitions", true)]
     [InlineData("join", false)]
     [InlineData("hours of a join", false)]
-    public async Task Results_are_those_of_records_that_come_live(string topology, bool exactlyOnce)
+    public async Task Replayed_results_match_live_processing(string topology, bool exactlyOnce)
     {
         await WriteAsync(CreateHistory(), inTransaction: exactlyOnce);
         await using var app = Build(topology).Start(Client, _id, new StreamsOptions { ExactlyOnce = exactlyOnce });
@@ -72,7 +72,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     public async Task Windows_that_are_held_open_survive_a_restart()
     {
         await WriteAsync(CreateHistory());
-        var halfway = Begin + (Many / 2 * Step);
+        var halfway = Begin + (DenseStepCount / 2 * Step);
         var lastHour = Begin.AddHours(24);
         var builder = new StreamsBuilder();
         var isDensePartitionBlocked = true;
@@ -83,7 +83,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
                 await Task.Delay(isDensePartitionBlocked && key == "many" && value.Time >= halfway ? Timeout.Infinite : 0, closing);
                 return value.Colour;
             });
-        Text(ByColour(events).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count("hours")).To($"{_id}-out");
+        FormatCounts(ByColour(events).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count("hours")).To($"{_id}-out");
         var expected = ComputeLiveResults("hours", CreateHistory());
         await using (var first = builder.Start(Client, _id, new StreamsOptions { Time = new RunningClock(speed: 10) }))
         {
@@ -138,7 +138,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
             events.Filter((key, _) => key == "many").SelectKey((_, colour) => colour), (_, other) => other ?? "alone",
             JoinWindows.Of(Step * 2, TimeSpan.Zero));
 
-    private static KStream<string, string> Text(KTable<Windowed<string>, long> counts) =>
+    private static KStream<string, string> FormatCounts(KTable<Windowed<string>, long> counts) =>
         counts.ToStream().Map((key, count) => (key.Key, $"{key.Window.Start:O} {key.Window.End:O} {count}"));
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
@@ -148,14 +148,14 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     /// </summary>
     private static List<Event> CreateHistory() =>
     [
-        .. Enumerable.Range(0, Many)
+        .. Enumerable.Range(0, DenseStepCount)
             .Where(i => i % 500 < 450)
             .Select(i => new Event(0, "many", Colours[i % 3], Begin + (i * Step)))
             .Concat(
-                Enumerable.Range(0, Many / 95)
+                Enumerable.Range(0, DenseStepCount / 95)
                     .Select(i => new Event(1, "few", Colours[i % 3], Begin + (((i * 95) + 0.5) * Step))))
             .Concat(Colours.Select(colour => new Event(2, "early", colour, Begin + (Step / 4))))
-            .Concat(Colours.Select(colour => new Event(0, "many", colour, Begin + (2 * Many * Step))))
+            .Concat(Colours.Select(colour => new Event(0, "many", colour, Begin + (2 * DenseStepCount * Step))))
             .OrderBy(item => item.Time),
     ];
 

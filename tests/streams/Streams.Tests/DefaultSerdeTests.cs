@@ -10,7 +10,7 @@ public sealed class DefaultSerdeTests
     public void A_tuple_keeps_its_items() => Assert.Equal("""{"item1":2,"item2":"a"}""", Serialize((2, "a")));
 
     [Fact]
-    public void A_key_with_a_field_beside_its_properties_keeps_the_bytes_under_which_its_state_is_stored() =>
+    public void Key_serialization_ignores_public_fields_beside_properties_so_stored_keys_stay_valid() =>
         Assert.Equal("""{"id":7}""", Serialize(new Key(7) { Note = "seen" }));
 
     private static string Serialize<T>(T value)

@@ -12,7 +12,7 @@ public sealed class DiskHistoryAndBufferTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_history_gives_the_same_responses_on_disk_and_after_it_was_saved(bool hasDisk)
+    public void A_versioned_store_returns_the_same_results_on_disk_and_after_a_reload(bool hasDisk)
     {
         var memory = new StateMemory(new RocksDisk(_folder), maxBytes: 20_000);
         var expected = new Versions(500);

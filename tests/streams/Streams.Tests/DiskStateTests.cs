@@ -208,7 +208,7 @@ public sealed class DiskStateTests
     }
 
     [Fact]
-    public void Reading_ends_with_a_reason_when_the_state_goes_meanwhile()
+    public void A_scan_throws_if_the_store_is_disposed_during_it()
     {
         var folder = Directory.CreateTempSubdirectory("milena-disk-").FullName;
         var disk = new RocksDisk(folder).Open("counts");
@@ -228,7 +228,7 @@ public sealed class DiskStateTests
     }
 
     [Fact]
-    public void What_a_killed_process_has_left_is_deleted_and_what_others_have_open_stays()
+    public void Opening_a_store_deletes_folders_of_killed_processes_but_not_folders_in_use()
     {
         var folder = Directory.CreateTempSubdirectory("milena-disk-").FullName;
         var entry = KeyValuePair.Create("key"u8.ToArray(), (byte[]?)[1]);

@@ -63,7 +63,7 @@ public sealed class PackedEntriesTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_change_buffer_gives_the_last_changes_in_the_order_of_the_first_ones(int seed)
+    public void A_change_buffer_returns_the_latest_change_per_key_in_insertion_order(int seed)
     {
         var random = new Random(seed);
         var buffer = new ChangeBuffer();

@@ -51,7 +51,7 @@ public sealed class SchemaTopologyTests
     }
 
     [Fact]
-    public async Task The_registry_follows_references_and_names_what_it_lacks()
+    public async Task The_registry_resolves_references_and_reports_missing_schemas()
     {
         const string line = """{ "type": "record", "name": "Line", "fields": [{ "name": "unit", "type": "Unit" }] }""";
         var referring = new SchemaDefinition(SchemaFormat.Avro, line, new SchemaReference("Unit", "units", 1));

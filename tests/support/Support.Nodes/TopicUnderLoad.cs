@@ -20,7 +20,7 @@ public sealed class TopicUnderLoad : IAsyncDisposable
     /// The timestamp of records that are not counted. Those of the others follow it: were they from long ago, retention
     /// would delete them.
     /// </summary>
-    private readonly long _uncounted = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+    private readonly long _baseTimestampMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
     private readonly InProcessCluster _cluster;
     private readonly string _topic;
@@ -56,7 +56,7 @@ public sealed class TopicUnderLoad : IAsyncDisposable
         {
             // A new leader's high watermark may lag. Once it acknowledges a record, it serves all earlier ones too.
             await Wait.UntilAsync(
-                () => TryProduce(askedAt, partition, _uncounted), () => $"{_topic}-{partition} takes a last record");
+                () => TryProduce(askedAt, partition, _baseTimestampMs), () => $"{_topic}-{partition} takes a last record");
             await Wait.UntilAsync(
                 () => TryRead(askedAt, partition, found), () => $"{_topic}-{partition} is read to its end");
         }
@@ -75,7 +75,7 @@ public sealed class TopicUnderLoad : IAsyncDisposable
     private async Task ProduceAsync(int askedAt)
     {
         using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        for (var id = _uncounted + 1; !_stopping.IsCancellationRequested; id++)
+        for (var id = _baseTimestampMs + 1; !_stopping.IsCancellationRequested; id++)
         {
             // A record whose partition has just got another leader is not acknowledged, and may be missing.
             if (TryProduce(askedAt, (int)(id % _partitions), id))

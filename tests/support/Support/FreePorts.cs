@@ -29,7 +29,7 @@ public static class FreePorts
     private static readonly List<(int First, FileStream Held)> Blocks = [];
     private static int _next;
     private static int _end;
-    private static int _repeated;
+    private static int _reusedBlockCount;
 
     /// <summary>
     /// Returns a free port outside the ephemeral range, so that another program's outgoing connection cannot take it
@@ -101,7 +101,7 @@ public static class FreePorts
                 $"Other test processes have all ports from {Lowest} to {Highest}: see {Folder}.");
         }
 
-        return Blocks[_repeated++ % Blocks.Count].First;
+        return Blocks[_reusedBlockCount++ % Blocks.Count].First;
     }
 
     private static bool IsFree(int port)

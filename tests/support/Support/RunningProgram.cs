@@ -11,7 +11,7 @@ namespace Milena.Support;
 /// </summary>
 public sealed class RunningProgram : IDisposable
 {
-    private readonly object _printed = new();
+    private readonly object _outputLock = new();
     private readonly StringBuilder _output = new();
     private readonly StringBuilder _error = new();
     private readonly Process _process;
@@ -59,7 +59,7 @@ public sealed class RunningProgram : IDisposable
     public void AwaitOutput(Func<bool> isPrinted, [CallerArgumentExpression(nameof(isPrinted))] string? expected = null)
     {
         var began = Stopwatch.StartNew();
-        lock (_printed)
+        lock (_outputLock)
         {
             while (!isPrinted())
             {
@@ -70,7 +70,7 @@ public sealed class RunningProgram : IDisposable
                 }
 
                 var left = Timeout - began.Elapsed;
-                if (left <= TimeSpan.Zero || !Monitor.Wait(_printed, left))
+                if (left <= TimeSpan.Zero || !Monitor.Wait(_outputLock, left))
                 {
                     throw new TimeoutException(
                         $"Not within {Timeout}: {_process.StartInfo.FileName} prints {expected}; it printed: {Text}");
@@ -130,7 +130,7 @@ public sealed class RunningProgram : IDisposable
 
     private string TextOf(StringBuilder lines)
     {
-        lock (_printed)
+        lock (_outputLock)
         {
             return lines.ToString();
         }
@@ -139,7 +139,7 @@ public sealed class RunningProgram : IDisposable
     /// <param name="line">Null at the end of a pipe.</param>
     private void AppendLine(string? line, StringBuilder lines, Action<string>? onLine)
     {
-        lock (_printed)
+        lock (_outputLock)
         {
             if (line is null)
             {
@@ -150,7 +150,7 @@ public sealed class RunningProgram : IDisposable
                 lines.Append(line).Append('\n');
             }
 
-            Monitor.PulseAll(_printed);
+            Monitor.PulseAll(_outputLock);
         }
 
         if (line is not null)

@@ -28,16 +28,16 @@ internal sealed class Heartbeats : IAsyncDisposable
         """));
     private readonly LatencyHistogram _latency = new(Clock);
     private readonly CancellationTokenSource _ending = new();
-    private readonly Task _asking;
+    private readonly Task _requestLoop;
 
-    public Heartbeats(string node) => _asking = RequestAsync(ClusterAddress.Parse(node));
+    public Heartbeats(string node) => _requestLoop = RequestAsync(ClusterAddress.Parse(node));
 
     /// <summary>Ends the requests.</summary>
     /// <returns>How long the responses took; null when there was none.</returns>
     public async Task<Percentiles?> EndAsync()
     {
         await _ending.CancelAsync();
-        await _asking;
+        await _requestLoop;
         return _latency.Summary();
     }
 

@@ -55,7 +55,7 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
             {
                 var watch = Stopwatch.StartNew();
                 change();
-                await shares.WhenEqualAsync(members.Count).WaitAsync(Timeout, stop);
+                await shares.WaitUntilBalancedAsync(members.Count).WaitAsync(Timeout, stop);
                 return watch.Elapsed.TotalSeconds;
             }
 
@@ -89,7 +89,7 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
         private readonly Dictionary<object, int> _counts = [];
         private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public void Change(object member, int delta)
+        public void AdjustCount(object member, int delta)
         {
             lock (_counts)
             {
@@ -108,7 +108,7 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
         }
 
         /// <summary>Waits until all partitions are assigned and the members' counts differ by at most one.</summary>
-        public async Task WhenEqualAsync(int members)
+        public async Task WaitUntilBalancedAsync(int members)
         {
             while (true)
             {
@@ -147,7 +147,7 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
         public Member(BenchOptions options, string group, string topic, Shares shares)
         {
             _shares = shares;
-            _shares.Change(this, 0);
+            _shares.AdjustCount(this, 0);
             _reading = Task.Factory.StartNew(
                 () => Read(options, group, topic),
                 CancellationToken.None,
@@ -172,11 +172,11 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
                 GroupProtocol = GroupProtocol.Consumer,
             };
             using var consumer = ClientSettings.Build(
-                () => new ConsumerBuilder<Ignore, Ignore>(ClientSettings.Common(config, options))
+                () => new ConsumerBuilder<Ignore, Ignore>(ClientSettings.ApplyCommonSettings(config, options))
                     .SetLogHandler((_, _) => { })
-                    .SetPartitionsAssignedHandler((_, added) => _shares.Change(this, added.Count))
-                    .SetPartitionsRevokedHandler((_, taken) => _shares.Change(this, -taken.Count))
-                    .SetPartitionsLostHandler((_, lost) => _shares.Change(this, -lost.Count))
+                    .SetPartitionsAssignedHandler((_, added) => _shares.AdjustCount(this, added.Count))
+                    .SetPartitionsRevokedHandler((_, taken) => _shares.AdjustCount(this, -taken.Count))
+                    .SetPartitionsLostHandler((_, lost) => _shares.AdjustCount(this, -lost.Count))
                     .Build());
             consumer.Subscribe(topic);
             try

@@ -14,7 +14,7 @@ public class ConnectionLimitTests : SocketTest
         - sizeof(int);
 
     [Fact]
-    public async Task Requests_beyond_the_number_in_flight_stay_in_the_socket()
+    public async Task Requests_beyond_the_in_flight_limit_are_not_read_from_the_socket()
     {
         await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightRequests = 2 });
         using var client = server.Connect();
@@ -25,7 +25,7 @@ public class ConnectionLimitTests : SocketTest
 
         for (var id = 1; id <= 20; id++)
         {
-            await server.Dispatcher.ArrivalsAsync(1);
+            await server.Dispatcher.WaitForRequestsAsync(1);
             // Up to four requests may be in progress: two in the queue, one held by the response writer, and one that
             // was dispatched before it found the queue full.
             Assert.InRange(server.Dispatcher.Count, id, id + 3);
@@ -35,7 +35,7 @@ public class ConnectionLimitTests : SocketTest
     }
 
     [Fact]
-    public async Task Bytes_in_flight_of_one_connection_are_bounded_and_given_back()
+    public async Task In_flight_bytes_are_limited_per_connection_and_released_after_the_response()
     {
         await using var server =
             await StartServerAsync(new NetworkSettings { MaxInFlightBytesPerConnection = FrameBytes * 2 });
@@ -45,10 +45,10 @@ public class ConnectionLimitTests : SocketTest
             client.Send(ApiKey.Metadata, MetadataVersion, id, AnyRequest);
         }
 
-        await server.Dispatcher.ArrivalsAsync(2);
+        await server.Dispatcher.WaitForRequestsAsync(2);
         Assert.Equal(2 * FrameBytes, server.Budget.Held);
         server.Dispatcher.Respond(1, new MetadataResponse());
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         server.Dispatcher.Respond(2, new MetadataResponse());
         server.Dispatcher.Respond(3, new MetadataResponse());
         for (var id = 1; id <= 3; id++)
@@ -59,7 +59,7 @@ public class ConnectionLimitTests : SocketTest
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_thousand_clients_may_come_before_the_first_one_is_accepted()
+    public async Task The_listen_backlog_holds_a_thousand_connections()
     {
         await using var server = await StartServerAsync(open: false);
         var clients = await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => server.ConnectAsync()));
@@ -72,7 +72,7 @@ public class ConnectionLimitTests : SocketTest
     }
 
     [Fact]
-    public async Task Connections_are_bounded_in_all_and_per_address_and_a_closed_one_makes_space()
+    public async Task Connections_are_limited_in_total_and_per_address_and_closing_one_frees_a_slot()
     {
         // Of 404 file descriptors, half go to logs and 200 are reserved. That leaves two for connections.
         await using var server = await StartServerAsync(limits: ConnectionLimits.None.Within(descriptors: 404));
@@ -82,17 +82,17 @@ public class ConnectionLimitTests : SocketTest
         await AssertServedAsync(second);
         using (var third = server.Connect())
         {
-            await third.ClosedAsync("a third connection");
+            await third.AssertClosedAsync("a third connection");
         }
 
         first.Dispose();
-        await server.WaitForCapacityAsync(1);
+        await server.WaitForConnectionCountAsync(1);
         using var fourth = server.Connect();
         await AssertServedAsync(fourth);
 
         server.Quota.Change(ConnectionLimits.None with { MaxConnectionsPerAddress = 1 });
         using var fifth = server.Connect();
-        await fifth.ClosedAsync("a third connection of the address");
+        await fifth.AssertClosedAsync("a third connection of the address");
 
         await new AddressLimits(server.Quota, NullLoggerFactory.Instance).ChangeAsync("127.0.0.1:5");
         using var sixth = server.Connect();
@@ -100,7 +100,7 @@ public class ConnectionLimitTests : SocketTest
     }
 
     [Fact]
-    public async Task Many_refused_connections_are_reported_when_they_begin_and_then_once_a_minute()
+    public async Task Rejected_connections_are_logged_once_and_then_summarized_every_minute()
     {
         using var logs = new CapturedLogs();
         await using var server =
@@ -121,13 +121,13 @@ public class ConnectionLimitTests : SocketTest
             for (var i = 0; i < count; i++)
             {
                 using var client = server.Connect();
-                await client.ClosedAsync("a connection beyond the limit");
+                await client.AssertClosedAsync("a connection beyond the limit");
             }
         }
     }
 
     [Fact]
-    public async Task Limits_of_single_addresses_may_name_hosts_and_those_that_cannot_be_used_are_reported()
+    public async Task Per_address_overrides_accept_host_names_and_log_invalid_entries()
     {
         var logs = new CapturedLogs();
         var quota = new ConnectionQuota(TimeProvider.System);
@@ -149,7 +149,7 @@ public class ConnectionLimitTests : SocketTest
     }
 
     [Fact]
-    public void An_address_that_has_used_up_its_quota_of_new_connections_is_refused_and_brokers_are_not()
+    public void The_connection_creation_rate_quota_applies_to_clients_but_not_to_brokers()
     {
         var quota = new ConnectionQuota(
             TimeProvider.System, address => address == "10.0.0.1" ? TimeSpan.FromSeconds(1) : TimeSpan.Zero);
@@ -166,7 +166,7 @@ public class ConnectionLimitTests : SocketTest
         using var client = server.Connect();
         using var other = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         var end = server.Time.GetUtcNow().AddSeconds(5);
         server.Dispatcher[1].Context.Connection.Throttle.Pause((short)ApiKey.Metadata, TimeSpan.FromSeconds(5));
         server.Dispatcher.Respond(1, new MetadataResponse());
@@ -177,14 +177,14 @@ public class ConnectionLimitTests : SocketTest
             await AssertServedAsync(other);
         }
 
-        await server.PassUntilAsync(server.Dispatcher.ArrivalsAsync(1), TimeSpan.FromMilliseconds(250));
+        await server.AdvanceTimeUntilAsync(server.Dispatcher.WaitForRequestsAsync(1), TimeSpan.FromMilliseconds(250));
         Assert.InRange(server.Time.GetUtcNow(), end, DateTimeOffset.MaxValue);
         server.Dispatcher.Respond(2, new MetadataResponse());
         Assert.Equal(2, await client.ReadCorrelationIdAsync());
     }
 
     [Fact]
-    public async Task Followers_come_in_over_a_listener_of_their_own_when_clients_have_reached_their_limits()
+    public async Task The_inter_broker_listener_is_exempt_from_connection_limits()
     {
         await using var server = await StartServerAsync(
             new NetworkSettings { IsForBrokers = true },
@@ -203,26 +203,26 @@ public class ConnectionLimitTests : SocketTest
         second.Send(ApiKey.ApiVersions, 0, 9, new ApiVersionsRequest());
         var response = second.ReadCorrelationIdAsync();
         Assert.Equal(1, server.Quota.Total);
-        await server.PassUntilAsync(response, TimeSpan.FromMilliseconds(100));
+        await server.AdvanceTimeUntilAsync(response, TimeSpan.FromMilliseconds(100));
         Assert.Equal(9, await response);
     }
 
     [Fact]
-    public async Task A_silent_connection_is_closed_and_one_whose_response_is_on_its_way_is_not()
+    public async Task An_idle_connection_is_closed_unless_it_has_a_pending_request()
     {
         await using var server = await StartServerAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMinutes(10) });
         using var silent = server.Connect();
         using var waiting = server.Connect();
         await AssertServedAsync(silent);
         waiting.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
-        await server.PassUntilAsync(silent.ClosedAsync("ten silent minutes"), TimeSpan.FromMinutes(11));
+        await server.Dispatcher.WaitForRequestsAsync(1);
+        await server.AdvanceTimeUntilAsync(silent.AssertClosedAsync("ten silent minutes"), TimeSpan.FromMinutes(11));
         server.Dispatcher.Respond(1, new MetadataResponse());
         Assert.Equal(1, await waiting.ReadCorrelationIdAsync());
     }
 
     [Fact]
-    public async Task A_negative_idle_time_closes_nobody()
+    public async Task A_negative_idle_time_disables_the_idle_timeout()
     {
         await using var server =
             await StartServerAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMilliseconds(-1) });
@@ -233,14 +233,14 @@ public class ConnectionLimitTests : SocketTest
     }
 
     [Fact]
-    public async Task A_client_that_takes_nothing_of_a_response_is_closed_and_a_slow_one_is_not()
+    public async Task A_client_that_stops_reading_is_closed_but_a_slow_reader_is_not()
     {
         using var log = new LogOnDisk(batches: 48, batchBytes: 1_000_000, segmentBytes: 1 << 30);
         await using var server = await StartServerAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMinutes(10) });
         using var client = server.Connect();
         client.Send(ApiKey.Fetch, 11, 1, new FetchRequest());
-        await server.Dispatcher.ArrivalsAsync(1);
-        server.Dispatcher.Respond(1, LogOnDisk.Respond(new Watched(log.Read(0), showsFile: true)));
+        await server.Dispatcher.WaitForRequestsAsync(1);
+        server.Dispatcher.Respond(1, LogOnDisk.CreateFetchResponse(new Watched(log.Read(0), showsFile: true)));
         for (var i = 0; i < 3; i++)
         {
             await client.ReadAsync(10_000_000);
@@ -249,7 +249,7 @@ public class ConnectionLimitTests : SocketTest
 
         Assert.Equal(1, server.Quota.Total);
         // The idle time starts only when the response has filled the socket buffers.
-        await server.PassUntilAsync(server.WaitForCapacityAsync(0), TimeSpan.FromMinutes(1));
+        await server.AdvanceTimeUntilAsync(server.WaitForConnectionCountAsync(0), TimeSpan.FromMinutes(1));
     }
 
     [Fact]
@@ -258,9 +258,9 @@ public class ConnectionLimitTests : SocketTest
         var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         var stopped = server.DisposeAsync().AsTask();
-        await client.ClosedAsync("the server stops");
+        await client.AssertClosedAsync("the server stops");
         Assert.False(stopped.IsCompleted);
         server.Dispatcher.Respond(1, new MetadataResponse());
         await stopped.InTime();
@@ -268,7 +268,7 @@ public class ConnectionLimitTests : SocketTest
     }
 
     [Fact]
-    public async Task Stopping_does_not_wait_for_ever_for_a_request_that_nothing_responds()
+    public async Task Stopping_gives_up_on_a_request_that_never_completes()
     {
         var logs = new CapturedLogs();
         var server = await StartServerAsync(logs: logs);
@@ -276,21 +276,21 @@ public class ConnectionLimitTests : SocketTest
         // Complete one Metadata request first. The log message names the response writer's latest request, and the
         // writer may not have reached the second request when the server stops.
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         server.Dispatcher.Respond(1, new MetadataResponse());
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
         client.Send(ApiKey.Metadata, MetadataVersion, 2, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         var stopped = server.DisposeAsync().AsTask();
-        await client.ClosedAsync("the server stops");
-        await server.PassUntilAsync(stopped.InTime(), TimeSpan.FromSeconds(1));
+        await client.AssertClosedAsync("the server stops");
+        await server.AdvanceTimeUntilAsync(stopped.InTime(), TimeSpan.FromSeconds(1));
         Assert.Contains(
             logs.Messages,
             message =>
                 message.StartsWith("The node stops without the responses", StringComparison.Ordinal)
                     && message.EndsWith("is Metadata", StringComparison.Ordinal));
         server.Dispatcher.Respond(2, new MetadataResponse());
-        await server.WaitForCapacityAsync(0);
+        await server.WaitForConnectionCountAsync(0);
     }
 
     private static async Task AssertServedAsync(RawClient client)

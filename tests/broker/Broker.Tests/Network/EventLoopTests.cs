@@ -28,8 +28,8 @@ public sealed class EventLoopTests
         {
             for (var i = 0; i < 2000; i++)
             {
-                await Task.Run(() => Assert.Null(EventLoop.OfThread));
-                Assert.Same(loop, EventLoop.OfThread);
+                await Task.Run(() => Assert.Null(EventLoop.ForCurrentThread));
+                Assert.Same(loop, EventLoop.ForCurrentThread);
                 if (i % 10 == 0)
                 {
                     EventLoop.HandOff();
@@ -47,7 +47,7 @@ public sealed class EventLoopTests
     [SkippableTheory]
     [InlineData(100, 200)]
     [InlineData(16 << 20, 2)]
-    public async Task All_bytes_and_the_end_arrive_in_pieces_of_any_size(int maxBytes, int seeds)
+    public async Task A_stream_is_received_completely_with_random_read_sizes(int maxBytes, int seeds)
     {
         for (var seed = 0; seed < seeds; seed++)
         {

@@ -8,7 +8,7 @@ namespace Milena.Broker.Tests.Network;
 public class FrameSizeAllocationTests : SocketTest
 {
     [Fact]
-    public async Task A_large_size_that_is_only_announced_costs_little_memory()
+    public async Task A_large_declared_frame_size_allocates_little_until_the_data_arrives()
     {
         await using var server = await StartServerAsync();
         var before = GC.GetTotalAllocatedBytes(precise: true);
@@ -24,7 +24,7 @@ public class FrameSizeAllocationTests : SocketTest
         other.Send(ApiKey.ApiVersions, 0, 5, new ApiVersionsRequest());
         Assert.Equal(5, await other.ReadCorrelationIdAsync());
         // Connections are accepted in order, so the ten earlier ones have been accepted. Wait until they have closed.
-        await server.WaitForCapacityAsync(1);
+        await server.WaitForConnectionCountAsync(1);
         Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, 64 << 20);
     }
 }

@@ -18,14 +18,14 @@ public class FramingTests : SocketTest
         await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         server.Dispatcher.Respond(1, new MetadataResponse());
 
         Assert.Equal(EventLoop.IsSupported && !UsesPortableSockets, server.Dispatcher[1].CameOnEventLoop);
     }
 
     [Fact]
-    public async Task Responses_leave_in_the_order_of_the_requests_and_not_of_the_work()
+    public async Task Responses_are_sent_in_request_order_regardless_of_completion_order()
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
@@ -35,7 +35,7 @@ public class FramingTests : SocketTest
         }
 
         // All three are processed concurrently, so that a waiting fetch, for example, does not delay a produce.
-        await server.Dispatcher.ArrivalsAsync(3);
+        await server.Dispatcher.WaitForRequestsAsync(3);
         server.Dispatcher.Respond(3, new MetadataResponse());
         server.Dispatcher.Respond(2, new MetadataResponse());
         server.Dispatcher.Respond(1, new MetadataResponse());
@@ -46,7 +46,7 @@ public class FramingTests : SocketTest
     }
 
     [Fact]
-    public async Task A_request_that_may_not_overlap_starts_when_those_before_it_have_their_responses()
+    public async Task A_request_that_must_not_overlap_starts_after_earlier_requests_complete()
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
@@ -57,10 +57,10 @@ public class FramingTests : SocketTest
             .. RawClient.Frame(ApiKey.OffsetCommit, 8, 3, new OffsetCommitRequest()),
             .. RawClient.Frame(ApiKey.Metadata, MetadataVersion, 4, AnyRequest),
         ]);
-        await server.Dispatcher.ArrivalsAsync(2);
+        await server.Dispatcher.WaitForRequestsAsync(2);
         server.Dispatcher.Respond(2, new MetadataResponse());
         server.Dispatcher.Respond(1, new MetadataResponse());
-        await server.Dispatcher.ArrivalsAsync(2);
+        await server.Dispatcher.WaitForRequestsAsync(2);
         Assert.Equal(0, server.Dispatcher[3].PendingBefore);
         Assert.Equal(1, server.Dispatcher[4].PendingBefore);
         server.Dispatcher.Respond(3, new OffsetCommitResponse());
@@ -72,12 +72,12 @@ public class FramingTests : SocketTest
     }
 
     [Fact]
-    public async Task Whatever_comes_behind_a_fetch_hurries_it_but_for_other_fetches()
+    public async Task Any_request_except_another_fetch_wakes_a_waiting_fetch()
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Fetch, 12, 1, new FetchRequest());
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         var connection = server.Dispatcher[1].Context.Connection;
         var wakeUps = 0;
         var disposedWatcherWakeUps = 0;
@@ -89,10 +89,10 @@ public class FramingTests : SocketTest
 
         Assert.Equal((1, 1, 1), (connection.WakeCount, wakeUps, disposedWatcherWakeUps));
         client.Send(ApiKey.Fetch, 12, 2, new FetchRequest());
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         Assert.Equal((1, 1), (connection.WakeCount, wakeUps));
         client.Send(ApiKey.Metadata, MetadataVersion, 3, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         Assert.Equal((2, 2, 1), (connection.WakeCount, wakeUps, disposedWatcherWakeUps));
         for (var id = 1; id <= 3; id++)
         {
@@ -101,20 +101,20 @@ public class FramingTests : SocketTest
     }
 
     [Fact]
-    public async Task A_request_that_wants_no_response_gets_none()
+    public async Task A_produce_with_acks_0_gets_no_response()
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Produce, 9, 1, new ProduceRequest { Acks = 0 });
         client.Send(ApiKey.Metadata, MetadataVersion, 2, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(2);
+        await server.Dispatcher.WaitForRequestsAsync(2);
         server.Dispatcher.Respond(1, null);
         server.Dispatcher.Respond(2, new MetadataResponse());
         Assert.Equal(2, await client.ReadCorrelationIdAsync());
     }
 
     [Fact]
-    public async Task A_connection_may_end_with_a_response_that_is_still_read()
+    public async Task A_response_with_a_close_reason_is_sent_before_the_connection_closes()
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
@@ -123,18 +123,18 @@ public class FramingTests : SocketTest
             client.Send(ApiKey.Metadata, MetadataVersion, id, AnyRequest);
         }
 
-        await server.Dispatcher.ArrivalsAsync(3);
+        await server.Dispatcher.WaitForRequestsAsync(3);
         server.Dispatcher[2].Context.CloseReason = "of the test";
         server.Dispatcher.Respond(3, new MetadataResponse());
         server.Dispatcher.Respond(2, new MetadataResponse());
         server.Dispatcher.Respond(1, new MetadataResponse());
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
         Assert.Equal(2, await client.ReadCorrelationIdAsync());
-        await client.ClosedAsync("the second response was the last");
+        await client.AssertClosedAsync("the second response was the last");
     }
 
     [Fact]
-    public async Task A_frame_may_come_a_byte_at_a_time_and_two_in_one_piece()
+    public async Task Fragmented_and_coalesced_frames_are_parsed()
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
@@ -176,14 +176,14 @@ public class FramingTests : SocketTest
 
     [Theory]
     [MemberData(nameof(Malformed))]
-    public async Task What_is_malformed_closes_its_connection_and_no_other(string what, byte[] bytes)
+    public async Task A_malformed_frame_closes_only_its_own_connection(string what, byte[] bytes)
     {
         await using var server =
             await StartServerAsync(new NetworkSettings { MaxRequestBytes = NetworkTestLimits.MaxRequestBytes });
         using var other = server.Connect();
         using var client = server.Connect();
         client.Send(bytes);
-        await client.ClosedAsync(what);
+        await client.AssertClosedAsync(what);
         other.Send(ApiKey.ApiVersions, 0, 5, new ApiVersionsRequest());
         Assert.Equal(5, await other.ReadCorrelationIdAsync());
         // The request's memory is released after its response is sent, so the client may see the response first.
@@ -195,12 +195,12 @@ public class FramingTests : SocketTest
     /// length, but a null list takes only one.
     /// </summary>
     [Fact]
-    public async Task Bytes_behind_a_request_are_passed_over()
+    public async Task Trailing_bytes_in_a_request_are_ignored()
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(PadFrame(RawClient.Frame(ApiKey.Metadata, 13, 3, new MetadataRequest { Topics = null })));
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         Assert.Null(((MetadataRequest)server.Dispatcher[3].Request).Topics);
         server.Dispatcher.Respond(3, new MetadataResponse());
         Assert.Equal(3, await client.ReadCorrelationIdAsync());
@@ -222,28 +222,28 @@ public class FramingTests : SocketTest
     }
 
     [Fact]
-    public async Task A_handler_that_throws_costs_its_connection_and_no_other()
+    public async Task A_handler_exception_closes_only_its_own_connection()
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
         using var other = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         server.Dispatcher.Fail(1, new InvalidOperationException("a bug"));
-        await client.ClosedAsync("a bug");
+        await client.AssertClosedAsync("a bug");
         other.Send(ApiKey.ApiVersions, 0, 5, new ApiVersionsRequest());
         Assert.Equal(5, await other.ReadCorrelationIdAsync());
     }
 
     [Fact]
-    public async Task A_client_that_leaves_ends_what_waits_for_it()
+    public async Task A_disconnect_cancels_the_Closed_token_of_pending_requests()
     {
         await using var server = await StartServerAsync();
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using (var client = server.Connect())
         {
             client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-            await server.Dispatcher.ArrivalsAsync(1);
+            await server.Dispatcher.WaitForRequestsAsync(1);
             server.Dispatcher[1].Context.Connection.Closed.Register(closed.SetResult);
         }
 

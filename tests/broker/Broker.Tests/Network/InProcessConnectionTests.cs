@@ -11,13 +11,13 @@ namespace Milena.Broker.Tests.Network;
 /// <summary>Clients in the node's own process.</summary>
 public sealed class InProcessConnectionTests : IAsyncLifetime
 {
-    private readonly ParkingDispatcher _node = new();
+    private readonly ParkingDispatcher _dispatcher = new();
     private readonly InProcessListener _listener;
     private IBrokerConnection _connection = null!;
 
     public InProcessConnectionTests() =>
         _listener = new InProcessListener(
-            "TEST", "localhost", 9092, _node, new DiskThreads("test", max: 2).RunAsync, NullLogger.Instance);
+            "TEST", "localhost", 9092, _dispatcher, new DiskThreads("test", max: 2).RunAsync, NullLogger.Instance);
 
     public async Task InitializeAsync()
     {
@@ -32,40 +32,40 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_request_waits_for_the_responses_to_those_before_it_where_they_may_not_overlap()
+    public async Task A_request_that_must_not_overlap_waits_for_earlier_responses()
     {
         var heartbeat = RequestAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest());
         var commit = RequestAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, new OffsetCommitRequest());
         var second = RequestAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest());
-        Assert.Equal(1, _node.Count);
-        _node.Respond(1, new HeartbeatResponse());
+        Assert.Equal(1, _dispatcher.Count);
+        _dispatcher.Respond(1, new HeartbeatResponse());
         await heartbeat;
-        await _node.ArrivalsAsync(3);
-        Assert.Equal(0, _node[2].PendingBefore);
-        Assert.Equal(1, _node[3].PendingBefore);
-        _node.Respond(3, new HeartbeatResponse());
+        await _dispatcher.WaitForRequestsAsync(3);
+        Assert.Equal(0, _dispatcher[2].PendingBefore);
+        Assert.Equal(1, _dispatcher[3].PendingBefore);
+        _dispatcher.Respond(3, new HeartbeatResponse());
         await second;
-        _node.Respond(2, new OffsetCommitResponse());
+        _dispatcher.Respond(2, new OffsetCommitResponse());
         await commit;
     }
 
     [Theory]
     [InlineData(ApiKey.Fetch)]
     [InlineData(ApiKey.JoinGroup)]
-    public async Task What_waits_for_others_holds_nothing_up(ApiKey waiting)
+    public async Task A_waiting_Fetch_or_JoinGroup_does_not_block_later_requests(ApiKey waiting)
     {
         var parked = _connection.AskAsync<FetchResponse>(waiting, new FetchRequest(), Wait.Timeout, default);
         var commit = RequestAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, new OffsetCommitRequest());
-        Assert.Equal(1, _node[2].PendingBefore);
-        _node.Respond(2, new OffsetCommitResponse());
+        Assert.Equal(1, _dispatcher[2].PendingBefore);
+        _dispatcher.Respond(2, new OffsetCommitResponse());
         await commit;
         Assert.False(parked.IsCompleted);
-        _node.Respond(1, new FetchResponse());
+        _dispatcher.Respond(1, new FetchResponse());
         await parked;
     }
 
     [Fact]
-    public async Task Batches_are_handed_over_and_are_as_they_were_when_they_come_back()
+    public async Task Produced_batches_are_passed_without_copying_and_restored_afterwards()
     {
         var batch = Batches.Plain();
         var originalBytes = batch.ToArray();
@@ -75,11 +75,11 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
         };
         var produce = RequestAsync<ProduceResponse>(ApiKey.Produce, request);
         var taken = MemoryMarshal.AsMemory(
-            ((ProduceRequest)_node[1].Request).TopicData[0].PartitionData[0].Records.Memory);
+            ((ProduceRequest)_dispatcher[1].Request).TopicData[0].PartitionData[0].Records.Memory);
         Assert.True(MemoryMarshal.TryGetArray<byte>(taken, out var array) && ReferenceEquals(batch, array.Array));
         // Overwrite the 61-byte batch header, which a log modifies when it appends the batch.
         taken.Span[..61].Fill(7);
-        _node.Respond(1, new ProduceResponse());
+        _dispatcher.Respond(1, new ProduceResponse());
         await produce;
         Assert.Equal(originalBytes, batch);
     }
@@ -89,7 +89,7 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     {
         using var log = new LogOnDisk(batches: 50, batchBytes: 5000, segmentBytes: 1 << 20);
         var fetch = RequestAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest());
-        _node.Respond(
+        _dispatcher.Respond(
             1,
             new FetchResponse
             {
@@ -114,20 +114,20 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_late_response_is_a_timeout_and_releases_its_file()
+    public async Task A_response_that_arrives_after_the_timeout_releases_its_records()
     {
         await Assert.ThrowsAsync<TimeoutException>(
             () => _connection.AskAsync<FetchResponse>(
                 ApiKey.Fetch, new FetchRequest(), TimeSpan.FromMilliseconds(1), default));
         Assert.False(_connection.IsClosed);
         var records = new Disposed();
-        _node.Respond(
+        _dispatcher.Respond(
             1, new FetchResponse { Responses = [new() { Partitions = [new() { Records = new Records(records) }] }] });
         await records.Task.InTime();
     }
 
     [Fact]
-    public async Task A_node_that_stops_fails_what_is_under_way_and_takes_nobody_any_more()
+    public async Task Stopping_the_listener_fails_pending_requests_and_rejects_new_connections()
     {
         var heartbeat = RequestAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest());
         var waiting = RequestAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, new OffsetCommitRequest());
@@ -143,17 +143,17 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task After_a_request_that_fails_another_connection_is_needed_and_the_others_under_way_go_on()
+    public async Task A_failed_request_closes_the_connection_but_lets_pending_requests_complete()
     {
         var fetch = RequestAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest());
         var produce = _connection.TellAsync(ApiKey.Produce, new ProduceRequest { Acks = 0 }, default);
-        _node.Fail(2, new CloseConnectionException("produce was refused"));
+        _dispatcher.Fail(2, new CloseConnectionException("produce was refused"));
         Assert.Contains(
             "produce was refused",
             (await Assert.ThrowsAsync<IOException>(() => produce.InTime())).Message,
             StringComparison.Ordinal);
         Assert.True(_connection.IsClosed);
-        _node.Respond(1, new FetchResponse());
+        _dispatcher.Respond(1, new FetchResponse());
         await fetch;
     }
 

@@ -9,7 +9,7 @@ namespace Milena.Broker.Tests.Network;
 public class LargeBufferTests : SocketTest
 {
     [Fact]
-    public async Task The_memory_of_a_large_request_is_free_for_other_uses_when_it_is_served()
+    public async Task The_buffer_of_a_large_request_can_be_collected_after_the_response()
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
@@ -18,7 +18,7 @@ public class LargeBufferTests : SocketTest
             TopicData = [new() { Name = "t", PartitionData = [new() { Records = new Records(new byte[9 << 20]) }] }],
         };
         client.Send(ApiKey.Produce, version: 9, correlationId: 1, request);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         var buffer = TakeBuffer((ProduceRequest)server.Dispatcher[1].Request);
 
         server.Dispatcher.Respond(1, new ProduceResponse());

@@ -84,7 +84,7 @@ internal sealed class LogOnDisk : IDiskErrorSink, IDisposable
         Directory.Delete(Path.GetDirectoryName(Folder)!, recursive: true);
     }
 
-    public static FetchResponse Respond(params IRecordsSource[] sources) => new()
+    public static FetchResponse CreateFetchResponse(params IRecordsSource[] sources) => new()
     {
         Responses =
         [

@@ -22,7 +22,7 @@ internal sealed class ParkingDispatcher : IRequestDispatcher
         TaskCompletionSource<IResponseMessage?> Response,
         int PendingBefore)
     {
-        public bool CameOnEventLoop { get; } = EventLoop.OfThread is not null;
+        public bool CameOnEventLoop { get; } = EventLoop.ForCurrentThread is not null;
     }
 
     public int Count => _parked.Count;
@@ -72,7 +72,7 @@ internal sealed class ParkingDispatcher : IRequestDispatcher
         };
 
     /// <summary>Waits for the next <paramref name="count"/> requests to arrive.</summary>
-    public async Task ArrivalsAsync(int count)
+    public async Task WaitForRequestsAsync(int count)
     {
         for (var i = 0; i < count; i++)
         {

@@ -76,7 +76,7 @@ internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDis
     /// <summary>
     /// Waits until the server closes or resets the connection. Fails if the server sends data instead.
     /// </summary>
-    public async Task ClosedAsync(string why)
+    public async Task AssertClosedAsync(string why)
     {
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         try

@@ -19,7 +19,7 @@ public class RecordsWriterTests : SocketTest
     [InlineData(true)]
     [InlineData(false)]
     [Trait("Set", "Full")]
-    public async Task Responses_hold_the_bytes_of_their_segments_in_order_whichever_way_they_go(bool fromFile)
+    public async Task Responses_contain_the_segment_bytes_in_order_with_and_without_zero_copy(bool fromFile)
     {
         using var log = new LogOnDisk(batches: 200, batchBytes: 30_000, segmentBytes: 1_000_000);
         await using var server = await StartServerAsync();
@@ -35,13 +35,13 @@ public class RecordsWriterTests : SocketTest
             client.Send(ApiKey.Fetch, FetchVersion, id, AnyRequest);
         }
 
-        await server.Dispatcher.ArrivalsAsync(responses.Length);
+        await server.Dispatcher.WaitForRequestsAsync(responses.Length);
         var sources = responses.Select(
             response => response.Select(part => new Watched(log.Read(part.Offset, part.MaxBytes), fromFile)).ToArray())
             .ToArray();
         for (var id = responses.Length - 1; id >= 0; id--)
         {
-            server.Dispatcher.Respond(id, LogOnDisk.Respond(sources[id]));
+            server.Dispatcher.Respond(id, LogOnDisk.CreateFetchResponse(sources[id]));
         }
 
         for (var id = 0; id < responses.Length; id++)
@@ -51,7 +51,7 @@ public class RecordsWriterTests : SocketTest
             log.AssertRecordsMatch(responses[id], Decode(frame));
             foreach (var source in sources[id])
             {
-                await source.DisposedAsync();
+                await source.WaitUntilDisposedAsync();
             }
         }
 
@@ -68,7 +68,7 @@ public class RecordsWriterTests : SocketTest
     [InlineData(60_000, true)]
     [InlineData(60_000, false)]
     [InlineData(600_000, false)]
-    public async Task What_must_come_from_the_disk_is_read_on_a_thread_of_its_own(int bytes, bool showsFile)
+    public async Task Uncached_records_are_read_on_a_dedicated_disk_thread(int bytes, bool showsFile)
     {
         using var log = new LogOnDisk(batches: 1, batchBytes: bytes, segmentBytes: 1 << 30);
         await using var server = await StartServerAsync();
@@ -86,7 +86,7 @@ public class RecordsWriterTests : SocketTest
     [InlineData(true)]
     [InlineData(false)]
     [Trait("Set", "Full")]
-    public async Task A_client_that_is_reset_in_the_middle_of_its_records_releases_everything(bool fromFile)
+    public async Task A_connection_reset_during_a_response_releases_all_resources(bool fromFile)
     {
         using var log = CreateLargeLog();
         await using var server = await StartServerAsync();
@@ -100,9 +100,9 @@ public class RecordsWriterTests : SocketTest
             client.Reset();
         }
 
-        await records.DisposedAsync();
-        await later.DisposedAsync();
-        await server.WaitForCapacityAsync(0);
+        await records.WaitUntilDisposedAsync();
+        await later.WaitUntilDisposedAsync();
+        await server.WaitForConnectionCountAsync(0);
         await server.WhenBudgetAsync(budget => budget.Held == 0);
     }
 
@@ -110,7 +110,7 @@ public class RecordsWriterTests : SocketTest
     [InlineData(true)]
     [InlineData(false)]
     [Trait("Set", "Full")]
-    public async Task A_segment_that_retention_deletes_meanwhile_still_arrives_whole(bool fromFile)
+    public async Task A_segment_deleted_during_a_response_is_still_sent_completely(bool fromFile)
     {
         using var log = CreateLargeLog();
         await using var server = await StartServerAsync();
@@ -126,14 +126,14 @@ public class RecordsWriterTests : SocketTest
 
         var frame = await client.ReadFrameAsync(start);
         Assert.True(Decode(frame).Responses[0].Partitions[0].Records.Memory.Span.SequenceEqual(expected));
-        await records.DisposedAsync();
+        await records.WaitUntilDisposedAsync();
         Assert.DoesNotContain(log.SegmentFiles, name => name.EndsWith(".deleted", StringComparison.Ordinal));
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_segment_that_is_cut_meanwhile_closes_the_connection_with_a_reason(bool fromFile)
+    public async Task A_segment_truncated_during_a_response_closes_the_connection_and_logs_why(bool fromFile)
     {
         using var log = CreateLargeLog();
         var reported = new CapturedLogs();
@@ -149,22 +149,22 @@ public class RecordsWriterTests : SocketTest
 
         var arrived = 1000 + await client.ReadToEndAsync();
         Assert.InRange(arrived, 1000, records.Length - 1);
-        await records.DisposedAsync();
+        await records.WaitUntilDisposedAsync();
         await reported.WhenLoggedAsync("a segment ended");
     }
 
     [Fact]
-    public async Task Responses_given_before_a_rejection_still_arrive()
+    public async Task Earlier_responses_are_sent_before_a_failed_request_closes_the_connection()
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Metadata, 12, 1, new MetadataRequest { Topics = [] });
         client.Send(ApiKey.Produce, 9, 2, new ProduceRequest { Acks = 0 });
-        await server.Dispatcher.ArrivalsAsync(2);
+        await server.Dispatcher.WaitForRequestsAsync(2);
         server.Dispatcher.Fail(2, new CloseConnectionException("refused"));
         server.Dispatcher.Respond(1, new MetadataResponse());
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
-        await client.ClosedAsync("a refusal");
+        await client.AssertClosedAsync("a refusal");
     }
 
     [Fact]
@@ -185,7 +185,7 @@ public class RecordsWriterTests : SocketTest
                 .. RawClient.Frame(ApiKey.Produce, 9, 2, large),
                 .. RawClient.Frame(ApiKey.Metadata, 12, 3, new MetadataRequest { Topics = null })
             ]);
-        await server.Dispatcher.ArrivalsAsync(3);
+        await server.Dispatcher.WaitForRequestsAsync(3);
         var arrived = (ProduceRequest)server.Dispatcher[2].Request;
         Assert.True(arrived.TopicData[0].PartitionData[0].Records.Memory.Span.SequenceEqual(records));
         Assert.Null(((MetadataRequest)server.Dispatcher[3].Request).Topics);
@@ -206,8 +206,8 @@ public class RecordsWriterTests : SocketTest
     private static async Task FetchAsync(Server server, RawClient client, int id, IRecordsSource records)
     {
         client.Send(ApiKey.Fetch, FetchVersion, id, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
-        server.Dispatcher.Respond(id, LogOnDisk.Respond(records));
+        await server.Dispatcher.WaitForRequestsAsync(1);
+        server.Dispatcher.Respond(id, LogOnDisk.CreateFetchResponse(records));
     }
 
     private static FetchResponse Decode(byte[] frame)

@@ -18,7 +18,7 @@ public class SaslLoginTests : SocketTest
     private readonly CapturedLogs _logs = new();
 
     [Fact]
-    public async Task A_client_is_known_after_its_login()
+    public async Task A_login_sets_the_principal_of_the_connection()
     {
         await using var server = await StartAsync();
         using var client = server.Connect();
@@ -26,25 +26,25 @@ public class SaslLoginTests : SocketTest
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
         Assert.Equal(ErrorCode.None, (await LogInAsync(client, 2, "alice", "secret")).ErrorCode);
         client.Send(ApiKey.Metadata, MetadataVersion, 4, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         Assert.Equal(Principal.User("alice"), server.Dispatcher[4].Context.Connection.Principal);
         server.Dispatcher.Respond(4, new MetadataResponse());
         Assert.Equal(4, await client.ReadCorrelationIdAsync());
     }
 
     [Fact]
-    public async Task No_other_request_is_taken_before_the_login()
+    public async Task A_request_before_the_login_closes_the_connection()
     {
         await using var server = await StartAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await client.ClosedAsync("a request without a login");
+        await client.AssertClosedAsync("a request without a login");
         Assert.Equal(0, server.Dispatcher.Count);
         await _logs.WhenLoggedAsync("asks for Metadata without having authenticated");
     }
 
     [Fact]
-    public async Task A_failed_login_gets_a_late_response_and_tells_nothing_about_users()
+    public async Task A_failed_login_is_delayed_and_does_not_reveal_whether_the_user_exists()
     {
         await using var server = await StartAsync();
         var responses = new List<string?>();
@@ -53,11 +53,11 @@ public class SaslLoginTests : SocketTest
             using var client = server.Connect();
             var begun = server.Time.GetUtcNow();
             var login = LogInAsync(client, 1, user, "wrong");
-            await server.PassUntilAsync(login, TimeSpan.FromMilliseconds(2));
+            await server.AdvanceTimeUntilAsync(login, TimeSpan.FromMilliseconds(2));
             Assert.True(server.Time.GetUtcNow() - begun >= TimeSpan.FromMilliseconds(100));
             Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await login).ErrorCode);
             responses.Add((await login).ErrorMessage);
-            await client.ClosedAsync("a failed login");
+            await client.AssertClosedAsync("a failed login");
             await _logs.WhenLoggedAsync($"unknown user '{user}'");
         }
 
@@ -71,14 +71,14 @@ public class SaslLoginTests : SocketTest
         using var client = server.Connect();
         client.Send(ApiKey.ApiVersions, 0, 9, new ApiVersionsRequest());
         Assert.Equal(9, await client.ReadCorrelationIdAsync());
-        await server.PassUntilAsync(client.ClosedAsync("no login"), TimeSpan.FromSeconds(32));
+        await server.AdvanceTimeUntilAsync(client.AssertClosedAsync("no login"), TimeSpan.FromSeconds(32));
 
         // The idle timeout would close the connection too, but with another reason.
         await _logs.WhenLoggedAsync("or not authenticated, within");
     }
 
     [Fact]
-    public async Task A_connection_is_good_for_one_wrong_password()
+    public async Task The_connection_closes_after_the_first_wrong_password()
     {
         var passwords = new CountedPasswords();
         var login = new LoginSettings([new OfferedMechanism(new PlainMechanism(passwords), default)])
@@ -91,13 +91,13 @@ public class SaslLoginTests : SocketTest
         [
             .. RawClient.Frame(ApiKey.SaslHandshake, 1, 1, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
             .. RawClient.Frame(
-                ApiKey.SaslAuthenticate, 2, 2, new SaslAuthenticateRequest { AuthBytes = MessageOf("alice", "guess") }),
+                ApiKey.SaslAuthenticate, 2, 2, new SaslAuthenticateRequest { AuthBytes = EncodePlainToken("alice", "guess") }),
         ];
         client.Send([.. attempt, .. attempt, .. attempt]);
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
         Assert.Equal(2, await client.ReadCorrelationIdAsync());
-        await client.ClosedAsync("a failed login");
-        await server.WaitForCapacityAsync(0);
+        await client.AssertClosedAsync("a failed login");
+        await server.WaitForConnectionCountAsync(0);
         Assert.Equal(1, passwords.Count);
     }
 
@@ -111,23 +111,23 @@ public class SaslLoginTests : SocketTest
         Assert.Equal(60_000, (await LogInAsync(client, 3, "alice", "secret")).SessionLifetimeMs);
         server.Time.Advance(TimeSpan.FromSeconds(50));
         client.Send(ApiKey.Metadata, MetadataVersion, 5, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         server.Dispatcher.Respond(5, new MetadataResponse());
         Assert.Equal(5, await client.ReadCorrelationIdAsync());
         server.Time.Advance(TimeSpan.FromSeconds(10));
         client.Send(ApiKey.Metadata, MetadataVersion, 6, AnyRequest);
-        await client.ClosedAsync("a request after the session's end");
+        await client.AssertClosedAsync("a request after the session's end");
         await _logs.WhenLoggedAsync("its session has expired");
     }
 
     [Fact]
-    public async Task An_old_client_sends_its_messages_without_headers()
+    public async Task After_handshake_version_0_SASL_tokens_are_sent_without_request_headers()
     {
         await using var server = await StartAsync();
         using var client = server.Connect();
         client.Send(ApiKey.SaslHandshake, 0, 1, new SaslHandshakeRequest { Mechanism = "PLAIN" });
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
-        var message = MessageOf("alice", "secret");
+        var message = EncodePlainToken("alice", "secret");
         client.Send([.. RawClient.Size(message.Length), .. message]);
         Assert.Empty(await client.ReadFrameAsync());
         client.Send(ApiKey.ApiVersions, 3, 2, BrokerVersions.Request());
@@ -135,7 +135,7 @@ public class SaslLoginTests : SocketTest
     }
 
     [Fact]
-    public async Task Requests_before_the_login_are_small()
+    public async Task Requests_before_the_login_are_limited_to_512_KiB()
     {
         await using var server = await StartAsync();
         using var client = server.Connect();
@@ -144,14 +144,14 @@ public class SaslLoginTests : SocketTest
         client.Send([.. RawClient.Size(512 * 1024), .. new byte[] { 0, 36, 0, 2 }]);
         using var other = server.Connect();
         other.Send(RawClient.Size((512 * 1024) + 1));
-        await other.ClosedAsync("more than a login needs");
+        await other.AssertClosedAsync("more than a login needs");
         await server.WhenBudgetAsync(budget => budget.Held > 0);
         Assert.InRange(server.Budget.Held, 1, 8 * 1024);
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task Whatever_comes_before_a_login_costs_only_its_connection()
+    public async Task Corrupt_requests_before_the_login_affect_only_their_own_connection()
     {
         const int Connections = 300;
         await using var server = await StartAsync(delay: TimeSpan.Zero);
@@ -162,7 +162,7 @@ public class SaslLoginTests : SocketTest
             RawClient.Frame(ApiKey.SaslHandshake, 1, 2, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
             RawClient.Frame(ApiKey.SaslHandshake, 0, 2, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
             RawClient.Frame(
-                ApiKey.SaslAuthenticate, 2, 3, new SaslAuthenticateRequest { AuthBytes = MessageOf("alice", "wrong") }),
+                ApiKey.SaslAuthenticate, 2, 3, new SaslAuthenticateRequest { AuthBytes = EncodePlainToken("alice", "wrong") }),
         ];
         for (var i = 0; i < Connections; i++)
         {
@@ -182,7 +182,7 @@ public class SaslLoginTests : SocketTest
             Assert.Equal(ErrorCode.None, (await LogInAsync(last, 1, "alice", "secret")).ErrorCode);
         }
 
-        await server.WaitForCapacityAsync(0);
+        await server.WaitForConnectionCountAsync(0);
         await server.WhenBudgetAsync(budget => budget.Held == 0);
         Assert.Equal(0, server.Dispatcher.Count);
         Assert.DoesNotContain(
@@ -191,7 +191,7 @@ public class SaslLoginTests : SocketTest
                 || line.EndsWith("failed; its connection is closed", StringComparison.Ordinal));
     }
 
-    private static byte[] MessageOf(string user, string password) => Encoding.UTF8.GetBytes($"\0{user}\0{password}");
+    private static byte[] EncodePlainToken(string user, string password) => Encoding.UTF8.GetBytes($"\0{user}\0{password}");
 
     private static async Task<SaslAuthenticateResponse> LogInAsync(
         RawClient client, int id, string user, string password)
@@ -199,7 +199,7 @@ public class SaslLoginTests : SocketTest
         client.Send(ApiKey.SaslHandshake, 1, id, new SaslHandshakeRequest { Mechanism = "PLAIN" });
         Assert.Equal(id, await client.ReadCorrelationIdAsync());
         client.Send(
-            ApiKey.SaslAuthenticate, 2, id + 1, new SaslAuthenticateRequest { AuthBytes = MessageOf(user, password) });
+            ApiKey.SaslAuthenticate, 2, id + 1, new SaslAuthenticateRequest { AuthBytes = EncodePlainToken(user, password) });
         return Frames.Decode<SaslAuthenticateResponse>(
             ApiKey.SaslAuthenticate, 2, id + 1, await client.ReadFrameAsync());
     }

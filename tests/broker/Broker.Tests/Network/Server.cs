@@ -112,7 +112,7 @@ internal sealed class Server : IAsyncDisposable
     /// Waits until at most <paramref name="connections"/> connections remain. The server notices a disconnect only
     /// shortly after the client has closed.
     /// </summary>
-    public Task WaitForCapacityAsync(int connections) =>
+    public Task WaitForConnectionCountAsync(int connections) =>
         Wait.WhenAsync(
             Quota.NextLeave, () => Quota.Total <= connections, () => $"{Quota.Total} connections are still counted");
 
@@ -125,7 +125,7 @@ internal sealed class Server : IAsyncDisposable
     /// Advances the clock repeatedly until the task completes. One step is not enough, because the server may start
     /// its timer after that step.
     /// </summary>
-    public async Task PassUntilAsync(Task happened, TimeSpan step)
+    public async Task AdvanceTimeUntilAsync(Task happened, TimeSpan step)
     {
         while (!happened.IsCompleted)
         {
@@ -145,7 +145,7 @@ internal sealed class Server : IAsyncDisposable
         var stopped = _listener.DisposeAsync().AsTask();
         if (await Task.WhenAny(stopped, Task.Delay(Wait.Timeout)) != stopped)
         {
-            await PassUntilAsync(stopped, TimeSpan.FromSeconds(1));
+            await AdvanceTimeUntilAsync(stopped, TimeSpan.FromSeconds(1));
         }
 
         await stopped;

@@ -20,7 +20,7 @@ public sealed class ThrottleTests
     [Theory]
     [InlineData(-600)]
     [InlineData(600)]
-    public void A_step_of_the_wall_clock_changes_no_pause(int stepSeconds)
+    public void A_wall_clock_jump_does_not_affect_throttle_times(int stepSeconds)
     {
         var clock = new SteppingClock(_time);
         var rates = ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty
@@ -30,7 +30,7 @@ public sealed class ThrottleTests
         var throttle = new ConnectionThrottle(clock);
         var connections = new ConnectionQuota(clock);
         connections.Change(ConnectionLimits.None with { MaxNewPerSecond = 1 });
-        connections.TakePlaceInSecond();
+        connections.RecordConnectionAttempt();
         throttle.Pause(Produce, quotas.Take(QuotaKeys.ProducerByteRate, Principal.Anonymous, null, 11));
 
         clock.Step = stepSeconds * Second;
@@ -38,7 +38,7 @@ public sealed class ThrottleTests
 
         Assert.Equal(Second / 2, throttle.GetTimeLeft());
         Assert.Equal(Second / 2, quotas.Take(QuotaKeys.ProducerByteRate, Principal.Anonymous, null, 0));
-        Assert.Equal(Second / 2, connections.TakePlaceInSecond());
+        Assert.Equal(Second / 2, connections.RecordConnectionAttempt());
     }
 
     [Fact]

@@ -19,7 +19,7 @@ public class TlsTests : SocketTest, IDisposable
     private readonly TestCertificates _certificates = new();
     private readonly CapturedLogs _logs = new();
 
-    private TlsOptions Trusting => new() { TrustStoreFile = _certificates.Authority };
+    private TlsOptions TrustTestAuthority => new() { TrustStoreFile = _certificates.Authority };
 
     public void Dispose()
     {
@@ -32,12 +32,12 @@ public class TlsTests : SocketTest, IDisposable
     {
         using var log = new LogOnDisk(batches: 200, batchBytes: 30_000, segmentBytes: 1_000_000);
         await using var server = await StartAsync();
-        using var client = await server.ConnectAsync(Trusting);
+        using var client = await server.ConnectAsync(TrustTestAuthority);
         (long Offset, int MaxBytes)[] parts = [(0, int.MaxValue), (5, 100), (60, 128 * 1024), (150, 700_001), (398, 1)];
         client.Send(ApiKey.Fetch, FetchVersion, 7, new FetchRequest());
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         server.Dispatcher.Respond(7,
-            LogOnDisk.Respond(
+            LogOnDisk.CreateFetchResponse(
                 [.. parts.Select(part => new Watched(log.Read(part.Offset, part.MaxBytes), showsFile: true))]));
         var frame = await client.ReadFrameAsync();
         Assert.True(
@@ -50,14 +50,14 @@ public class TlsTests : SocketTest, IDisposable
     public async Task Large_and_small_requests_arrive_whole()
     {
         await using var server = await StartAsync();
-        using var client = await server.ConnectAsync(Trusting);
+        using var client = await server.ConnectAsync(TrustTestAuthority);
         var random = new Random(4);
         for (var id = 1; id <= 8; id++)
         {
             var sent = new byte[id % 2 == 0 ? 3_000_000 : 10];
             random.NextBytes(sent);
             client.Send(ApiKey.JoinGroup, 5, id, CreateJoinRequest(sent));
-            await server.Dispatcher.ArrivalsAsync(1);
+            await server.Dispatcher.WaitForRequestsAsync(1);
             Assert.Equal(sent, ((JoinGroupRequest)server.Dispatcher[id].Request).Protocols[0].Metadata.ToArray());
             server.Dispatcher.Respond(id, new JoinGroupResponse());
             Assert.Equal(id, await client.ReadCorrelationIdAsync());
@@ -65,23 +65,23 @@ public class TlsTests : SocketTest, IDisposable
     }
 
     [Fact]
-    public async Task A_client_without_tls_is_named_in_the_log()
+    public async Task A_plaintext_client_on_a_TLS_listener_is_logged()
     {
         await using var server = await StartAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await client.ClosedAsync("a plain request to a listener with TLS");
-        await server.WaitForCapacityAsync(0);
+        await client.AssertClosedAsync("a plain request to a listener with TLS");
+        await server.WaitForConnectionCountAsync(0);
         await _logs.WhenLoggedAsync("speaks without TLS");
     }
 
     [Fact]
-    public async Task A_client_with_tls_is_named_where_there_is_none()
+    public async Task A_TLS_client_on_a_plaintext_listener_is_logged()
     {
         await using var server = await StartServerAsync(logs: _logs);
-        var error = await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(Trusting));
+        var error = await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(TrustTestAuthority));
         Assert.Contains("may have no TLS there", error.Message, StringComparison.Ordinal);
-        await server.WaitForCapacityAsync(0);
+        await server.WaitForConnectionCountAsync(0);
         await _logs.WhenLoggedAsync("begins with TLS");
     }
 
@@ -92,7 +92,7 @@ public class TlsTests : SocketTest, IDisposable
     [InlineData("foreign", "is not trusted here")]
     [InlineData("forged", "is not")]
     [InlineData("unnamed", "no rule in ssl.principal.mapping.rules")]
-    public async Task A_wrong_certificate_of_a_client_is_explained_in_the_log(string kind, string reason)
+    public async Task The_reason_for_rejecting_a_client_certificate_is_logged(string kind, string reason)
     {
         // The "forged" CA has the name of the trusted CA, but a different key.
         using var other = new TestCertificates(kind == "forged" ? "Test CA" : "Another CA");
@@ -109,16 +109,16 @@ public class TlsTests : SocketTest, IDisposable
         await Assert.ThrowsAnyAsync<IOException>(async () =>
         {
             // With TLS 1.3, the client notices the rejection only when it reads its first response.
-            using var client = await server.ConnectAsync(Trusting with { KeyStoreFile = file });
+            using var client = await server.ConnectAsync(TrustTestAuthority with { KeyStoreFile = file });
             client.Send(ApiKey.ApiVersions, 3, 1, BrokerVersions.Request());
             await client.ReadFrameAsync();
         });
-        await server.WaitForCapacityAsync(0);
+        await server.WaitForConnectionCountAsync(0);
         await _logs.WhenLoggedAsync(reason);
     }
 
     [Fact]
-    public async Task A_certificate_makes_the_user()
+    public async Task The_principal_is_mapped_from_the_client_certificate()
     {
         await using var server = await StartAsync(ClientCertificates.Requested, "RULE:^CN=(.*?),O=Acme$/$1/L,DEFAULT");
         Assert.Equal(
@@ -130,10 +130,10 @@ public class TlsTests : SocketTest, IDisposable
     }
 
     [Fact]
-    public async Task A_changed_file_counts_for_new_connections()
+    public async Task New_connections_use_a_replaced_key_store_unless_it_is_corrupt()
     {
         await using var server = await StartAsync();
-        using var before = await server.ConnectAsync(Trusting);
+        using var before = await server.ConnectAsync(TrustTestAuthority);
         using var newer = new TestCertificates("Newer CA");
         File.Copy(
             newer.IssueFile("server.pem", "CN=localhost"),
@@ -141,7 +141,7 @@ public class TlsTests : SocketTest, IDisposable
             overwrite: true);
         server.Time.Advance(TimeSpan.FromSeconds(1));
         using var after = await server.ConnectAsync(new TlsOptions { TrustStoreFile = newer.Authority });
-        await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(Trusting));
+        await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(TrustTestAuthority));
 
         // If the file is only partly written, the server keeps the last valid certificate.
         File.WriteAllText(Path.Combine(_certificates.Folder, "server.pem"), "half a fi");
@@ -155,14 +155,14 @@ public class TlsTests : SocketTest, IDisposable
     }
 
     [Fact]
-    public async Task A_client_that_does_not_go_on_is_closed()
+    public async Task A_stalled_TLS_handshake_times_out()
     {
         await using var server = await StartAsync();
         using var client = server.Connect();
 
         // Send only the first three bytes of a TLS handshake record.
         client.Send(22, 3, 1);
-        await server.PassUntilAsync(client.ClosedAsync("half a greeting"), TimeSpan.FromSeconds(32));
+        await server.AdvanceTimeUntilAsync(client.AssertClosedAsync("half a greeting"), TimeSpan.FromSeconds(32));
 
         // The idle timeout would close the connection too, but with another reason.
         await _logs.WhenLoggedAsync("it has not set up TLS");
@@ -214,9 +214,9 @@ public class TlsTests : SocketTest, IDisposable
 
     private async Task<string> PrincipalAsync(Server server, int id, string? file)
     {
-        using var client = await server.ConnectAsync(Trusting with { KeyStoreFile = file });
+        using var client = await server.ConnectAsync(TrustTestAuthority with { KeyStoreFile = file });
         client.Send(ApiKey.Metadata, MetadataVersion, id, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1);
+        await server.Dispatcher.WaitForRequestsAsync(1);
         server.Dispatcher.Respond(id, new MetadataResponse());
         return server.Dispatcher[id].Context.Connection.Principal.ToString();
     }
@@ -224,7 +224,7 @@ public class TlsTests : SocketTest, IDisposable
     private async Task<Server> StartAsync(
         ClientCertificates clients = ClientCertificates.None, string rules = "DEFAULT")
     {
-        var options = Trusting with { KeyStoreFile = _certificates.IssueFile("server.pem", "CN=localhost") };
+        var options = TrustTestAuthority with { KeyStoreFile = _certificates.IssueFile("server.pem", "CN=localhost") };
         return await StartServerAsync(
             time => new NetworkSettings
             {

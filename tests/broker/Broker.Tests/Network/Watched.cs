@@ -25,7 +25,7 @@ internal sealed class Watched(IRecordsSource inner, bool showsFile) : IRecordsSo
 
     public int Read(int position, Span<byte> destination)
     {
-        _isReadOnPool |= Thread.CurrentThread.IsThreadPoolThread || EventLoop.OfThread is not null;
+        _isReadOnPool |= Thread.CurrentThread.IsThreadPoolThread || EventLoop.ForCurrentThread is not null;
         var read = inner.Read(position, destination);
         Interlocked.Add(ref _bytesRead, read);
         return read;
@@ -40,7 +40,7 @@ internal sealed class Watched(IRecordsSource inner, bool showsFile) : IRecordsSo
 
     public void ReleaseFile() => inner.ReleaseFile();
 
-    public async Task DisposedAsync()
+    public async Task WaitUntilDisposedAsync()
     {
         try
         {

@@ -8,7 +8,7 @@ namespace Milena.Broker.Tests.Quorum;
 public sealed class ElectionTests
 {
     [Fact]
-    public void A_vote_is_granted_when_it_is_on_the_disk()
+    public void A_vote_is_granted_only_after_it_is_persisted()
     {
         var replica = new MachineFixture();
         Assert.Null(replica.Ask<VoteResponse>(Vote(candidate: 2, epoch: 1)));
@@ -17,7 +17,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void There_is_one_vote_in_an_epoch_also_after_a_restart()
+    public void A_replica_votes_for_one_candidate_per_epoch_even_after_a_restart()
     {
         var replica = new MachineFixture(stored: new ElectionState(4, null, KeyOf(2)));
         Assert.False(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 4))));
@@ -29,7 +29,7 @@ public sealed class ElectionTests
     [InlineData(4, 2, false)]
     [InlineData(9, 1, false)]
     [InlineData(0, 3, true)]
-    public void A_vote_goes_to_a_log_that_lacks_nothing(long lastOffset, int lastEpoch, bool granted)
+    public void A_vote_is_granted_only_to_a_candidate_with_an_up_to_date_log(long lastOffset, int lastEpoch, bool granted)
     {
         var replica =
             new MachineFixture(stored: new ElectionState(7, null, null), log: [Batch(0, 1, 2), Batch(2, 2, 3)]);
@@ -39,15 +39,15 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_candidate_asks_first_whether_it_would_win_and_counts_its_own_vote_when_it_is_on_the_disk()
+    public void A_candidate_runs_a_pre_vote_and_persists_its_own_vote_before_requesting_votes()
     {
         var replica = new MachineFixture();
-        replica.Pass(1_000);
+        replica.AdvanceMs(1_000);
         Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
         Assert.Equal(0, replica.Machine.Epoch);
         var preVotes = replica.TakeSends<VoteRequest>();
         Assert.All(preVotes, sent => Assert.True(((VoteRequest)sent.Request).Topics[0].Partitions[0].PreVote));
-        replica.Respond(preVotes[0], Voted(0, granted: true));
+        replica.Respond(preVotes[0], CreateVoteResponse(0, granted: true));
         Assert.Equal(QuorumRole.Candidate, replica.Machine.Role);
         Assert.Empty(replica.TakeSends<VoteRequest>());
         Assert.Equal(new ElectionState(1, null, KeyOf(1)), replica.SyncElection());
@@ -55,10 +55,10 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_sole_voter_leads_at_once_but_not_before_its_vote_is_on_the_disk()
+    public void A_sole_voter_becomes_leader_as_soon_as_its_vote_is_persisted()
     {
         var replica = new MachineFixture(voters: 1);
-        replica.Pass(0);
+        replica.AdvanceMs(0);
         Assert.Equal(QuorumRole.Candidate, replica.Machine.Role);
         replica.SyncElection();
         Assert.Equal(QuorumRole.Leader, replica.Machine.Role);
@@ -69,39 +69,39 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void Who_hears_from_a_leader_sees_no_reason_for_an_election()
+    public void A_follower_rejects_pre_votes_while_it_has_leader_contact()
     {
         var replica = new MachineFixture().Follow();
-        replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 0));
+        replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 1, 0));
         Assert.False(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
-        replica.Pass(replica.Settings.FetchTimeoutMs * 5 / 4);
+        replica.AdvanceMs(replica.Settings.FetchTimeoutMs * 5 / 4);
         Assert.True(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
     }
 
     [Fact]
-    public void A_granted_pre_vote_does_not_lead_back_to_the_leader_that_it_names()
+    public void A_granted_pre_vote_counts_even_if_it_names_a_leader()
     {
         var replica = new MachineFixture().Follow();
-        replica.Pass(replica.Settings.FetchTimeoutMs * 5 / 4);
+        replica.AdvanceMs(replica.Settings.FetchTimeoutMs * 5 / 4);
         Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
-        replica.Respond(replica.TakeSends<VoteRequest>()[0], Voted(1, granted: true, leader: 2));
+        replica.Respond(replica.TakeSends<VoteRequest>()[0], CreateVoteResponse(1, granted: true, leader: 2));
         Assert.Equal(QuorumRole.Candidate, replica.Machine.Role);
     }
 
     [Fact]
-    public void A_follower_was_caught_up_when_it_sent_the_fetch_that_brought_all_commits_of_the_epoch()
+    public void CaughtUpMs_of_a_follower_is_the_send_time_of_the_fetch_that_reached_the_high_watermark()
     {
         var replica = new MachineFixture().Follow(leader: 2, epoch: 1);
         var end = replica.Machine.Log.EndOffset;
-        Assert.Null(Respond(Fetched(2, 1, highWatermark: end)));
-        Assert.Null(Respond(Fetched(2, 1, highWatermark: end + 2, Batch(end, epoch: 1))));
+        Assert.Null(Respond(CreateFetchResponse(2, 1, highWatermark: end)));
+        Assert.Null(Respond(CreateFetchResponse(2, 1, highWatermark: end + 2, Batch(end, epoch: 1))));
         var sentMs = replica.NowMs;
-        Assert.Equal(sentMs, Respond(Fetched(2, 1, highWatermark: end + 2, Batch(end + 1, epoch: 1))));
+        Assert.Equal(sentMs, Respond(CreateFetchResponse(2, 1, highWatermark: end + 2, Batch(end + 1, epoch: 1))));
 
         long? Respond(FetchResponse response)
         {
             var fetch = replica.TakeSends<FetchRequest>()[^1];
-            replica.Pass(100);
+            replica.AdvanceMs(100);
             replica.Respond(fetch, response);
             replica.SyncLog();
             return replica.Machine.CaughtUpMs(replica.NowMs);
@@ -109,7 +109,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_leader_was_caught_up_when_a_majority_last_fetched_if_it_has_committed_in_its_epoch()
+    public void CaughtUpMs_of_a_leader_is_the_last_majority_fetch_once_it_has_committed_in_its_epoch()
     {
         var elected = new MachineFixture().Lead();
         Assert.Null(elected.Machine.CaughtUpMs(elected.NowMs));
@@ -118,51 +118,51 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void Who_is_notified_of_a_leader_by_others_does_not_hear_from_him()
+    public void Learning_of_a_leader_from_another_voter_is_not_leader_contact()
     {
         var replica = new MachineFixture().Follow();
-        replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 0));
+        replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 1, 0));
         Assert.True(replica.Machine.HasLeaderContact);
-        replica.Pass(replica.Settings.FetchTimeoutMs * 5 / 4);
+        replica.AdvanceMs(replica.Settings.FetchTimeoutMs * 5 / 4);
         Assert.False(replica.Machine.HasLeaderContact);
-        replica.Respond(replica.TakeSends<VoteRequest>()[0], Voted(1, granted: false, leader: 2));
+        replica.Respond(replica.TakeSends<VoteRequest>()[0], CreateVoteResponse(1, granted: false, leader: 2));
         Assert.Equal(
             (QuorumRole.Follower, 2, false),
             (replica.Machine.Role, replica.Machine.LeaderId, replica.Machine.HasLeaderContact));
     }
 
     [Fact]
-    public void A_leader_whose_process_is_gone_is_not_waited_for_and_others_are_granted_a_vote_ahead()
+    public void When_the_leader_is_down_a_follower_grants_pre_votes_and_starts_an_election_early()
     {
         var replica = new MachineFixture().Follow();
-        replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 0));
-        replica.Do(machine => machine.OnPeerDown(VoterOf(3).Peer, replica.NowMs));
+        replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 1, 0));
+        replica.ApplyInput(machine => machine.OnPeerDown(VoterOf(3).Peer, replica.NowMs));
         Assert.False(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
-        replica.Do(machine => machine.OnPeerDown(VoterOf(2).Peer, replica.NowMs));
+        replica.ApplyInput(machine => machine.OnPeerDown(VoterOf(2).Peer, replica.NowMs));
         Assert.True(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
-        replica.Pass(replica.Settings.ElectionBackoffMaxMs / 20);
+        replica.AdvanceMs(replica.Settings.ElectionBackoffMaxMs / 20);
         Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
     }
 
     [Fact]
-    public void Two_candidates_that_met_while_the_third_voter_is_down_try_again_soon()
+    public void A_split_vote_with_the_third_voter_down_is_retried_after_the_backoff()
     {
         var replica = new MachineFixture();
-        replica.Pass(1_000);
-        replica.Respond(replica.TakeSends<VoteRequest>()[0], Voted(0, granted: true));
+        replica.AdvanceMs(1_000);
+        replica.Respond(replica.TakeSends<VoteRequest>()[0], CreateVoteResponse(0, granted: true));
         replica.SyncElection();
         var voteRequests = replica.TakeSends<VoteRequest>();
-        replica.Respond(voteRequests[0], Voted(1, granted: false));
+        replica.Respond(voteRequests[0], CreateVoteResponse(1, granted: false));
         replica.Respond(voteRequests[1], null);
-        replica.Pass(replica.Settings.ElectionBackoffMaxMs);
+        replica.AdvanceMs(replica.Settings.ElectionBackoffMaxMs);
         Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
     }
 
     [Fact]
-    public void The_first_of_the_successors_stands_soon_when_the_leader_gives_up()
+    public void The_first_preferred_candidate_starts_an_election_soon_after_the_leader_resigns()
     {
         var replica = new MachineFixture().Follow();
-        replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 0));
+        replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 1, 0));
         replica.Ask<EndQuorumEpochResponse>(new EndQuorumEpochRequest
         {
             ClusterId = ClusterId,
@@ -180,24 +180,24 @@ public sealed class ElectionTests
                 ],
             }],
         });
-        replica.Pass(replica.Settings.RetryBackoffMs);
+        replica.AdvanceMs(replica.Settings.RetryBackoffMs);
         Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
     }
 
     [Fact]
-    public void A_leader_that_no_majority_fetches_from_resigns()
+    public void A_leader_resigns_without_fetches_from_a_majority()
     {
         var replica = new MachineFixture().LeadAndCommit();
-        replica.Pass(replica.Settings.CheckQuorumTimeoutMs - 1);
+        replica.AdvanceMs(replica.Settings.CheckQuorumTimeoutMs - 1);
         Assert.Equal(QuorumRole.Leader, replica.Machine.Role);
-        replica.Pass(1);
+        replica.AdvanceMs(1);
         Assert.Equal(QuorumRole.Resigned, replica.Machine.Role);
         Assert.Contains(new QuorumOutput.LostLeadership(1), replica.Outputs);
         Assert.Equal(2, replica.TakeSends<EndQuorumEpochRequest>().Count);
     }
 
     [Fact]
-    public void A_request_of_another_cluster_or_to_the_replica_on_an_emptied_disk_is_refused()
+    public void A_vote_request_with_the_wrong_cluster_id_or_directory_id_is_rejected()
     {
         var replica = new MachineFixture();
         var foreign = Vote(candidate: 2, epoch: 9);

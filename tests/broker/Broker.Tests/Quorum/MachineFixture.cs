@@ -55,7 +55,7 @@ internal sealed class MachineFixture
     }
 
     /// <summary>Applies an input to the machine, and collects the results in <see cref="Outputs"/>.</summary>
-    public void Do(Action<QuorumMachine> input)
+    public void ApplyInput(Action<QuorumMachine> input)
     {
         input(Machine);
         foreach (var output in Machine.Drain())
@@ -70,26 +70,26 @@ internal sealed class MachineFixture
         }
     }
 
-    public void Pass(long ms)
+    public void AdvanceMs(long ms)
     {
         NowMs += ms;
-        Do(machine => machine.Tick(NowMs));
+        ApplyInput(machine => machine.Tick(NowMs));
     }
 
     /// <summary>Tells the machine that its latest election state has been persisted, and returns that state.</summary>
     public ElectionState SyncElection()
     {
-        Do(machine => machine.ElectionStateWritten(_lastVersion, NowMs));
+        ApplyInput(machine => machine.ElectionStateWritten(_lastVersion, NowMs));
         return _lastWritten;
     }
 
-    public void SyncLog() => Do(machine => machine.Flushed(machine.Log.Generation, machine.Log.EndOffset, NowMs));
+    public void SyncLog() => ApplyInput(machine => machine.Flushed(machine.Log.Generation, machine.Log.EndOffset, NowMs));
 
     /// <summary>Delivers a request to the machine. Returns the response, or null if it is still pending.</summary>
     public T? Ask<T>(IRequestMessage request) where T : class, IResponseMessage
     {
         var id = ++_requests;
-        Do(machine => machine.Receive(id, request, NowMs));
+        ApplyInput(machine => machine.Receive(id, request, NowMs));
         return ResponseTo<T>(id);
     }
 
@@ -111,7 +111,7 @@ internal sealed class MachineFixture
     }
 
     public void Respond(QuorumOutput.Send send, IResponseMessage? response) =>
-        Do(machine => machine.OnResponse(send, response, NowMs));
+        ApplyInput(machine => machine.OnResponse(send, response, NowMs));
 
     public static VoteRequest Vote(
         int candidate, int epoch, long lastOffset = 0, int lastEpoch = 0, bool preVote = false) => new()
@@ -134,7 +134,7 @@ internal sealed class MachineFixture
         }],
         };
 
-    public static VoteResponse Voted(int epoch, bool granted, int leader = -1) => new()
+    public static VoteResponse CreateVoteResponse(int epoch, bool granted, int leader = -1) => new()
     {
         Topics =
         [
@@ -146,7 +146,7 @@ internal sealed class MachineFixture
         ],
     };
 
-    public static BeginQuorumEpochRequest Begin(int leader, int epoch) => new()
+    public static BeginQuorumEpochRequest CreateBeginEpochRequest(int leader, int epoch) => new()
     {
         ClusterId = ClusterId,
         Topics =
@@ -180,7 +180,7 @@ internal sealed class MachineFixture
         }],
         };
 
-    public static FetchResponse Fetched(
+    public static FetchResponse CreateFetchResponse(
         int leader,
         int epoch,
         long highWatermark,
@@ -202,10 +202,10 @@ internal sealed class MachineFixture
     /// <summary>Replica 1 wins an election among three and appends its first batch, which is not flushed yet.</summary>
     public MachineFixture Lead()
     {
-        Pass(2 * Settings.ElectionTimeoutMs);
-        Respond(TakeSends<VoteRequest>()[0], Voted(Machine.Epoch, granted: true));
+        AdvanceMs(2 * Settings.ElectionTimeoutMs);
+        Respond(TakeSends<VoteRequest>()[0], CreateVoteResponse(Machine.Epoch, granted: true));
         SyncElection();
-        Respond(TakeSends<VoteRequest>()[0], Voted(Machine.Epoch, granted: true));
+        Respond(TakeSends<VoteRequest>()[0], CreateVoteResponse(Machine.Epoch, granted: true));
         Assert.Equal(QuorumRole.Leader, Machine.Role);
         return this;
     }
@@ -221,7 +221,7 @@ internal sealed class MachineFixture
 
     public MachineFixture Follow(int leader = 2, int epoch = 1)
     {
-        Ask<BeginQuorumEpochResponse>(Begin(leader, epoch));
+        Ask<BeginQuorumEpochResponse>(CreateBeginEpochRequest(leader, epoch));
         SyncElection();
         Assert.Equal(QuorumRole.Follower, Machine.Role);
         return this;

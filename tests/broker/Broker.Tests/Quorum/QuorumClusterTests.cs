@@ -39,10 +39,10 @@ public sealed class QuorumClusterTests : IAsyncLifetime
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task Three_replicas_elect_a_leader_and_hear_of_the_same_decisions()
+    public async Task Three_replicas_elect_a_leader_and_apply_the_same_records()
     {
         Start(_nodes);
-        var leader = await QuorumNode.LeaderAsync(_nodes);
+        var leader = await QuorumNode.WaitForLeaderAsync(_nodes);
         var clock = Stopwatch.StartNew();
         for (var i = 0; i < 100; i++)
         {
@@ -61,15 +61,15 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task When_the_leader_is_killed_the_others_decide_again_and_nothing_is_lost()
+    public async Task Killing_the_leader_elects_a_new_one_and_loses_no_records()
     {
         Start(_nodes);
-        var killed = await QuorumNode.LeaderAsync(_nodes);
+        var killed = await QuorumNode.WaitForLeaderAsync(_nodes);
         await killed.AppendAsync("before");
         var clock = Stopwatch.StartNew();
         await killed.KillAsync();
         QuorumNode[] others = [.. _nodes.Where(node => node != killed)];
-        var leader = await QuorumNode.LeaderAsync(others);
+        var leader = await QuorumNode.WaitForLeaderAsync(others);
         await leader.AppendAsync("after");
         _output.WriteLine($"killed to the next decision: {clock.ElapsedMilliseconds} ms");
         Start(killed);
@@ -81,7 +81,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     public async Task A_leader_that_stops_hands_over_at_once()
     {
         Start(_nodes);
-        var stopped = await QuorumNode.LeaderAsync(_nodes);
+        var stopped = await QuorumNode.WaitForLeaderAsync(_nodes);
         await stopped.AppendAsync("before");
         var epoch = stopped.LeadsInEpoch;
         await stopped.StopAsync();
@@ -98,17 +98,17 @@ public sealed class QuorumClusterTests : IAsyncLifetime
                 resignation.PreferredCandidates.Select(next => next.CandidateId).Order());
         }
 
-        var leader = await QuorumNode.LeaderAsync(others);
+        var leader = await QuorumNode.WaitForLeaderAsync(others);
         await leader.AppendAsync("after");
         Assert.Equal(["before", "after"], leader.Topics);
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task All_killed_at_once_come_back_with_everything()
+    public async Task All_records_survive_killing_every_replica_at_once()
     {
         Start(_nodes);
-        var leader = await QuorumNode.LeaderAsync(_nodes);
+        var leader = await QuorumNode.WaitForLeaderAsync(_nodes);
         for (var i = 0; i < 20; i++)
         {
             await leader.AppendAsync($"topic-{i}");
@@ -116,7 +116,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
 
         await Task.WhenAll(_nodes.Select(node => node.KillAsync()));
         Start(_nodes);
-        leader = await QuorumNode.LeaderAsync(_nodes);
+        leader = await QuorumNode.WaitForLeaderAsync(_nodes);
         await leader.AppendAsync("after");
         foreach (var node in _nodes)
         {
@@ -127,7 +127,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_minority_decides_nothing()
+    public async Task A_minority_commits_nothing()
     {
         foreach (var node in _nodes)
         {
@@ -136,7 +136,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         }
 
         Start(_nodes);
-        var leader = await QuorumNode.LeaderAsync(_nodes);
+        var leader = await QuorumNode.WaitForLeaderAsync(_nodes);
         await Task.WhenAll(_nodes.Where(node => node != leader).Select(node => node.KillAsync()));
         long offset;
         try
@@ -156,12 +156,12 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_quorum_of_one_goes_on_where_it_was_and_grows_to_three()
+    public async Task A_single_node_log_can_be_reopened_as_a_quorum_and_grown_to_three_voters()
     {
         await WriteAsQuorumOfOneAsync(Path.Combine(_root, "node-1"), cut: false, "old");
         var quorumNode = _nodes[0];
         quorumNode.Start(VoterSet.Of(quorumNode.Voter));
-        await QuorumNode.LeaderAsync(quorumNode);
+        await QuorumNode.WaitForLeaderAsync(quorumNode);
         await quorumNode.AppendAsync("new");
         Assert.Equal(["old", "new"], quorumNode.Topics);
         foreach (var newcomer in _nodes[1..])
@@ -174,17 +174,17 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         await QuorumNode.WhenAsync(
             _nodes, () => _nodes.All(node => node.Log!.Status.Voters.Count == 3), "three voters at every replica");
         await quorumNode.KillAsync();
-        var leader = await QuorumNode.LeaderAsync(_nodes[1..]);
+        var leader = await QuorumNode.WaitForLeaderAsync(_nodes[1..]);
         await leader.AppendAsync("without the first");
         Assert.Equal(["old", "new", "without the first"], leader.Topics);
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_leader_describes_its_voters_and_observers_and_others_refuse()
+    public async Task DescribeQuorum_lists_voters_and_observers_on_the_leader_and_fails_on_followers()
     {
         Start(_nodes);
-        var leader = await QuorumNode.LeaderAsync(_nodes);
+        var leader = await QuorumNode.WaitForLeaderAsync(_nodes);
         await using var observer = new QuorumNode(9, _root);
         observer.Start(VoterSet.Empty, leader.Voter.Peer);
         var before = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
@@ -222,10 +222,10 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Any_replica_puts_an_administrators_request_to_the_leader()
+    public async Task Any_replica_forwards_admin_requests_to_the_leader()
     {
         Start(_nodes);
-        var leader = await QuorumNode.LeaderAsync(_nodes);
+        var leader = await QuorumNode.WaitForLeaderAsync(_nodes);
         await leader.AppendAsync("topic");
         await using var newcomer = new QuorumNode(4, _root);
         newcomer.Start(VoterSet.Empty, leader.Voter.Peer);
@@ -262,7 +262,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_replica_that_knows_no_leader_says_so()
+    public async Task QueryLeaderAsync_throws_if_no_leader_is_known()
     {
         _nodes[0].Start(_initialVoters);
         await Assert.ThrowsAsync<NotControllerException>(
@@ -270,10 +270,10 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_newcomer_that_nobody_responds_for_is_refused_before_the_time_is_over()
+    public async Task Adding_an_unreachable_voter_fails_before_the_request_timeout()
     {
         Start(_nodes);
-        var leader = await QuorumNode.LeaderAsync(_nodes);
+        var leader = await QuorumNode.WaitForLeaderAsync(_nodes);
         await leader.AppendAsync("topic");
         var unreachable = new QuorumNode(4, _root);
         await unreachable.DisposeAsync();
@@ -284,11 +284,11 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Only_the_metadata_has_a_quorum()
+    public async Task DescribeQuorum_rejects_anything_but_the_metadata_partition()
     {
         var node = _nodes[0];
         node.Start(VoterSet.Of(node.Voter));
-        await QuorumNode.LeaderAsync(node);
+        await QuorumNode.WaitForLeaderAsync(node);
         foreach (var (topic, partitions)
             in new (string, int[])[]
             {
@@ -323,16 +323,16 @@ public sealed class QuorumClusterTests : IAsyncLifetime
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_leader_that_is_removed_leaves_the_others_to_lead()
+    public async Task A_leader_removed_from_the_voters_is_replaced_and_becomes_an_observer()
     {
         foreach (var node in _nodes)
         {
             // The other voters start an election after this time without contact with the leader.
-            node.Settings = QuorumNode.Steady with { FetchTimeoutMs = 4000 };
+            node.Settings = QuorumNode.LongTimeouts with { FetchTimeoutMs = 4000 };
         }
 
         Start(_nodes);
-        var removed = await QuorumNode.LeaderAsync(_nodes);
+        var removed = await QuorumNode.WaitForLeaderAsync(_nodes);
         var response = await removed.Log!.RequestAsync(
             new RemoveRaftVoterRequest
             {
@@ -342,7 +342,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             },
             CancellationToken.None);
         Assert.Equal(ErrorCode.None, Assert.IsType<RemoveRaftVoterResponse>(response).ErrorCode);
-        var leader = await QuorumNode.LeaderAsync([.. _nodes.Where(node => node != removed)]);
+        var leader = await QuorumNode.WaitForLeaderAsync([.. _nodes.Where(node => node != removed)]);
         await leader.AppendAsync("without it");
         await removed.WhenAsync(
             () => removed.Topics.Contains("without it"), "the observer that was a leader to hear of it");
@@ -350,11 +350,11 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_quorum_of_one_whose_log_was_cut_grows_to_three_that_begin_with_its_snapshot()
+    public async Task New_voters_bootstrap_from_a_snapshot_if_the_start_of_the_log_was_deleted()
     {
         // A small fetch size makes the snapshot transfer take many requests.
         var nodes = Enumerable.Range(4, 3)
-            .Select(id => new QuorumNode(id, _root) { Settings = QuorumNode.Steady with { FetchMaxBytes = 1000 } })
+            .Select(id => new QuorumNode(id, _root) { Settings = QuorumNode.LongTimeouts with { FetchMaxBytes = 1000 } })
             .ToArray();
         try
         {
@@ -362,7 +362,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             await WriteAsQuorumOfOneAsync(Path.Combine(_root, "node-4"), cut: true, old);
             var quorumNode = nodes[0];
             quorumNode.Start(VoterSet.Of(quorumNode.Voter));
-            await QuorumNode.LeaderAsync(quorumNode);
+            await QuorumNode.WaitForLeaderAsync(quorumNode);
             Assert.Equal(1, quorumNode.Snapshots);
             Assert.True(
                 quorumNode.Log!.Status.StartOffset >= 299, $"the log begins at {quorumNode.Log.Status.StartOffset}");
@@ -379,7 +379,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             }
 
             await quorumNode.KillAsync();
-            var leader = await QuorumNode.LeaderAsync(nodes[1..]);
+            var leader = await QuorumNode.WaitForLeaderAsync(nodes[1..]);
             await leader.AppendAsync("without the first");
             await Task.WhenAll(nodes[1..].Select(node => node.KillAsync()));
             foreach (var node in nodes)

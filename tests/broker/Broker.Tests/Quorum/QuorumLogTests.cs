@@ -23,7 +23,7 @@ public sealed class QuorumLogTests : IDiskErrorSink
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => _failures.Add(error);
 
     [Fact]
-    public void The_election_state_is_Kafkas_file()
+    public void The_election_state_file_uses_the_Kafka_format()
     {
         using var log = QuorumLog.Open(Directory, true, Environment, new MetadataLogSettings());
         var state = new ElectionState(7, 2, new ReplicaKey(2, new Guid("00112233-4455-6677-8899-aabbccddeeff")));
@@ -53,7 +53,7 @@ public sealed class QuorumLogTests : IDiskErrorSink
     [InlineData("""{"leaderId":1,"leaderEpoch":1,"votedId":1,"votedDirectoryId":"?","data_version":1}""")]
     [InlineData(
         """{"leaderId":1,"leaderEpoch":1,"votedId":1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":2}""")]
-    public void A_vote_that_cannot_be_read_is_not_taken_for_none(string content)
+    public void A_corrupt_election_state_file_throws_instead_of_forgetting_the_vote(string content)
     {
         using var log = QuorumLog.Open(Directory, true, Environment, new MetadataLogSettings());
         _disk.SetContent(StatePath, Encoding.UTF8.GetBytes(content));
@@ -61,7 +61,7 @@ public sealed class QuorumLogTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_log_with_a_record_of_a_kind_that_is_not_known_is_refused_before_anything_is_written_to_it()
+    public void CheckRecords_rejects_an_unknown_record_type()
     {
         using var log = QuorumLog.Open(Directory, false, Environment, new MetadataLogSettings());
         log.Append(MetadataRecords.ToBatch([new TopicRecord { Name = "orders", TopicId = Guid.NewGuid() }], nowMs: 0));
@@ -72,7 +72,7 @@ public sealed class QuorumLogTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_crash_loses_nothing_that_was_flushed_and_no_vote()
+    public void Flushed_records_and_the_vote_survive_a_crash()
     {
         for (var seed = 0; seed < 50; seed++)
         {
@@ -105,7 +105,7 @@ public sealed class QuorumLogTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_crash_while_a_snapshot_takes_the_logs_place_leaves_the_old_history_or_the_new_one()
+    public void A_crash_while_a_snapshot_replaces_the_log_leaves_either_the_old_log_or_the_snapshot()
     {
         var kept = 0;
         var replaced = 0;
@@ -187,7 +187,7 @@ public sealed class QuorumLogTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_disk_that_refuses_the_vote_is_reported()
+    public void A_disk_error_while_writing_the_election_state_is_reported()
     {
         using var log = QuorumLog.Open(Directory, true, Environment, new MetadataLogSettings());
         _disk.Fault = (operation, path) =>
@@ -202,7 +202,7 @@ public sealed class QuorumLogTests : IDiskErrorSink
     }
 
     [Fact]
-    public async Task A_directory_of_a_quorum_of_one_is_opened_with_its_records_and_epochs()
+    public async Task QuorumLog_opens_a_log_written_by_LocalMetadataLog()
     {
         Assert.True(
             LogDirectory.TryOpen(Directory, "cluster", 1, Environment, out var directory, out var problem), problem);

@@ -18,14 +18,14 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     /// Long timeouts, so that a stalled test machine causes no election. A leader stays until it resigns or its process
     /// is detected as down. An election without a winner is repeated well within the tests' timeout.
     /// </summary>
-    public static readonly QuorumSettings Steady = new()
+    public static readonly QuorumSettings LongTimeouts = new()
     {
         FetchTimeoutMs = 15_000,
         RequestTimeoutMs = 60_000,
         VoterChangeMaxMs = 600_000,
     };
 
-    private readonly ConcurrentDictionary<string, TaskCompletionSource> _awaited = new();
+    private readonly ConcurrentDictionary<string, TaskCompletionSource> _pendingAppends = new();
     private readonly TestSignal _changed = new();
     private readonly string _directory;
     private bool _wasClean = true;
@@ -60,7 +60,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     /// <summary>The number of snapshots loaded since the last start.</summary>
     public volatile int Snapshots;
 
-    public QuorumSettings Settings { get; set; } = Steady;
+    public QuorumSettings Settings { get; set; } = LongTimeouts;
 
     public MetadataLogSettings LogSettings { get; init; } = new();
 
@@ -108,7 +108,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     /// <summary>Completes when the record is committed and applied here.</summary>
     public Task AppendAsync(string topic)
     {
-        var applied = _awaited[topic] = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var applied = _pendingAppends[topic] = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Log!.Append(LeadsInEpoch, [new TopicRecord { Name = topic, TopicId = Guid.NewGuid() }]);
         return applied.Task.InTime($"node {Id} applies the topic {topic}");
     }
@@ -128,7 +128,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     /// <summary>
     /// Waits for a leader that all these nodes follow. Until then, one of them may start another election.
     /// </summary>
-    public static async Task<QuorumNode> LeaderAsync(params QuorumNode[] nodes)
+    public static async Task<QuorumNode> WaitForLeaderAsync(params QuorumNode[] nodes)
     {
         QuorumNode? leader = null;
         await WhenAsync(nodes, TryFindCommonLeader, "a leader that all follow");
@@ -162,7 +162,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         foreach (var topic in records.OfType<TopicRecord>())
         {
             Topics.Enqueue(topic.Name);
-            _awaited.GetValueOrDefault(topic.Name)?.TrySetResult();
+            _pendingAppends.GetValueOrDefault(topic.Name)?.TrySetResult();
         }
 
         _changed.Notify();

@@ -27,7 +27,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_damaged_voter_keeps_its_vote_and_supports_no_log_that_lacks_what_it_acknowledged(bool hasSnapshot)
+    public void A_damaged_voter_keeps_its_vote_and_rejects_candidates_that_lack_its_acknowledged_records(bool hasSnapshot)
     {
         var losses = 0;
         foreach (var (disk, damage) in EnumerateDamagedDisks(voters: 3, hasSnapshot))
@@ -56,7 +56,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Set", "Full")]
-    public void A_sole_voter_starts_with_all_its_records_or_refuses_and_changes_nothing(bool hasSnapshot)
+    public void A_damaged_sole_voter_either_recovers_all_records_or_fails_without_changing_files(bool hasSnapshot)
     {
         var errors = 0;
         foreach (var (disk, damage) in EnumerateDamagedDisks(voters: 1, hasSnapshot))
@@ -83,7 +83,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_sole_voter_goes_on_before_the_damage_when_its_checkpoint_is_deleted()
+    public void Deleting_the_checkpoint_lets_a_sole_voter_start_with_the_records_before_the_damage()
     {
         var disk = CreateIntactDisk(voters: 1, hasSnapshot: false);
         disk.CorruptByte(LogFiles.Path(Folder, 16, LogFiles.LogSuffix), 30);
@@ -103,7 +103,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_running_replica_never_returns_a_changed_byte()
+    public void Reads_detect_any_flipped_bit()
     {
         var disk = CreateIntactDisk(voters: 3, hasSnapshot: false);
         using var log = Open(disk);

@@ -33,9 +33,9 @@ public sealed class QuorumRepairTests : IAsyncLifetime
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_voter_that_lost_its_folder_elects_no_lagging_voter_and_copies_the_log_when_the_intact_one_returns()
+    public async Task A_voter_that_lost_its_log_does_not_elect_a_lagging_voter_and_recovers_from_the_intact_one()
     {
-        var (leader, damaged, lagging) = await CommitWithoutOneAsync();
+        var (leader, damaged, lagging) = await CommitWithOneFollowerStoppedAsync();
         await damaged.StopAsync();
         await leader.KillAsync();
         Directory.Delete(FolderOf(damaged), recursive: true);
@@ -57,7 +57,7 @@ public sealed class QuorumRepairTests : IAsyncLifetime
     [Trait("Set", "Full")]
     public async Task A_leader_that_finds_damage_while_it_serves_stops_and_is_repaired_by_the_next_leader()
     {
-        var (leader, _, lagging) = await CommitWithoutOneAsync();
+        var (leader, _, lagging) = await CommitWithOneFollowerStoppedAsync();
         var segment = Directory.GetFiles(FolderOf(leader), "*.log").Single();
         using (var file =
             new FileStream(segment, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))
@@ -70,7 +70,7 @@ public sealed class QuorumRepairTests : IAsyncLifetime
         await leader.WhenAsync(() => leader.Log!.Failure is not null, "the leader to find the damage");
         Assert.IsType<MetadataDamagedException>(leader.Log!.Failure);
         await leader.StopAsync();
-        await QuorumNode.LeaderAsync([.. _nodes.Where(node => node != leader)]);
+        await QuorumNode.WaitForLeaderAsync([.. _nodes.Where(node => node != leader)]);
         leader.Start(_voters);
         await QuorumNode.WhenAsync(
             _nodes,
@@ -78,9 +78,9 @@ public sealed class QuorumRepairTests : IAsyncLifetime
             "both topics at every replica");
     }
 
-    private async Task<(QuorumNode Leader, QuorumNode Follower, QuorumNode Lagging)> CommitWithoutOneAsync()
+    private async Task<(QuorumNode Leader, QuorumNode Follower, QuorumNode Lagging)> CommitWithOneFollowerStoppedAsync()
     {
-        var leader = await QuorumNode.LeaderAsync(_nodes);
+        var leader = await QuorumNode.WaitForLeaderAsync(_nodes);
         var followers = _nodes.Where(node => node != leader).ToList();
         await leader.AppendAsync("first");
         await followers[1].StopAsync();

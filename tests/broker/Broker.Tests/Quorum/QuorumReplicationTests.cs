@@ -8,11 +8,11 @@ namespace Milena.Broker.Tests.Quorum;
 public sealed class QuorumReplicationTests
 {
     [Fact]
-    public void A_follower_acknowledges_what_is_on_its_disk()
+    public void A_follower_acknowledges_records_only_after_flushing_them()
     {
         var replica = new MachineFixture().Follow();
-        replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 0, Batch(0, 1, 3)));
-        replica.Pass(100);
+        replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 1, 0, Batch(0, 1, 3)));
+        replica.AdvanceMs(100);
         Assert.Equal(3, replica.Machine.Log.EndOffset);
         Assert.Empty(replica.TakeSends<FetchRequest>());
         replica.SyncLog();
@@ -22,21 +22,21 @@ public sealed class QuorumReplicationTests
     }
 
     [Fact]
-    public void A_follower_whose_disk_is_slow_and_its_leader_go_on_hearing_of_each_other()
+    public void A_follower_with_a_slow_disk_keeps_leader_contact_by_fetching_from_its_flushed_offset()
     {
         var replica = new MachineFixture().Follow();
-        replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 0, Batch(0, 1, 3)));
+        replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 1, 0, Batch(0, 1, 3)));
         replica.SyncLog();
-        replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 0, Batch(3, 1, 2)));
+        replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 1, 0, Batch(3, 1, 2)));
         for (var waited = 0; waited < 5 * replica.Settings.FetchTimeoutMs; waited += replica.Settings.FetchMaxWaitMs)
         {
-            replica.Pass(replica.Settings.FetchMaxWaitMs - 1);
+            replica.AdvanceMs(replica.Settings.FetchMaxWaitMs - 1);
             Assert.Empty(replica.TakeSends<FetchRequest>());
-            replica.Pass(1);
+            replica.AdvanceMs(1);
             var keepAliveFetch = Assert.Single(replica.TakeSends<FetchRequest>());
             var requested = ((FetchRequest)keepAliveFetch.Request).Topics[0].Partitions[0];
             Assert.Equal((3, 1), (requested.FetchOffset, requested.LastFetchedEpoch));
-            replica.Respond(keepAliveFetch, Fetched(2, 1, 3, Batch(3, 1, 2)));
+            replica.Respond(keepAliveFetch, CreateFetchResponse(2, 1, 3, Batch(3, 1, 2)));
             Assert.Equal(5, replica.Machine.Log.EndOffset);
         }
 
@@ -48,7 +48,7 @@ public sealed class QuorumReplicationTests
     }
 
     [Fact]
-    public void A_leader_counts_itself_up_to_its_own_flushed_offset()
+    public void The_leader_counts_towards_the_majority_only_up_to_its_flushed_offset()
     {
         var replica = new MachineFixture().Lead();
         replica.Ask<FetchResponse>(Fetch(2, 1, replica.Machine.Log.EndOffset, 1));
@@ -59,7 +59,7 @@ public sealed class QuorumReplicationTests
     }
 
     [Fact]
-    public void An_earlier_epochs_record_is_decided_with_one_of_the_leaders_own()
+    public void Records_of_an_earlier_epoch_commit_only_with_a_record_of_the_current_epoch()
     {
         var replica = new MachineFixture(stored: new ElectionState(4, null, null), log: Batch(0, 4, 5)).Lead();
         replica.SyncLog();
@@ -70,14 +70,14 @@ public sealed class QuorumReplicationTests
     }
 
     [Fact]
-    public void An_append_in_an_epoch_that_is_over_is_refused()
+    public void An_append_with_an_old_epoch_is_rejected()
     {
         var replica = new MachineFixture().LeadAndCommit();
         long? offset = null;
-        replica.Do(machine => offset = machine.Append(1, Batch(), replica.NowMs));
+        replica.ApplyInput(machine => offset = machine.Append(1, Batch(), replica.NowMs));
         Assert.Equal(replica.Machine.Log.EndOffset - 1, offset);
-        replica.Ask<BeginQuorumEpochResponse>(Begin(leader: 3, epoch: 2));
-        replica.Do(machine => offset = machine.Append(1, Batch(), replica.NowMs));
+        replica.Ask<BeginQuorumEpochResponse>(CreateBeginEpochRequest(leader: 3, epoch: 2));
+        replica.ApplyInput(machine => offset = machine.Append(1, Batch(), replica.NowMs));
         Assert.Null(offset);
         Assert.Contains(new QuorumOutput.LostLeadership(1), replica.Outputs);
     }
@@ -88,36 +88,36 @@ public sealed class QuorumReplicationTests
         var replica = new MachineFixture().LeadAndCommit();
         var end = replica.Machine.Log.EndOffset;
         Assert.Null(replica.Ask<FetchResponse>(Fetch(3, 1, end, 1, highWatermark: end)));
-        replica.Do(machine => machine.Append(1, Batch(), replica.NowMs));
+        replica.ApplyInput(machine => machine.Append(1, Batch(), replica.NowMs));
         Assert.NotNull(replica.ResponseTo<FetchResponse>(replica.LastRequestId));
     }
 
     [Fact]
-    public void A_fetch_that_waits_in_vain_completes_after_its_wait()
+    public void A_fetch_without_new_records_completes_after_its_max_wait()
     {
         var replica = new MachineFixture().LeadAndCommit();
         var end = replica.Machine.Log.EndOffset;
         replica.Ask<FetchResponse>(Fetch(3, 1, end, 1, highWatermark: end, maxWaitMs: 200));
-        replica.Pass(199);
+        replica.AdvanceMs(199);
         Assert.Null(replica.ResponseTo<FetchResponse>(replica.LastRequestId));
-        replica.Pass(1);
+        replica.AdvanceMs(1);
         Assert.Equal(
             end, replica.ResponseTo<FetchResponse>(replica.LastRequestId)!.Responses[0].Partitions[0].HighWatermark);
     }
 
     [Fact]
-    public void A_log_that_differs_is_cut_where_it_can_be_the_leaders()
+    public void A_follower_truncates_its_log_to_the_end_of_the_last_common_epoch()
     {
         var replica = new MachineFixture(
             stored: new ElectionState(3, null, null), log: [Batch(0, 1, 4), Batch(4, 2, 4)]).Follow(epoch: 3);
-        replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 3, 0, diverging: (1, 6)));
+        replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 3, 0, diverging: (1, 6)));
         Assert.Contains(new QuorumOutput.Truncate(4), replica.Outputs);
         Assert.Equal(4, replica.Machine.Log.EndOffset);
         Assert.Equal(1, replica.Machine.Log.LastEpoch);
     }
 
     [Fact]
-    public void A_leader_says_where_a_followers_log_differs()
+    public void A_leader_reports_the_diverging_epoch()
     {
         var replica = new MachineFixture(
             stored: new ElectionState(4, null, null), log: [Batch(0, 1, 4), Batch(4, 3, 1)]).Lead();
@@ -127,25 +127,25 @@ public sealed class QuorumReplicationTests
     }
 
     [Fact]
-    public void A_truncation_below_what_was_decided_stops_the_replica()
+    public void Truncating_below_the_high_watermark_throws()
     {
         var replica = new MachineFixture().Follow();
-        replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 3, Batch(0, 1, 3)));
+        replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 1, 3, Batch(0, 1, 3)));
         replica.SyncLog();
         Assert.Equal(3, replica.Machine.HighWatermark);
         var fetch = replica.TakeSends<FetchRequest>()[^1];
-        Assert.Throws<InvalidDataException>(() => replica.Respond(fetch, Fetched(2, 1, 3, diverging: (0, 0))));
+        Assert.Throws<InvalidDataException>(() => replica.Respond(fetch, CreateFetchResponse(2, 1, 3, diverging: (0, 0))));
     }
 
     [Fact]
-    public void Bytes_that_do_not_follow_the_log_are_not_appended()
+    public void Batches_with_a_bad_CRC_offset_or_epoch_are_not_appended()
     {
         var corrupt = Batch(0, 1, 3);
         corrupt[^1] ^= 1;
         foreach (var bytes in new[] { corrupt, Batch(7, 1, 3), Batch(0, epoch: 2, 3) })
         {
             var replica = new MachineFixture().Follow();
-            replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 0, bytes));
+            replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 1, 0, bytes));
             Assert.Equal(0, replica.Machine.Log.EndOffset);
         }
     }
@@ -153,7 +153,7 @@ public sealed class QuorumReplicationTests
     [Theory]
     [InlineData(0, ErrorCode.FencedLeaderEpoch)]
     [InlineData(2, ErrorCode.UnknownLeaderEpoch)]
-    public void A_fetch_in_another_epoch_is_refused_with_the_leaders_own(int epoch, ErrorCode error)
+    public void A_fetch_with_the_wrong_epoch_is_rejected_with_the_current_leader(int epoch, ErrorCode error)
     {
         var replica = new MachineFixture().LeadAndCommit();
         var response = replica.Ask<FetchResponse>(Fetch(2, epoch, 0, 0))!;
@@ -165,7 +165,7 @@ public sealed class QuorumReplicationTests
     }
 
     [Fact]
-    public void A_flush_that_began_before_a_truncation_vouches_for_nothing_after_it()
+    public void A_flush_started_before_a_truncation_does_not_advance_the_flushed_offset()
     {
         var log = new LogOutline(VoterSet.Empty);
         log.Appended(Batch(0, 1, 4));

@@ -30,7 +30,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         _server.Serve(
             (request, _) =>
                 Task.FromResult<IResponseMessage?>(
-                    MachineFixture.Voted(((VoteRequest)request).Topics[0].Partitions[0].ReplicaEpoch, granted: true)));
+                    MachineFixture.CreateVoteResponse(((VoteRequest)request).Topics[0].Partitions[0].ReplicaEpoch, granted: true)));
         for (var epoch = 1; epoch < 20; epoch++)
         {
             var response = await _client.SendAsync(Server, MachineFixture.Vote(2, epoch), Wait.Timeout);
@@ -39,22 +39,22 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_fetch_that_waits_holds_up_no_vote()
+    public async Task A_waiting_fetch_does_not_block_a_vote_request()
     {
         var parked = new TaskCompletionSource<IResponseMessage?>();
         _server.Serve(
             (request, _) => request is FetchRequest
                 ? parked.Task
-                : Task.FromResult<IResponseMessage?>(MachineFixture.Voted(1, granted: true)));
+                : Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(1, granted: true)));
         var fetch = _client.SendAsync(Server, MachineFixture.Fetch(2, 1, 0, 0), Wait.Timeout);
         Assert.IsType<VoteResponse>(await _client.SendAsync(Server, MachineFixture.Vote(2, 1), Wait.Timeout));
         Assert.False(fetch.IsCompleted);
-        parked.SetResult(MachineFixture.Fetched(1, 1, 5));
+        parked.SetResult(MachineFixture.CreateFetchResponse(1, 1, 5));
         Assert.Equal(5, Assert.IsType<FetchResponse>(await fetch).Responses[0].Partitions[0].HighWatermark);
     }
 
     [Fact]
-    public async Task A_peer_that_does_not_respond_or_is_not_there_is_no_error()
+    public async Task SendAsync_returns_null_if_the_peer_times_out_or_is_down()
     {
         _server.Serve((_, _) => new TaskCompletionSource<IResponseMessage?>().Task);
         var server = Server;
@@ -70,9 +70,9 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     [InlineData(new byte[] { 0, 0, 0, 4, 0x7f, 0, 0, 0 })]
     [InlineData(new byte[] { 0, 0, 0, 10, 0, 52, 0, 2, 0, 0, 0, 1, 0xff, 0xff })]
     [InlineData(new byte[] { 0x47, 0x45, 0x54, 0x20, 0x2f, 0x20, 0x48, 0x54 })]
-    public async Task What_is_no_request_closes_the_connection_and_nothing_else(byte[] bytes)
+    public async Task A_malformed_request_closes_only_its_own_connection(byte[] bytes)
     {
-        _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.Voted(1, granted: true)));
+        _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(1, granted: true)));
         using var hostile = new TcpClient("127.0.0.1", _server.Port);
         await hostile.GetStream().WriteAsync(bytes);
         Assert.True(await IsClosedAsync(hostile), "the connection is still open");
@@ -80,7 +80,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task It_says_what_it_serves()
+    public async Task ApiVersions_lists_the_quorum_APIs_and_the_kraft_version()
     {
         _server.Serve(
             (request, _) => Task.FromResult<IResponseMessage?>(new MachineFixture().Ask<ApiVersionsResponse>(request)));
@@ -117,9 +117,9 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     [Theory]
     [InlineData(new byte[] { 0, 0, 0, 10, 0, 0, 0, 9, 0, 0, 0, 1, 0xff, 0xff })]
     [InlineData(new byte[] { 0, 0, 0, 10, 0, 1, 0, 12, 0, 0, 0, 1, 0xff, 0xff })]
-    public async Task What_it_does_not_serve_closes_the_connection(byte[] bytes)
+    public async Task An_unsupported_API_or_version_closes_the_connection(byte[] bytes)
     {
-        _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.Voted(1, granted: true)));
+        _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(1, granted: true)));
         using var client = new TcpClient("127.0.0.1", _server.Port);
         await client.GetStream().WriteAsync(bytes);
         Assert.True(await IsClosedAsync(client), "the connection is still open");
@@ -132,7 +132,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
             new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, Flipped);
         await using var client = TcpQuorumTransport.Bind(
             new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, Flipped);
-        server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.Voted(3, granted: true)));
+        server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(3, granted: true)));
         var peer = new QuorumPeer(1, "127.0.0.1", (ushort)server.Port);
         Assert.IsType<VoteResponse>(await client.SendAsync(peer, MachineFixture.Vote(2, 1), Wait.Timeout));
         Assert.Null(await _client.SendAsync(peer, MachineFixture.Vote(2, 1), Wait.Timeout));

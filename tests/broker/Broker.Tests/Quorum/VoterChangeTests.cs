@@ -8,11 +8,11 @@ namespace Milena.Broker.Tests.Quorum;
 public sealed class VoterChangeTests
 {
     [Fact]
-    public void A_newcomer_votes_once_it_has_caught_up()
+    public void A_new_voter_is_added_once_it_has_caught_up()
     {
         var replica = new MachineFixture().LeadAndCommit();
         var end = replica.Machine.Log.EndOffset;
-        Assert.Null(replica.Ask<AddRaftVoterResponse>(Add(4)));
+        Assert.Null(replica.Ask<AddRaftVoterResponse>(AddVoterRequest(4)));
         var request = replica.LastRequestId;
         RespondToApiVersions(replica, 4);
         replica.Ask<FetchResponse>(Fetch(4, 1, 0, 0));
@@ -30,30 +30,30 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void A_newcomer_that_does_not_catch_up_in_time_is_refused()
+    public void AddVoter_times_out_if_the_new_voter_does_not_catch_up()
     {
         var replica = new MachineFixture().LeadAndCommit();
-        replica.Ask<AddRaftVoterResponse>(Add(4, timeoutMs: 100));
+        replica.Ask<AddRaftVoterResponse>(AddVoterRequest(4, timeoutMs: 100));
         RespondToApiVersions(replica, 4);
-        replica.Pass(100);
+        replica.AdvanceMs(100);
         Assert.Equal(
             ErrorCode.RequestTimedOut, replica.ResponseTo<AddRaftVoterResponse>(replica.LastRequestId)!.ErrorCode);
         Assert.Equal(3, replica.Machine.Log.Voters.Count);
     }
 
     [Fact]
-    public void A_newcomer_that_is_not_where_it_is_said_to_be_is_refused_at_once()
+    public void AddVoter_fails_immediately_if_the_new_voter_is_unreachable()
     {
         var replica = new MachineFixture().LeadAndCommit();
         replica.Ask<FetchResponse>(Fetch(4, 1, replica.Machine.Log.EndOffset, 1, maxWaitMs: 0));
-        replica.Ask<AddRaftVoterResponse>(Add(4));
+        replica.Ask<AddRaftVoterResponse>(AddVoterRequest(4));
         var request = replica.LastRequestId;
         replica.Respond(Assert.Single(replica.TakeSends<ApiVersionsRequest>()), null);
         Assert.Equal(ErrorCode.RequestTimedOut, replica.ResponseTo<AddRaftVoterResponse>(request)!.ErrorCode);
         Assert.Equal(3, replica.Machine.Log.Voters.Count);
 
         // A retry succeeds once the new voter is reachable.
-        replica.Ask<AddRaftVoterResponse>(Add(4));
+        replica.Ask<AddRaftVoterResponse>(AddVoterRequest(4));
         RespondToApiVersions(replica, 4);
         Assert.Equal(4, replica.Machine.Log.Voters.Count);
     }
@@ -61,10 +61,10 @@ public sealed class VoterChangeTests
     [Theory]
     [InlineData(0)]
     [InlineData(-1)]
-    public void A_newcomer_that_does_not_know_how_voters_are_changed_is_refused(short level)
+    public void AddVoter_requires_support_for_kraft_version_1(short level)
     {
         var replica = new MachineFixture().LeadAndCommit();
-        replica.Ask<AddRaftVoterResponse>(Add(4));
+        replica.Ask<AddRaftVoterResponse>(AddVoterRequest(4));
         var request = replica.LastRequestId;
         List<ApiVersionsResponse.SupportedFeatureKey> features = level < 0
             ? []
@@ -76,14 +76,14 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void A_response_to_a_change_that_is_over_says_nothing_of_the_next_one()
+    public void A_late_ApiVersions_response_does_not_affect_the_next_voter_change()
     {
         var replica = new MachineFixture().LeadAndCommit();
         replica.Ask<FetchResponse>(Fetch(5, 1, replica.Machine.Log.EndOffset, 1, maxWaitMs: 0));
-        replica.Ask<AddRaftVoterResponse>(Add(4, timeoutMs: 100));
+        replica.Ask<AddRaftVoterResponse>(AddVoterRequest(4, timeoutMs: 100));
         var late = Assert.Single(replica.TakeSends<ApiVersionsRequest>());
-        replica.Pass(100);
-        replica.Ask<AddRaftVoterResponse>(Add(5));
+        replica.AdvanceMs(100);
+        replica.Ask<AddRaftVoterResponse>(AddVoterRequest(5));
         replica.Respond(late, CreateApiVersionsResponse());
         Assert.Equal(3, replica.Machine.Log.Voters.Count);
         RespondToApiVersions(replica, 5);
@@ -91,11 +91,11 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void A_newcomer_is_reached_under_the_name_that_the_quorum_uses()
+    public void A_new_voter_is_contacted_on_the_quorum_listener()
     {
         var replica = new MachineFixture().LeadAndCommit();
         replica.Ask<FetchResponse>(Fetch(4, 1, replica.Machine.Log.EndOffset, 1, maxWaitMs: 0));
-        var request = Add(4);
+        var request = AddVoterRequest(4);
         request.Listeners.Insert(0, new() { Name = "OTHER", Host = "elsewhere", Port = 1 });
         replica.Ask<AddRaftVoterResponse>(request);
         RespondToApiVersions(replica, 4);
@@ -104,22 +104,22 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void There_is_one_change_at_a_time_and_none_before_the_leaders_first_record_is_decided()
+    public void Voter_changes_run_one_at_a_time_and_only_after_the_first_commit_of_the_epoch()
     {
         var replica = new MachineFixture().Lead();
-        Assert.Equal(ErrorCode.RequestTimedOut, replica.Ask<RemoveRaftVoterResponse>(Remove(3))!.ErrorCode);
+        Assert.Equal(ErrorCode.RequestTimedOut, replica.Ask<RemoveRaftVoterResponse>(RemoveVoterRequest(3))!.ErrorCode);
         replica.SyncLog();
         replica.Ask<FetchResponse>(Fetch(2, 1, replica.Machine.Log.EndOffset, 1));
-        Assert.Null(replica.Ask<RemoveRaftVoterResponse>(Remove(3)));
-        Assert.Equal(ErrorCode.RequestTimedOut, replica.Ask<RemoveRaftVoterResponse>(Remove(2))!.ErrorCode);
+        Assert.Null(replica.Ask<RemoveRaftVoterResponse>(RemoveVoterRequest(3)));
+        Assert.Equal(ErrorCode.RequestTimedOut, replica.Ask<RemoveRaftVoterResponse>(RemoveVoterRequest(2))!.ErrorCode);
         Assert.Equal(2, replica.Machine.Log.Voters.Count);
     }
 
     [Fact]
-    public void A_leader_that_is_removed_leads_until_that_is_decided_and_does_not_count_itself()
+    public void A_removed_leader_resigns_once_the_other_voters_have_committed_the_removal()
     {
         var replica = new MachineFixture().LeadAndCommit();
-        replica.Ask<RemoveRaftVoterResponse>(Remove(1));
+        replica.Ask<RemoveRaftVoterResponse>(RemoveVoterRequest(1));
         var request = replica.LastRequestId;
         replica.SyncLog();
         replica.Ask<FetchResponse>(Fetch(2, 1, replica.Machine.Log.EndOffset, 1));
@@ -127,13 +127,13 @@ public sealed class VoterChangeTests
         replica.Ask<FetchResponse>(Fetch(3, 1, replica.Machine.Log.EndOffset, 1));
         Assert.Equal(ErrorCode.None, replica.ResponseTo<RemoveRaftVoterResponse>(request)!.ErrorCode);
         Assert.Equal(QuorumRole.Resigned, replica.Machine.Role);
-        replica.Pass(60_000);
+        replica.AdvanceMs(60_000);
         Assert.Equal(QuorumRole.Unattached, replica.Machine.Role);
         Assert.False(replica.Machine.IsVoter);
     }
 
     [Fact]
-    public void A_change_that_is_truncated_was_none()
+    public void Truncating_a_voter_change_reverts_it()
     {
         var log = new LogOutline(VoterSet.Of(VoterOf(1), VoterOf(2), VoterOf(3)));
         var batch = ControlRecords.ToBatch(1, log.Voters.Without(3).ToRecord());
@@ -145,7 +145,7 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void Who_was_a_voter_by_a_decided_set_has_voted()
+    public void HasVoted_is_true_once_a_voter_set_containing_the_replica_is_committed()
     {
         byte[] Voters(VoterSet set)
         {
@@ -160,13 +160,13 @@ public sealed class VoterChangeTests
         var replica = new MachineFixture(voters: 0, stored: new ElectionState(1, null, null), log: [with, without]);
         Assert.False(replica.Machine.HasVoted);
         replica.Follow();
-        replica.Respond(Assert.Single(replica.TakeSends<FetchRequest>()), Fetched(2, 1, highWatermark: 1));
+        replica.Respond(Assert.Single(replica.TakeSends<FetchRequest>()), CreateFetchResponse(2, 1, highWatermark: 1));
         Assert.True(replica.Machine.HasVoted);
         Assert.False(replica.Machine.IsVoter);
     }
 
     [Fact]
-    public void A_voter_with_another_address_than_the_log_says_tells_the_leader()
+    public void A_voter_with_a_changed_address_sends_UpdateRaftVoter()
     {
         var moved = VoterSet.Of(
             VoterOf(2), VoterOf(3), VoterOf(1) with { Endpoints = [new QuorumEndpoint("QUORUM", "old", 1)] });
@@ -179,13 +179,13 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void A_sole_voter_that_moved_leads_and_says_where_it_is()
+    public void A_sole_voter_with_a_changed_address_records_the_new_address()
     {
         var before = ControlRecords.ToBatch(
             1, VoterSet.Of(VoterOf(1) with { Endpoints = [new QuorumEndpoint("QUORUM", "old", 1)] }).ToRecord());
         RecordBatchHeader.SetLeaderEpoch(before, 1);
         var replica = new MachineFixture(voters: 0, stored: new ElectionState(1, null, null), log: before);
-        replica.Pass(0);
+        replica.AdvanceMs(0);
         replica.SyncElection();
         replica.SyncLog();
         Assert.True(
@@ -200,7 +200,7 @@ public sealed class VoterChangeTests
         var cases = new TheoryData<string, AddRaftVoterRequest, ErrorCode>();
         void Case(string name, ErrorCode error, Action<AddRaftVoterRequest> makeInvalid)
         {
-            var request = Add(4);
+            var request = AddVoterRequest(4);
             makeInvalid(request);
             cases.Add(name, request, error);
         }
@@ -253,31 +253,31 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void A_voter_of_another_directory_than_the_request_names_stays()
+    public void RemoveVoter_rejects_a_wrong_directory_id()
     {
         var replica = new MachineFixture().LeadAndCommit();
-        var request = Remove(3);
+        var request = RemoveVoterRequest(3);
         request.VoterDirectoryId = KeyOf(4).DirectoryId;
         Assert.Equal(ErrorCode.VoterNotFound, replica.Ask<RemoveRaftVoterResponse>(request)!.ErrorCode);
         Assert.Equal(3, replica.Machine.Log.Voters.Count);
     }
 
     [Fact]
-    public void The_last_voter_stays()
+    public void The_last_voter_cannot_be_removed()
     {
         var replica = new MachineFixture(voters: 1);
-        replica.Pass(0);
+        replica.AdvanceMs(0);
         replica.SyncElection();
         replica.SyncLog();
-        Assert.Equal(ErrorCode.VoterNotFound, replica.Ask<RemoveRaftVoterResponse>(Remove(1))!.ErrorCode);
+        Assert.Equal(ErrorCode.VoterNotFound, replica.Ask<RemoveRaftVoterResponse>(RemoveVoterRequest(1))!.ErrorCode);
         Assert.Equal(QuorumRole.Leader, replica.Machine.Role);
     }
 
     [Fact]
-    public void Who_does_not_lead_refuses_changes() =>
+    public void A_follower_rejects_voter_changes() =>
         Assert.Equal(
             ErrorCode.NotLeaderOrFollower,
-            new MachineFixture().Follow().Ask<RemoveRaftVoterResponse>(Remove(3))!.ErrorCode);
+            new MachineFixture().Follow().Ask<RemoveRaftVoterResponse>(RemoveVoterRequest(3))!.ErrorCode);
 
     /// <summary>Responds to the ApiVersions request that the leader sent to the new voter.</summary>
     private static void RespondToApiVersions(MachineFixture replica, int id)
@@ -290,7 +290,7 @@ public sealed class VoterChangeTests
     private static ApiVersionsResponse CreateApiVersionsResponse() =>
         new MachineFixture().Ask<ApiVersionsResponse>(new ApiVersionsRequest())!;
 
-    private static AddRaftVoterRequest Add(int id, int timeoutMs = 5000) => new()
+    private static AddRaftVoterRequest AddVoterRequest(int id, int timeoutMs = 5000) => new()
     {
         ClusterId = ClusterId,
         TimeoutMs = timeoutMs,
@@ -299,6 +299,6 @@ public sealed class VoterChangeTests
         Listeners = [new() { Name = "QUORUM", Host = "127.0.0.1", Port = (ushort)(9000 + id) }],
     };
 
-    private static RemoveRaftVoterRequest Remove(int id) =>
+    private static RemoveRaftVoterRequest RemoveVoterRequest(int id) =>
         new() { ClusterId = ClusterId, VoterId = id, VoterDirectoryId = KeyOf(id).DirectoryId };
 }

@@ -16,11 +16,11 @@ public sealed class AbandonedAppendTests
     [InlineData("another broker leads")]
     [InlineData("its disk fails")]
     [InlineData("it is assigned elsewhere")]
-    public async Task The_producer_hears_that_the_batch_may_be_written_when(string what)
+    public async Task A_pending_produce_fails_with_NotEnoughReplicasAfterAppend_when_leadership_is_lost(string what)
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Network.Isolate(1, [TestNetwork.Controller, 2, 3]);
         var node = cluster.Nodes[1];
         var replica = cluster.Nodes[1].Find(Orders)!;

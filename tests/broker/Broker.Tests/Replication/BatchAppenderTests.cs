@@ -80,7 +80,7 @@ public sealed class BatchAppenderTests
             TopicData = [new() { Name = Orders.Topic, PartitionData = [new() { Records = new Records(batch) }] }],
         };
         var response = (ProduceResponse)(await handler.HandleAsync(
-            TestNode.RequestOf(ApiKey.Produce, version: 12), request)
+            TestNode.CreateRequestContext(ApiKey.Produce, version: 12), request)
             .AsTask()
             .InTime())!;
         var partition = response.Responses[0].PartitionResponses[0];

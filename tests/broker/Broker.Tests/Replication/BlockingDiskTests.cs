@@ -16,10 +16,10 @@ public sealed class BlockingDiskTests
 
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
-    private readonly ConcurrentQueue<string> _waited = new();
+    private readonly ConcurrentQueue<string> _blockingOperations = new();
 
     [Fact]
-    public async Task Topics_come_and_go_on_threads_of_their_own()
+    public async Task Creating_and_deleting_topics_does_no_blocking_IO_on_the_thread_pool()
     {
         await using var cluster = TestCluster.Start(Partitions);
         foreach (var id in TestCluster.Ids)
@@ -32,20 +32,20 @@ public sealed class BlockingDiskTests
             .Select(index => new TopicPartition("payments", index)))
         {
             await cluster.AppendAsync(partition, Batches.Plain());
-            await cluster.SyncedAsync(partition);
+            await cluster.WaitUntilInSyncAsync(partition);
         }
 
         cluster.Controller.DeleteTopic("payments");
         await cluster.WhenAsync(
             "the topic is gone from all disks",
             () => TestCluster.Ids.All(id => !cluster.DiskOf(id).AllFiles.Any(path => path.Contains("payments"))));
-        Assert.Empty(_waited);
+        Assert.Empty(_blockingOperations);
     }
 
     /// <param name="steps">The number of disk operations for the new topic on broker 1 before it is deleted.</param>
     [Theory]
     [MemberData(nameof(Steps))]
-    public async Task A_topic_that_is_deleted_while_it_is_made_leaves_nothing(int steps)
+    public async Task A_topic_deleted_during_its_creation_leaves_no_files(int steps)
     {
         await using var cluster = TestCluster.Start();
         var accessedPaths = new Recorded<string>();
@@ -60,7 +60,7 @@ public sealed class BlockingDiskTests
         await accessedPaths.WhenCountAsync(steps);
         cluster.Controller.DeleteTopic("brief");
         cluster.Controller.CreateTopic("brief", 1, TestCluster.Ids);
-        await cluster.SyncedAsync(new TopicPartition("brief", 0));
+        await cluster.WaitUntilInSyncAsync(new TopicPartition("brief", 0));
         await cluster.WhenAsync(
             "one partition of it is left on each disk",
             () => TestCluster.Ids.All(
@@ -73,7 +73,7 @@ public sealed class BlockingDiskTests
     }
 
     [Fact]
-    public async Task A_follower_truncates_its_log_while_the_flush_of_another_one_waits_for_the_disk()
+    public async Task A_blocked_flush_of_one_log_does_not_block_the_truncation_of_another()
     {
         var slow = new TopicPartition("slow", 0);
         await using var cluster = await TestCluster.WithUncommittedAsync();
@@ -101,7 +101,7 @@ public sealed class BlockingDiskTests
             await cluster.WhenAsync(
                 "broker 2 leads, and fetches no more", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
             cluster.Network.HealAll();
-            await cluster.SyncedAsync(Orders);
+            await cluster.WaitUntilInSyncAsync(Orders);
             Assert.Equal(1, node.Find(Orders)!.Log.LogEndOffset);
         }
         finally
@@ -122,7 +122,7 @@ public sealed class BlockingDiskTests
             && !path.Contains("leader-epoch-checkpoint")
             && Thread.CurrentThread.IsThreadPoolThread)
         {
-            _waited.Enqueue($"{operation} {path}");
+            _blockingOperations.Enqueue($"{operation} {path}");
         }
     }
 }

@@ -23,10 +23,10 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
     private IActorRef _actor = ActorRefs.Nobody;
 
     [Fact]
-    public async Task While_it_loads_members_join_again_and_go_on()
+    public async Task While_the_coordinator_loads_SyncGroup_requests_a_rejoin_and_heartbeats_succeed()
     {
         await using var cluster = TestCluster.Start();
-        var dispatcher = await RunAsync(cluster, () =>
+        var dispatcher = await StartCoordinatorAsync(cluster, () =>
         {
             _mayLoad.Wait();
             return NewCoordinator();
@@ -60,10 +60,10 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Offsets_that_are_asked_for_behind_a_commit_that_fails_are_asked_for_again()
+    public async Task An_offset_fetch_queued_behind_a_failed_commit_gets_a_retriable_error()
     {
         await using var cluster = TestCluster.Start();
-        var dispatcher = await RunAsync(cluster, NewCoordinator);
+        var dispatcher = await StartCoordinatorAsync(cluster, NewCoordinator);
         await WhenLoadedAsync();
         cluster.Network.Isolate(1, [2, 3]);
         var committed = RequestAsync<OffsetCommitResponse>(dispatcher, ApiKey.OffsetCommit, 9, new OffsetCommitRequest
@@ -93,7 +93,7 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
     public async Task Offsets_that_come_after_the_end_of_their_transaction_are_refused()
     {
         await using var cluster = TestCluster.Start();
-        await RunAsync(cluster, NewCoordinator);
+        await StartCoordinatorAsync(cluster, NewCoordinator);
         await WhenLoadedAsync();
         var producer = new TransactionalProducer(7, 0);
         var first = Entry();
@@ -146,7 +146,7 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
     public async Task Waiting_commits_share_batches_and_keep_their_order_with_other_records()
     {
         await using var cluster = TestCluster.Start();
-        await RunAsync(cluster, NewCoordinator);
+        await StartCoordinatorAsync(cluster, NewCoordinator);
         await WhenLoadedAsync();
         _actor.Tell(new CoordinatorActor.Apply((_, _, _) => _mayLoad.Wait()));
         var responses = Enumerable.Range(0, 200).Select(CommitAsync).ToList();
@@ -184,7 +184,7 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
     private static async Task<TResponse> RequestAsync<TResponse>(
         RequestDispatcher dispatcher, ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage =>
-        (TResponse)(await dispatcher.DispatchAsync(TestNode.RequestOf(key, version), request).AsTask().InTime())!;
+        (TResponse)(await dispatcher.DispatchAsync(TestNode.CreateRequestContext(key, version), request).AsTask().InTime())!;
 
     private Task WhenLoadedAsync() => Wait.WhenAsync(
         _directory.NextChange,
@@ -192,7 +192,7 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
             (await _directory.RequestAsync(Offsets, new ListGroupsRequest(), 5, "", "")).Error == ErrorCode.None);
 
     /// <summary>Runs the only group coordinator, on broker 1.</summary>
-    private async Task<RequestDispatcher> RunAsync(TestCluster cluster, Func<ICoordinator> create)
+    private async Task<RequestDispatcher> StartCoordinatorAsync(TestCluster cluster, Func<ICoordinator> create)
     {
         cluster.Controller.CreateTopic(Offsets.Topic, 1, TestCluster.Ids);
         var node = cluster.Nodes[1];

@@ -15,17 +15,17 @@ public sealed class CompactedReplicaTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_deleted_key_stays_deleted_on_a_broker_that_was_away_until_its_tombstone_had_gone(
+    public async Task A_deleted_key_stays_deleted_on_a_broker_that_was_down_until_the_tombstone_was_removed(
         bool leaderRestarts)
     {
         // A late fetch from broker 3 delays the tombstone's removal by the maximum lag time, so keep that short.
         await using var cluster = Start(maxLagMs: 1000);
         await cluster.AppendAsync(Orders, Batch("alice", "here"));
         await cluster.AppendAsync(Orders, Batch("bob", "here"));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         await StopAsync(cluster, 3, losesPower: false);
         await cluster.AppendAsync(Orders, Batch("alice", null));
-        await WriteUntilForgottenAsync(cluster, "alice", brokers: [1, 2]);
+        await WriteUntilKeyIsCompactedAwayAsync(cluster, "alice", brokers: [1, 2]);
         foreach (var id in leaderRestarts ? (int[])[1, 2] : [])
         {
             await StopAsync(cluster, id, losesPower: true);
@@ -34,7 +34,7 @@ public sealed class CompactedReplicaTests
         }
 
         cluster.StartNode(3);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(["bob", "filler"], StateOf(cluster.Nodes[3].Find(Orders)!.Log).Keys);
     }
 
@@ -47,20 +47,20 @@ public sealed class CompactedReplicaTests
         await cluster.AppendAsync(single, Batch("alice", "here"));
         await cluster.AppendAsync(single, Batch("bob", "here"));
         await cluster.AppendAsync(single, Batch("alice", null));
-        await WriteUntilForgottenAsync(cluster, "alice", brokers: [1], single);
+        await WriteUntilKeyIsCompactedAwayAsync(cluster, "alice", brokers: [1], single);
         cluster.Controller.Reassign(single, TestCluster.Ids);
-        await cluster.SyncedAsync(single);
+        await cluster.WaitUntilInSyncAsync(single);
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(["bob", "filler"], StateOf(node.Find(single)!.Log).Keys));
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_follower_gets_a_record_back_that_it_had_removed_for_one_that_an_unclean_election_takes_away()
+    public async Task Followers_restore_a_compacted_record_when_an_unclean_election_discards_its_replacement()
     {
         await using var cluster = Start();
         await cluster.AppendAsync(Orders, Batch("alice", "old"));
         await cluster.AppendAsync(Orders, Batch("bob", "here"));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Network.Isolate(3, [1, 2]);
         cluster.Controller.Fence(3);
         var newer = await cluster.AppendAsync(Orders, Batch("alice", "new"));
@@ -74,7 +74,7 @@ public sealed class CompactedReplicaTests
         await cluster.WhenAsync(
             "broker 3 leads, and fetches no more", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsLeader);
         cluster.Network.HealAll();
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.All(
             cluster.Nodes.Values,
             node => Assert.Equal([("alice", "old"), ("bob", "here")], Read(node.Find(Orders)!.Log)));
@@ -134,7 +134,7 @@ public sealed class CompactedReplicaTests
         return records;
     }
 
-    private static Task WriteUntilForgottenAsync(
+    private static Task WriteUntilKeyIsCompactedAwayAsync(
         TestCluster cluster, string key, int[] brokers, TopicPartition? partition = null) =>
         Wait.UntilAsync(async () =>
         {

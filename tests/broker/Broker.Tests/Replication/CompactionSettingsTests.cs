@@ -13,7 +13,7 @@ public sealed class CompactionSettingsTests
     [InlineData("log.cleaner.io.buffer.size", "0")]
     [InlineData("log.cleaner.io.buffer.load.factor", "0")]
     [InlineData("log.cleaner.io.buffer.load.factor", "NaN")]
-    public void Any_value_that_a_setting_may_have_is_one_that_a_cleaner_can_work_with(string name, string value)
+    public void Extreme_cleaner_settings_are_clamped_to_usable_values(string name, string value)
     {
         Assert.Null(SettingTable.Broker.Find(name)!.Check(value));
         var settings = LogCompaction.ParseCleanerSettings(

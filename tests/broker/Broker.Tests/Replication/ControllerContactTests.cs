@@ -12,14 +12,14 @@ public sealed class ControllerContactTests
     public ControllerContactTests() => _contact = new ControllerContact(_clock);
 
     [Fact]
-    public void A_broker_that_was_not_notified_yet_is_in_touch()
+    public void Contact_is_assumed_before_the_first_observation()
     {
         _clock.Advance(TimeSpan.FromHours(1));
         Assert.Equal((false, true), (_contact.IsLost, _contact.IsRecent));
     }
 
     [Fact]
-    public void Contact_is_lost_when_nothing_is_heard_for_a_second_and_there_again_with_the_first_word()
+    public void Contact_is_lost_after_a_second_of_silence_and_restored_immediately()
     {
         ObserveContact(true, times: 12);
         Assert.Equal((false, true), (_contact.IsLost, _contact.IsRecent));
@@ -32,7 +32,7 @@ public sealed class ControllerContactTests
     }
 
     [Fact]
-    public void Metadata_is_current_for_a_second_after_it_was_complete_however_good_the_contact_is()
+    public void Metadata_is_current_for_only_one_second_after_it_matched_the_committed_offset()
     {
         ObserveContact(true, times: 12);
         Assert.False(_contact.IsCurrent(appliedEnd: 5));
@@ -49,7 +49,7 @@ public sealed class ControllerContactTests
     }
 
     [Fact]
-    public void Contact_is_recent_from_the_first_word_on_and_not_for_a_second_after_a_word_was_missing()
+    public void Contact_is_not_recent_for_a_second_after_an_interruption()
     {
         ObserveContact(true, times: 2);
         Assert.True(_contact.IsRecent);
@@ -62,7 +62,7 @@ public sealed class ControllerContactTests
     }
 
     [Fact]
-    public void A_process_that_stood_still_is_not_believed_for_a_second()
+    public void Contact_is_not_recent_for_a_second_after_a_process_stall()
     {
         ObserveContact(true, times: 12);
         _clock.Advance(TimeSpan.FromSeconds(5));

@@ -18,10 +18,10 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     private readonly AlarmClock _clock = new();
 
     [Fact]
-    public async Task A_transaction_that_has_begun_since_goes_on()
+    public async Task A_transaction_started_after_a_backward_clock_jump_does_not_time_out()
     {
         await using var cluster = TestCluster.Start();
-        await RunAsync(
+        await StartCoordinatorAsync(
             cluster, () => new TransactionCoordinator(new TransactionSettings()), new ListTransactionsRequest(), 0);
         _clock.StepWallClock(-TimeSpan.FromHours(1));
         await BeginTransactionAsync();
@@ -34,7 +34,7 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     public async Task An_open_transaction_keeps_its_timeout(int hours)
     {
         await using var cluster = TestCluster.Start();
-        await RunAsync(
+        await StartCoordinatorAsync(
             cluster, () => new TransactionCoordinator(new TransactionSettings()), new ListTransactionsRequest(), 0);
         await BeginTransactionAsync();
         _clock.StepWallClock(TimeSpan.FromHours(hours));
@@ -49,7 +49,7 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     public async Task A_member_keeps_its_session_timeout(int hours)
     {
         await using var cluster = TestCluster.Start();
-        await RunAsync(
+        await StartCoordinatorAsync(
             cluster, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), new ListGroupsRequest(), 5);
         var join = new ConsumerGroupHeartbeatRequest
         {
@@ -72,10 +72,10 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_offset_that_was_committed_since_stays()
+    public async Task An_offset_committed_after_a_backward_clock_jump_does_not_expire()
     {
         await using var cluster = TestCluster.Start();
-        await RunAsync(
+        await StartCoordinatorAsync(
             cluster, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), new ListGroupsRequest(), 5);
         _clock.StepWallClock(-TimeSpan.FromDays(8));
         await RequestAsync<OffsetCommitResponse>(
@@ -88,7 +88,7 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
                 ]
             },
             9);
-        _clock.Ring();
+        _clock.FireAllTimers();
         var fetched = await RequestAsync<OffsetFetchResponse>(
             new OffsetFetchRequest
             {
@@ -126,7 +126,7 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     private async Task<bool> IsOngoingAfterAsync(TimeSpan time)
     {
         _clock.Advance(time);
-        _clock.Ring();
+        _clock.FireAllTimers();
         var described = await RequestAsync<DescribeTransactionsResponse>(
             new DescribeTransactionsRequest { TransactionalIds = ["t"] }, 0);
         return described.TransactionStates.Single().TransactionState == "Ongoing";
@@ -135,14 +135,14 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     private async Task<int> CountMembersAfterAsync(TimeSpan time)
     {
         _clock.Advance(time);
-        _clock.Ring();
+        _clock.FireAllTimers();
         var described =
             await RequestAsync<ConsumerGroupDescribeResponse>(new ConsumerGroupDescribeRequest { GroupIds = ["g"] }, 0);
         return described.Groups.Single().Members.Count;
     }
 
     /// <summary>Starts a coordinator on broker 1 and waits for a response, after which its timers are set.</summary>
-    private async Task RunAsync(TestCluster cluster, Func<ICoordinator> create, IRequestMessage request, short version)
+    private async Task StartCoordinatorAsync(TestCluster cluster, Func<ICoordinator> create, IRequestMessage request, short version)
     {
         var node = cluster.Nodes[1];
         await cluster.WhenAsync("broker 1 leads", () => node.Find(Orders)?.Leadership.IsLeader is true);
@@ -177,7 +177,7 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
         private readonly Lock _lock = new();
         private readonly List<Alarm> _alarms = [];
 
-        public void Ring()
+        public void FireAllTimers()
         {
             Alarm[] alarms;
             lock (_lock)

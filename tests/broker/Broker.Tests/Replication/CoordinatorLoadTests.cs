@@ -17,12 +17,12 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
     private readonly ActorSystem _system = ActorSystem.Create("coordinators");
     private readonly CoordinatorDirectory _directory = new();
-    private readonly ManualResetEventSlim _handled = new(initialState: true);
-    private readonly TaskCompletionSource _handling = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ManualResetEventSlim _mayRespond = new(initialState: true);
+    private readonly TaskCompletionSource _requestBlocked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _replayed;
 
     [Fact]
-    public async Task A_coordinator_says_nothing_before_all_that_it_knows_is_committed()
+    public async Task A_coordinator_loads_only_after_its_whole_log_is_committed()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         StartCoordinator(cluster.Nodes[1]);
@@ -40,7 +40,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_happens_while_it_loads_is_done_when_it_has_loaded()
+    public async Task Actions_received_during_the_load_run_after_it()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var replayedBefore = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -52,7 +52,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_coordinator_that_waits_for_a_leader_that_is_deposed_stays_silent()
+    public async Task A_coordinator_does_not_load_if_its_broker_loses_leadership_first()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
@@ -64,7 +64,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_that_hears_nothing_of_the_quorum_lets_nobody_wait_for_it()
+    public async Task A_loading_coordinator_returns_NotCoordinator_after_losing_quorum_contact()
     {
         var clock = new FakeTimeProvider();
         await using var cluster = await TestCluster.WithUncommittedAsync(clock);
@@ -75,7 +75,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_broker_that_hears_nothing_of_the_quorum_does_not_name_itself()
+    public async Task FindCoordinator_does_not_return_the_local_broker_after_losing_quorum_contact()
     {
         var clock = new FakeTimeProvider();
         await using var cluster = TestCluster.Start(clockOfFirst: clock);
@@ -87,31 +87,31 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_asks_while_a_coordinator_ends_is_notified_that_it_is_none()
+    public async Task A_request_to_a_stopping_coordinator_gets_NotCoordinator()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         // Wait for a response from the actor, which proves that it has subscribed to dead letters.
         await _system.ActorOf(DeadLetterResponses.Props()).Ask<ActorIdentity>(new Identify(null), Wait.Timeout);
         var actor = StartCoordinator(cluster.Nodes[1], leaderEpoch: 0);
         await WhenLoadedAsync();
-        _handled.Reset();
+        _mayRespond.Reset();
         var first = RequestAsync();
-        await _handling.Task.InTime();
+        await _requestBlocked.Task.InTime();
         actor.Tell(PoisonPill.Instance);
         var second = RequestAsync();
-        _handled.Set();
+        _mayRespond.Set();
         Assert.Equal(ErrorCode.None, (await first.InTime()).Error);
         Assert.Equal(ErrorCode.NotCoordinator, (await second.InTime()).Error);
     }
 
     [Fact]
-    public async Task A_request_that_makes_it_throw_gets_an_error_and_so_do_those_that_it_had_parked()
+    public async Task A_coordinator_exception_fails_the_request_and_all_pending_requests()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         StartCoordinator(cluster.Nodes[1], leaderEpoch: 0);
         await WhenLoadedAsync();
         var parked = _directory.RequestAsync(Orders, new JoinGroupRequest(), 9, "client", "host");
@@ -137,7 +137,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
             new TopicAutoCreation(node.Context));
         var response = (FindCoordinatorResponse)(
             await handler.HandleAsync(
-                TestNode.RequestOf(ApiKey.FindCoordinator),
+                TestNode.CreateRequestContext(ApiKey.FindCoordinator),
                 new FindCoordinatorRequest { CoordinatorKeys = ["group"] }))!;
         return (response.Coordinators[0].ErrorCode, response.Coordinators[0].NodeId);
     }
@@ -176,10 +176,10 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
                 throw new InvalidOperationException("A bug.");
             }
 
-            if (!test._handled.IsSet)
+            if (!test._mayRespond.IsSet)
             {
-                test._handling.TrySetResult();
-                test._handled.Wait();
+                test._requestBlocked.TrySetResult();
+                test._mayRespond.Wait();
             }
 
             effects.Reply(request.ReplyTo, new HeartbeatResponse());

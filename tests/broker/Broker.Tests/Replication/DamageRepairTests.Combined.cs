@@ -9,7 +9,7 @@ namespace Milena.Broker.Tests.Replication;
 public sealed partial class DamageRepairTests
 {
     [Fact]
-    public async Task A_first_segment_that_is_lost_with_the_list_of_epochs_is_copied_again()
+    public async Task A_first_segment_lost_together_with_the_epoch_checkpoint_is_copied_again()
     {
         await using var cluster = Start(NoScrubbing);
         var bytes = await FillAsync(cluster, Orders);
@@ -48,19 +48,19 @@ public sealed partial class DamageRepairTests
             "broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
         cluster.StartNode(1);
         cluster.StartNode(2);
-        await cluster.SyncedAsync(Orders);
-        Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)));
+        await cluster.WaitUntilInSyncAsync(Orders);
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.ReadLogBytes(node.Find(Orders)!)));
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_raised_epoch_at_a_segments_end_costs_only_its_batch(bool isReplayed)
+    public async Task A_corrupt_epoch_in_the_last_batch_of_a_segment_damages_only_that_batch(bool isReplayed)
     {
         await using var cluster = Start(Scrubbing);
-        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
-        var bytes = await FillAsync(cluster, Single);
-        var log = cluster.Nodes[1].Find(Single)!.Log;
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Unreplicated);
+        var log = cluster.Nodes[1].Find(Unreplicated)!.Log;
         var secondSegmentBase = (int)log.NextSegmentBase(0)!.Value;
         await cluster.StopAsync(1);
         var file = LogFiles.Path(log.Folder, 0, LogFiles.LogSuffix);
@@ -74,27 +74,27 @@ public sealed partial class DamageRepairTests
         }
 
         var node = cluster.StartNode(1);
-        Assert.Equal(30, (await cluster.AppendAsync(Single, Batches.Plain(valueBytes: 300))).BaseOffset);
+        Assert.Equal(30, (await cluster.AppendAsync(Unreplicated, Batches.Plain(valueBytes: 300))).BaseOffset);
         Assert.Equal(
-            (secondSegmentBase - 1L, (long)secondSegmentBase), node.Find(Single)!.Log.Damage.Select(range => (range.From, range.To)).Single());
-        Assert.Equal(bytes[(secondSegmentBase * BatchBytes)..], TestCluster.Bytes(node.Find(Single)!, from: secondSegmentBase)[..^BatchBytes]);
+            (secondSegmentBase - 1L, (long)secondSegmentBase), node.Find(Unreplicated)!.Log.Damage.Select(range => (range.From, range.To)).Single());
+        Assert.Equal(bytes[(secondSegmentBase * BatchBytes)..], TestCluster.ReadLogBytes(node.Find(Unreplicated)!, from: secondSegmentBase)[..^BatchBytes]);
     }
 
     [Fact]
-    public async Task A_raised_epoch_in_the_list_costs_no_record_after_a_crash()
+    public async Task A_corrupt_epoch_checkpoint_loses_no_records_after_a_crash()
     {
         await using var cluster = Start(Scrubbing);
-        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
-        var bytes = await FillAsync(cluster, Single);
-        var folder = cluster.Nodes[1].Find(Single)!.Log.Folder;
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Unreplicated);
+        var folder = cluster.Nodes[1].Find(Unreplicated)!.Log.Folder;
         await cluster.StopAsync(1);
         cluster.DiskOf(1).DeleteFile(Path.Combine(TestNode.PathOf(1), LogDirectory.CleanShutdownFile));
 
         // Version 0, one entry: epoch 4 starts at offset 0. The real epoch is 0.
         cluster.DiskOf(1).Replace(Path.Combine(folder, LogFiles.LeaderEpochs), "0\n1\n4 0\n"u8, sync: true);
         var node = cluster.StartNode(1);
-        await cluster.WhenAsync("the replica leads", () => node.Find(Single) is { Leadership.IsLeader: true });
-        Assert.Equal(bytes, TestCluster.Bytes(node.Find(Single)!));
+        await cluster.WhenAsync("the replica leads", () => node.Find(Unreplicated) is { Leadership.IsLeader: true });
+        Assert.Equal(bytes, TestCluster.ReadLogBytes(node.Find(Unreplicated)!));
     }
 
     [Theory]
@@ -108,7 +108,7 @@ public sealed partial class DamageRepairTests
         await using var cluster = Start(NoScrubbing);
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, transactional: true));
         await cluster.AppendAsync(Orders, Batches.Marker(7, 0, commit: true));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var log = cluster.Nodes[3].Find(Orders)!.Log;
         while (log.SegmentCount == 1)
         {
@@ -117,11 +117,11 @@ public sealed partial class DamageRepairTests
 
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 1, transactional: true));
         await cluster.AppendAsync(Orders, Batches.Marker(7, 0, commit: false));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         while (isSealed && log.SegmentCount < 3)
         {
             await cluster.AppendAsync(Orders, Batches.Plain(valueBytes: 300));
-            await cluster.SyncedAsync(Orders);
+            await cluster.WaitUntilInSyncAsync(Orders);
         }
 
         var aborted = GetAbortedTransactions(cluster.Nodes[3].Find(Orders)!);
@@ -161,10 +161,10 @@ public sealed partial class DamageRepairTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_marker_that_is_given_up_is_written_again(bool commits)
+    public async Task A_transaction_marker_in_an_accepted_loss_is_rewritten(bool commits)
     {
-        await using var cluster = Start(Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Single } });
-        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        await using var cluster = Start(Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Unreplicated } });
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
         byte[][] batches =
         [
             Batches.Idempotent(8, 0, 0, transactional: true),
@@ -176,10 +176,10 @@ public sealed partial class DamageRepairTests
         ];
         foreach (var batch in batches)
         {
-            await cluster.AppendAsync(Single, batch);
+            await cluster.AppendAsync(Unreplicated, batch);
         }
 
-        var replica = cluster.Nodes[1].Find(Single)!;
+        var replica = cluster.Nodes[1].Find(Unreplicated)!;
         var aborted = GetAbortedTransactions(replica);
         await cluster.StopAsync(1);
         var position = batches[0].Length + batches[1].Length;
@@ -188,13 +188,13 @@ public sealed partial class DamageRepairTests
 
         var node = cluster.StartNode(1);
         await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
-        var written = TestCluster.Bytes(node.Find(Single)!)[position..];
+        var written = TestCluster.ReadLogBytes(node.Find(Unreplicated)!)[position..];
         Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(written, out var header));
         Assert.True(EndTransactionMarker.TryRead(written.AsSpan(0, header.SizeInBytes), out var marker));
         Assert.Equal(
             (2L, 7L, commits ? ControlRecordType.Commit : ControlRecordType.Abort),
             (header.BaseOffset, header.ProducerId, marker.Type));
-        Assert.Equal(aborted, GetAbortedTransactions(node.Find(Single)!));
+        Assert.Equal(aborted, GetAbortedTransactions(node.Find(Unreplicated)!));
     }
 
     [Fact]
@@ -225,7 +225,7 @@ public sealed partial class DamageRepairTests
     [InlineData(2, "crash, no epochs")]
     [InlineData(2, "no epochs")]
     [Trait("Set", "Full")]
-    public async Task A_raised_epoch_of_the_last_batch_costs_no_record(int victim, string circumstances)
+    public async Task A_corrupt_epoch_in_the_last_batch_loses_no_records(int victim, string circumstances)
     {
         await using var cluster = Start(Scrubbing);
         var bytes = await FillAsync(cluster, Orders);
@@ -256,7 +256,7 @@ public sealed partial class DamageRepairTests
         Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
         await WaitForRepairAsync(cluster, Orders, () => cluster.Describe(Orders));
         Assert.All(
-            cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]));
+            cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.ReadLogBytes(node.Find(Orders)!)[..bytes.Length]));
     }
 
     /// <param name="raised">The broker whose last batch has a raised epoch. Broker 3 leads next.</param>
@@ -268,7 +268,7 @@ public sealed partial class DamageRepairTests
     [InlineData(3, new int[0], "leads alone")]
     [InlineData(3, new int[0], "follows damage")]
     [Trait("Set", "Full")]
-    public async Task A_raised_epoch_does_not_reach_the_leader(int raised, int[] shortened, string circumstances)
+    public async Task A_corrupt_epoch_on_one_replica_does_not_stop_the_leader_from_appending(int raised, int[] shortened, string circumstances)
     {
         await using var cluster = Start(Scrubbing);
         var bytes = await FillAsync(cluster, Orders);
@@ -293,7 +293,7 @@ public sealed partial class DamageRepairTests
         TestCluster.Ids.Except(cluster.Nodes.Keys).ToList().ForEach(id => cluster.StartNode(id));
         Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
         await WaitForRepairAsync(cluster, Orders, () => cluster.Describe(Orders));
-        foreach (var read in cluster.Nodes.Values.Select(node => TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]))
+        foreach (var read in cluster.Nodes.Values.Select(node => TestCluster.ReadLogBytes(node.Find(Orders)!)[..bytes.Length]))
         {
             RecordBatchHeader.SetLeaderEpoch(read.AsSpan(read.Length - BatchBytes), 0);
             Assert.Equal(bytes, read);
@@ -301,39 +301,39 @@ public sealed partial class DamageRepairTests
     }
 
     [Fact]
-    public async Task A_transaction_that_is_still_open_is_not_committed_by_a_range_that_is_given_up()
+    public async Task Accepting_a_loss_does_not_commit_an_open_transaction()
     {
-        await using var cluster = Start(Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Single } });
-        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        await using var cluster = Start(Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Unreplicated } });
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
         var first = Batches.Idempotent(7, 0, 0, transactional: true);
         foreach (var batch in (byte[][])[first, Batches.Plain(valueBytes: 300), Batches.Plain(valueBytes: 300)])
         {
-            await cluster.AppendAsync(Single, batch);
+            await cluster.AppendAsync(Unreplicated, batch);
         }
 
-        var folder = cluster.Nodes[1].Find(Single)!.Log.Folder;
+        var folder = cluster.Nodes[1].Find(Unreplicated)!.Log.Folder;
         await cluster.StopAsync(1);
         cluster.DiskOf(1).CorruptByte(LogFiles.Path(folder, 0, LogFiles.LogSuffix), first.Length + 100);
         var node = cluster.StartNode(1);
         await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
-        Assert.Equal(first.Length + BatchBytes, TestCluster.Bytes(node.Find(Single)!).Length);
-        Assert.Equal(0, node.Find(Single)!.Log.FirstUnstableOffset);
+        Assert.Equal(first.Length + BatchBytes, TestCluster.ReadLogBytes(node.Find(Unreplicated)!).Length);
+        Assert.Equal(0, node.Find(Unreplicated)!.Log.FirstUnstableOffset);
     }
 
     [Fact]
-    public async Task With_durable_acknowledgements_what_a_recovery_cuts_off_is_kept_in_a_file()
+    public async Task With_durable_acks_recovery_saves_truncated_bytes_in_a_file()
     {
         await using var cluster = Start(NoScrubbing, settings: ("log.flush.interval.messages", "1"));
-        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
-        var bytes = await FillAsync(cluster, Single);
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Unreplicated);
         await cluster.StopAsync(1);
         var disk = cluster.DiskOf(1);
-        var file = GetLastSegmentPath(cluster, 1, Single);
+        var file = GetLastSegmentPath(cluster, 1, Unreplicated);
         disk.CorruptByte(file, disk.Content(file).Length - BatchBytes - 10);
         ForgetCleanShutdown(disk);
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
         var node = cluster.StartNode(1);
-        await cluster.WhenAsync("the log is open", () => node.Find(Single) is not null);
+        await cluster.WhenAsync("the log is open", () => node.Find(Unreplicated) is not null);
         var savedFile = Assert.Single(
             disk.AllFiles, path => path.EndsWith(LogFiles.DamagedSuffix, StringComparison.Ordinal));
         Assert.Equal(bytes[^BatchBytes..], disk.Content(savedFile)[^BatchBytes..]);

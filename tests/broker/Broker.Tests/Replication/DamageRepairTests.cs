@@ -10,7 +10,7 @@ namespace Milena.Broker.Tests.Replication;
 public sealed partial class DamageRepairTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
-    private static readonly TopicPartition Single = new("single", 0);
+    private static readonly TopicPartition Unreplicated = new("single", 0);
     private static readonly RepairSettings Scrubbing =
         RepairSettings.Default with { Scrub = new(1 << 30, TimeSpan.FromMilliseconds(25)) };
     private static readonly RepairSettings NoScrubbing = RepairSettings.Default with { Scrub = new(0, TimeSpan.Zero) };
@@ -42,9 +42,9 @@ public sealed partial class DamageRepairTests
         for (var round = 0; round < 4; round++)
         {
             await writer.WriteAsync(random.Next(10, 50));
-            await cluster.SyncedAsync(Orders);
+            await cluster.WaitUntilInSyncAsync(Orders);
             var log = cluster.LeaderOf(Orders)!.Find(Orders)!;
-            var bytes = TestCluster.Bytes(log);
+            var bytes = TestCluster.ReadLogBytes(log);
             var aborted = GetAbortedTransactions(log);
             var victim = TestCluster.Ids[random.Next(3)];
             var moment = (Moment)random.Next(5);
@@ -63,7 +63,7 @@ public sealed partial class DamageRepairTests
             foreach (var replica in cluster.Nodes.Values.Select(node => node.Find(Orders)!))
             {
                 Assert.True(
-                    bytes.SequenceEqual(TestCluster.Bytes(replica))
+                    bytes.SequenceEqual(TestCluster.ReadLogBytes(replica))
                         && aborted.SequenceEqual(GetAbortedTransactions(replica)),
                     Describe());
                 Assert.True(log.Log.FirstUnstableOffset == replica.Log.FirstUnstableOffset, Describe());
@@ -86,7 +86,7 @@ public sealed partial class DamageRepairTests
         {
             await cluster.StopAsync(id);
             cluster.StartNode(id);
-            await cluster.SyncedAsync(Orders);
+            await cluster.WaitUntilInSyncAsync(Orders);
         }
 
         for (var round = 0; round < 4; round++)
@@ -103,7 +103,7 @@ public sealed partial class DamageRepairTests
                 }
             }
 
-            await cluster.SyncedAsync(Orders);
+            await cluster.WaitUntilInSyncAsync(Orders);
             var victim = TestCluster.Ids[random.Next(3)];
             await cluster.StopAsync(victim);
             var segments = ListDamageableFiles(cluster, victim)
@@ -122,7 +122,7 @@ public sealed partial class DamageRepairTests
     }
 
     [Fact]
-    public async Task A_leader_that_meets_damage_in_a_read_hands_over_and_leaves_the_isr_until_it_has_copied_the_range()
+    public async Task A_leader_that_reads_damage_gives_up_leadership_and_leaves_the_ISR_until_it_is_repaired()
     {
         await using var cluster = Start(NoScrubbing);
         var bytes = await FillAsync(cluster, Orders);
@@ -140,8 +140,8 @@ public sealed partial class DamageRepairTests
         await cluster.WhenAsync(
             "broker 1 is out of sync", () => cluster.Controller.Find(Orders) is { Leader: 2, Isr: [2, 3] });
         repairMayEnd.Set();
-        await cluster.SyncedAsync(Orders);
-        Assert.Equal(bytes, TestCluster.Bytes(cluster.Nodes[1].Find(Orders)!));
+        await cluster.WaitUntilInSyncAsync(Orders);
+        Assert.Equal(bytes, TestCluster.ReadLogBytes(cluster.Nodes[1].Find(Orders)!));
     }
 
     [Fact]
@@ -151,12 +151,12 @@ public sealed partial class DamageRepairTests
         var bytes = await FillAsync(cluster, Orders);
         Array.ForEach(TestCluster.Ids, id => CorruptBatch(cluster, id, Orders, batch: id));
         await WaitForRepairAsync(cluster, Orders, () => cluster.Describe(Orders));
-        Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)));
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.ReadLogBytes(node.Find(Orders)!)));
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_last_replica_that_lost_its_end_waits_for_the_others_and_does_not_make_them_truncate()
+    public async Task The_last_ISR_member_with_a_lost_tail_waits_for_other_replicas_instead_of_truncating_them()
     {
         await using var cluster = Start(NoScrubbing);
         var bytes = await FillAsync(cluster, Orders);
@@ -171,21 +171,21 @@ public sealed partial class DamageRepairTests
         Assert.NotEqual(ErrorCode.None, (await last.AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
         cluster.StartNode(1);
         cluster.StartNode(2);
-        await cluster.SyncedAsync(Orders);
-        Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)));
+        await cluster.WaitUntilInSyncAsync(Orders);
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.ReadLogBytes(node.Find(Orders)!)));
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_only_replica_keeps_what_follows_the_damage_and_skips_the_range_only_on_request(
+    public async Task A_sole_replica_keeps_records_after_the_damage_and_skips_the_damage_only_if_the_loss_is_accepted(
         bool losesIndexes)
     {
         await using var cluster = Start(Scrubbing);
-        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
-        var bytes = await FillAsync(cluster, Single);
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Unreplicated);
         await cluster.StopAsync(1);
-        var file = CorruptBatch(cluster, 1, Single, batch: 2);
+        var file = CorruptBatch(cluster, 1, Unreplicated, batch: 2);
         var damaged = cluster.DiskOf(1).Content(file);
         if (losesIndexes)
         {
@@ -194,28 +194,28 @@ public sealed partial class DamageRepairTests
 
         var node = cluster.StartNode(1);
         await cluster.WhenAsync(
-            "the damage is reported", () => node.Host.Repairs.Damage.Any() && node.Find(Single)!.Leadership.IsLeader);
+            "the damage is reported", () => node.Host.Repairs.Damage.Any() && node.Find(Unreplicated)!.Leadership.IsLeader);
         var report = Assert.Single(node.Host.Repairs.Damage);
         Assert.Equal(
-            (Single, 2L, 3L, false, false),
+            (Unreplicated, 2L, 3L, false, false),
             (report.Partition, report.Range.From, report.Range.To, report.IsLost, report.HasOtherReplicas));
         for (short version = 4; version <= 18; version++)
         {
-            var (data, _) = await FetchAsync(node, Single, 2, version: version);
+            var (data, _) = await FetchAsync(node, Unreplicated, 2, version: version);
             // Earlier versions cannot carry the end of the damage.
             Assert.Equal(
                 (ErrorCode.CorruptMessage, version >= 12 ? 3 : -1), (data.ErrorCode, data.SnapshotId.EndOffset));
         }
 
-        Assert.Equal(bytes[..(2 * BatchBytes)], TestCluster.Bytes(node.Find(Single)!));
-        Assert.Equal(bytes[(3 * BatchBytes)..], TestCluster.Bytes(node.Find(Single)!, from: 3));
+        Assert.Equal(bytes[..(2 * BatchBytes)], TestCluster.ReadLogBytes(node.Find(Unreplicated)!));
+        Assert.Equal(bytes[(3 * BatchBytes)..], TestCluster.ReadLogBytes(node.Find(Unreplicated)!, from: 3));
 
         await cluster.StopAsync(1);
-        cluster.Repair = Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Single } };
+        cluster.Repair = Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Unreplicated } };
         node = cluster.StartNode(1);
         await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         Assert.Equal(
-            [.. bytes[..(2 * BatchBytes)], .. bytes[(3 * BatchBytes)..]], TestCluster.Bytes(node.Find(Single)!));
+            [.. bytes[..(2 * BatchBytes)], .. bytes[(3 * BatchBytes)..]], TestCluster.ReadLogBytes(node.Find(Unreplicated)!));
         Assert.Equal(damaged, cluster.DiskOf(1).Content(file + LogFiles.DamagedSuffix));
     }
 
@@ -223,12 +223,12 @@ public sealed partial class DamageRepairTests
     [InlineData("first segment", 0)]
     [InlineData("last segment", 30)]
     [InlineData("folder", 30)]
-    public async Task The_only_replica_reports_a_deleted_file_and_gives_no_offset_twice(string deleted, long lostTo)
+    public async Task A_sole_replica_reports_a_deleted_file_and_reuses_no_offsets(string deleted, long lostTo)
     {
         await using var cluster = Start(NoScrubbing);
-        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
-        await FillAsync(cluster, Single);
-        var log = cluster.Nodes[1].Find(Single)!.Log;
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
+        await FillAsync(cluster, Unreplicated);
+        var log = cluster.Nodes[1].Find(Unreplicated)!.Log;
         await cluster.StopAsync(1);
         var segments = cluster.DiskOf(1)
             .Files(log.Folder)
@@ -242,22 +242,22 @@ public sealed partial class DamageRepairTests
         }
 
         var node = cluster.StartNode(1);
-        Assert.Equal(30, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
+        Assert.Equal(30, (await cluster.AppendAsync(Unreplicated, Batches.Plain())).BaseOffset);
         await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         Assert.Equal(lostTo == 0 ? log.NextSegmentBase(0) : lostTo, Assert.Single(node.Host.Repairs.Damage).Range.To);
         Assert.Equal(
-            ErrorCode.None, (await FetchAsync(node, Single, node.Find(Single)!.Log.LogStartOffset)).Data.ErrorCode);
+            ErrorCode.None, (await FetchAsync(node, Unreplicated, node.Find(Unreplicated)!.Log.LogStartOffset)).Data.ErrorCode);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_lost_end_that_is_put_back_from_a_copy_is_served_with_the_records_written_since(bool isDeleted)
+    public async Task A_lost_segment_restored_from_a_backup_is_served_together_with_newer_records(bool isDeleted)
     {
         await using var cluster = Start(Scrubbing);
-        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
-        var bytes = await FillAsync(cluster, Single);
-        var folder = cluster.Nodes[1].Find(Single)!.Log.Folder;
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Unreplicated);
+        var folder = cluster.Nodes[1].Find(Unreplicated)!.Log.Folder;
         await cluster.StopAsync(1);
         var disk = cluster.DiskOf(1);
         var file = disk.Files(folder).Where(path => Path.GetExtension(path) == LogFiles.LogSuffix).Order().Last();
@@ -269,15 +269,15 @@ public sealed partial class DamageRepairTests
         }
 
         var node = cluster.StartNode(1);
-        await cluster.AppendAsync(Single, Batches.Plain());
-        var newerBytes = TestCluster.Bytes(node.Find(Single)!, from: 30);
+        await cluster.AppendAsync(Unreplicated, Batches.Plain());
+        var newerBytes = TestCluster.ReadLogBytes(node.Find(Unreplicated)!, from: 30);
         await cluster.StopAsync(1);
         disk.Replace(file, copy, sync: true);
 
         node = cluster.StartNode(1);
         await cluster.WhenAsync(
-            "the log is sound", () => node.Find(Single) is { Leadership.IsLeader: true, Log.NeedsRepair: false });
-        Assert.Equal([.. bytes, .. newerBytes], TestCluster.Bytes(node.Find(Single)!));
+            "the log is sound", () => node.Find(Unreplicated) is { Leadership.IsLeader: true, Log.NeedsRepair: false });
+        Assert.Equal([.. bytes, .. newerBytes], TestCluster.ReadLogBytes(node.Find(Unreplicated)!));
     }
 
     private static int BatchBytes => Batches.Plain(valueBytes: 300).Length;
@@ -300,8 +300,8 @@ public sealed partial class DamageRepairTests
             await cluster.AppendAsync(partition, Batches.Plain(valueBytes: 300));
         }
 
-        await (partition == Orders ? cluster.SyncedAsync(partition) : Task.CompletedTask);
-        return TestCluster.Bytes(cluster.LeaderOf(partition)!.Find(partition)!);
+        await (partition == Orders ? cluster.WaitUntilInSyncAsync(partition) : Task.CompletedTask);
+        return TestCluster.ReadLogBytes(cluster.LeaderOf(partition)!.Find(partition)!);
     }
 
     private static string CorruptBatch(TestCluster cluster, int broker, TopicPartition partition, int batch)
@@ -475,7 +475,7 @@ public sealed partial class DamageRepairTests
     private static async Task WaitForRepairAsync(TestCluster cluster, TopicPartition partition, Func<string> describe)
     {
         await Task.WhenAll(cluster.Nodes.Values.Select(WhenCleanAsync));
-        await cluster.SyncedAsync(partition);
+        await cluster.WaitUntilInSyncAsync(partition);
 
         Task WhenCleanAsync(TestNode node)
         {

@@ -14,7 +14,7 @@ public sealed class DeleteRecordsTests
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
     [Fact]
-    public async Task They_are_gone_from_every_replica_before_it_is_said()
+    public async Task DeleteRecords_responds_only_after_all_replicas_have_deleted()
     {
         await using var cluster = await StartWithThreeRecordsAsync();
         Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
@@ -26,7 +26,7 @@ public sealed class DeleteRecordsTests
     }
 
     [Fact]
-    public async Task While_a_running_broker_may_still_have_them_the_request_times_out_and_says_what_is_left()
+    public async Task DeleteRecords_times_out_with_the_low_watermark_while_a_live_replica_is_unreachable()
     {
         await using var cluster = await StartWithThreeRecordsAsync();
         cluster.Network.Isolate(3, [1, 2]);
@@ -38,7 +38,7 @@ public sealed class DeleteRecordsTests
     }
 
     [Fact]
-    public async Task A_broker_that_is_away_is_not_waited_for()
+    public async Task DeleteRecords_does_not_wait_for_a_fenced_broker()
     {
         await using var cluster = await StartWithThreeRecordsAsync();
         cluster.Network.Isolate(3, [1, 2]);
@@ -48,7 +48,7 @@ public sealed class DeleteRecordsTests
     }
 
     [Fact]
-    public async Task Nor_is_a_replica_whose_log_directory_has_failed()
+    public async Task DeleteRecords_does_not_wait_for_a_replica_in_a_failed_directory()
     {
         await using var cluster = await StartWithThreeRecordsAsync(directories: 2);
         cluster.DiskOf(3).FailIn(Path.GetDirectoryName(cluster.Nodes[3].Find(Orders)!.Log.Folder)!);
@@ -56,7 +56,7 @@ public sealed class DeleteRecordsTests
     }
 
     [Fact]
-    public async Task A_follower_that_is_killed_right_afterwards_starts_without_them()
+    public async Task The_deletion_survives_a_power_loss_on_a_follower()
     {
         await using var cluster = await StartWithThreeRecordsAsync();
         Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
@@ -69,7 +69,7 @@ public sealed class DeleteRecordsTests
     }
 
     [Fact]
-    public async Task A_leader_that_has_no_file_descriptor_for_a_moment_goes_on()
+    public async Task A_partition_recovers_from_a_temporary_lack_of_file_descriptors()
     {
         await using var cluster = await StartWithThreeRecordsAsync();
         var replica = cluster.Nodes[1].Find(Orders)!;
@@ -89,7 +89,7 @@ public sealed class DeleteRecordsTests
 
     /// <summary>A flush that fails for lack of descriptors takes neither the log nor its directory offline.</summary>
     [Fact]
-    public async Task The_log_of_a_coordinator_keeps_its_start_when_no_file_descriptor_is_left_for_its_flush()
+    public async Task A_coordinator_log_keeps_its_start_offset_if_its_flush_fails_for_lack_of_descriptors()
     {
         await using var cluster = TestCluster.Start();
         var states = new TopicPartition(TopicNames.ShareGroupState, 0);
@@ -126,7 +126,7 @@ public sealed class DeleteRecordsTests
             await cluster.AppendAsync(Orders, Batches.Plain());
         }
 
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         return cluster;
     }
 

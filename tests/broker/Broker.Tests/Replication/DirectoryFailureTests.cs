@@ -10,47 +10,47 @@ public sealed class DirectoryFailureTests
 {
     private const int Partitions = 6;
 
-    private static readonly IReadOnlyList<TopicPartition> All =
+    private static readonly IReadOnlyList<TopicPartition> AllPartitions =
     [
         .. Enumerable.Range(0, Partitions).Select(index => new TopicPartition(TestCluster.Topic, index))
     ];
 
     [Fact]
-    public async Task Every_broker_tells_in_which_directory_each_of_its_replicas_lies()
+    public async Task Brokers_report_the_directory_of_each_replica_to_the_controller()
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
         await WaitForDirectoryAssignmentsAsync(cluster);
         Assert.All(
             TestCluster.Ids,
             id => Assert.Equal(
-                2, All.Select(partition => cluster.Controller.Find(partition).DirectoryOf(id)).Distinct().Count()));
-        await Task.WhenAll(All.Select(cluster.SyncedAsync));
+                2, AllPartitions.Select(partition => cluster.Controller.Find(partition).DirectoryOf(id)).Distinct().Count()));
+        await Task.WhenAll(AllPartitions.Select(cluster.WaitUntilInSyncAsync));
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Controller.Fence(1);
         cluster.StartNode(1);
-        await Task.WhenAll(All.Select(cluster.SyncedAsync));
+        await Task.WhenAll(AllPartitions.Select(cluster.WaitUntilInSyncAsync));
         await WaitForDirectoryAssignmentsAsync(cluster);
     }
 
     [Fact]
-    public async Task What_a_leader_had_in_a_directory_that_fails_is_led_by_others_at_once_and_the_rest_goes_on()
+    public async Task A_directory_failure_moves_leadership_only_for_the_partitions_in_that_directory()
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
         await WaitForDirectoryAssignmentsAsync(cluster);
-        foreach (var partition in All)
+        foreach (var partition in AllPartitions)
         {
             await cluster.AppendAsync(partition, Batches.Plain());
         }
 
-        await Task.WhenAll(All.Select(cluster.SyncedAsync));
-        var failing = cluster.Nodes[1].Find(All[0])!.Log.Folder;
+        await Task.WhenAll(AllPartitions.Select(cluster.WaitUntilInSyncAsync));
+        var failing = cluster.Nodes[1].Find(AllPartitions[0])!.Log.Folder;
         cluster.DiskOf(1).FailIn(Path.GetDirectoryName(failing)!);
-        var unaffected = All.Where(
+        var unaffected = AllPartitions.Where(
             partition =>
                 Path.GetDirectoryName(cluster.Nodes[1].Find(partition)!.Log.Folder) != Path.GetDirectoryName(failing))
             .ToList();
         Assert.NotEmpty(unaffected);
-        foreach (var partition in All)
+        foreach (var partition in AllPartitions)
         {
             Assert.Equal(1, (await cluster.AppendAsync(partition, Batches.Plain())).BaseOffset);
         }
@@ -58,24 +58,24 @@ public sealed class DirectoryFailureTests
         // Followers notice the failure when they write. Idle replicas go offline together with their directory.
         await cluster.WhenAsync(
             "the other replicas are in sync without broker 1",
-            () => All.Except(unaffected).All(partition => cluster.Controller.Find(partition).Isr is [2, 3]));
+            () => AllPartitions.Except(unaffected).All(partition => cluster.Controller.Find(partition).Isr is [2, 3]));
         await cluster.WhenAsync(
             "broker 1 serves none of them",
-            () => All.Except(unaffected)
+            () => AllPartitions.Except(unaffected)
                 .All(partition => cluster.Nodes[1].Find(partition)!.CheckLeader(-1) == ErrorCode.KafkaStorageError));
         Assert.All(unaffected, partition => Assert.Contains(1, cluster.Controller.Find(partition).Isr));
     }
 
     /// <summary>All replicas of a broker record their leader epochs in one journal.</summary>
     [Fact]
-    public async Task Replicas_that_cannot_record_their_epochs_keep_no_other_replica_from_leading()
+    public async Task Replicas_that_fail_to_record_their_epochs_do_not_block_other_replicas()
     {
         const int partitions = 30;
         await using var cluster = TestCluster.Start(partitions);
         var all = Enumerable.Range(0, partitions)
             .Select(index => new TopicPartition(TestCluster.Topic, index))
             .ToList();
-        await Task.WhenAll(all.Select(cluster.SyncedAsync));
+        await Task.WhenAll(all.Select(cluster.WaitUntilInSyncAsync));
         var node = cluster.Nodes[1];
         var healthy = all[^1];
         var healthyFolder = node.Find(healthy)!.Log.Folder;
@@ -101,7 +101,7 @@ public sealed class DirectoryFailureTests
     }
 
     [Fact]
-    public async Task A_replica_fails_before_the_controller_knows_where_it_lies()
+    public async Task Leadership_moves_if_a_directory_fails_before_its_assignment_is_reported()
     {
         await using var cluster = TestCluster.Start(0, directories: 2);
         cluster.Network.Cut(1, TestNetwork.Controller);
@@ -119,38 +119,38 @@ public sealed class DirectoryFailureTests
     }
 
     [Fact]
-    public async Task What_is_made_in_a_directory_that_fails_just_then_is_made_in_another_one()
+    public async Task A_new_replica_is_created_in_another_directory_if_the_first_one_fails()
     {
         await using var cluster = TestCluster.Start(0, directories: 2);
         cluster.DiskOf(1).FailIn(TestNode.PathOf(1));
         cluster.Controller.CreateTopic("late", 2, TestCluster.Ids);
         foreach (var partition in new[] { new TopicPartition("late", 0), new TopicPartition("late", 1) })
         {
-            await cluster.SyncedAsync(partition);
+            await cluster.WaitUntilInSyncAsync(partition);
             Assert.Equal(TestNode.PathOf(2), Path.GetDirectoryName(cluster.Nodes[1].Find(partition)!.Log.Folder));
         }
     }
 
     [Fact]
-    public async Task A_broker_starts_without_a_failed_directory_and_begins_nothing_again_that_lies_there()
+    public async Task A_broker_starts_without_a_failed_directory_and_does_not_recreate_its_replicas()
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
         await WaitForDirectoryAssignmentsAsync(cluster);
-        foreach (var partition in All)
+        foreach (var partition in AllPartitions)
         {
             await cluster.AppendAsync(partition, Batches.Plain());
         }
 
-        await Task.WhenAll(All.Select(cluster.SyncedAsync));
+        await Task.WhenAll(AllPartitions.Select(cluster.WaitUntilInSyncAsync));
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Controller.Fence(1);
         cluster.DiskOf(1).FailIn(TestNode.PathOf(2));
         var node = cluster.StartNode(1);
-        var lost = All.Where(
+        var lost = AllPartitions.Where(
             partition =>
                 cluster.DiskOf(1).FolderExists(Path.Combine(TestNode.PathOf(2), partition.ToString()))).ToList();
         Assert.NotEmpty(lost);
-        await Task.WhenAll(All.Except(lost).Select(cluster.SyncedAsync));
+        await Task.WhenAll(AllPartitions.Except(lost).Select(cluster.WaitUntilInSyncAsync));
         Assert.All(lost, partition => Assert.Null(node.Find(partition)));
         Assert.Contains(
             node.NodeOutput.Lines,
@@ -161,18 +161,18 @@ public sealed class DirectoryFailureTests
         await cluster.CrashAsync(1, losesPower: false);
         cluster.DiskOf(1).Fault = null;
         cluster.StartNode(1);
-        await Task.WhenAll(All.Select(cluster.SyncedAsync));
+        await Task.WhenAll(AllPartitions.Select(cluster.WaitUntilInSyncAsync));
     }
 
     [Fact]
-    public async Task A_replica_that_alone_has_everything_restarts_on_an_empty_disk_only_when_another_one_is_chosen_to_lead()
+    public async Task The_last_ISR_member_is_recreated_on_an_empty_disk_only_after_another_leader_is_elected()
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
         await WaitForDirectoryAssignmentsAsync(cluster);
-        var partition = All.First(
+        var partition = AllPartitions.First(
             candidate => Path.GetDirectoryName(cluster.Nodes[1].Find(candidate)!.Log.Folder) == TestNode.PathOf(2));
         await cluster.AppendAsync(partition, Batches.Plain());
-        await cluster.SyncedAsync(partition);
+        await cluster.WaitUntilInSyncAsync(partition);
         await cluster.CrashAsync(2, losesPower: false);
         await cluster.CrashAsync(3, losesPower: false);
         cluster.Controller.Fence(2);
@@ -182,23 +182,23 @@ public sealed class DirectoryFailureTests
         cluster.Controller.Fence(1);
         cluster.DiskOf(1).DeleteFolder(TestNode.PathOf(2));
         var node = cluster.StartNode(1);
-        var other = All.First(
+        var other = AllPartitions.First(
             candidate => cluster.DiskOf(1).FolderExists(Path.Combine(TestNode.PathOf(1), candidate.ToString())));
         await cluster.WhenAsync("the other directory's replicas have begun", () => node.Find(other) is not null);
         Assert.Null(node.Find(partition));
-        Assert.Null(node.Host.LogDirectories.Holding(partition));
+        Assert.Null(node.Host.LogDirectories.FindDirectoryWithLog(partition));
         cluster.StartNode(2);
         cluster.StartNode(3);
         cluster.Controller.Elect(partition, 2, unclean: true);
-        await cluster.SyncedAsync(partition);
+        await cluster.WaitUntilInSyncAsync(partition);
     }
 
     [Fact]
-    public async Task A_directory_that_is_gone_is_named_and_its_replicas_are_copied()
+    public async Task A_deleted_directory_is_logged_and_its_replicas_are_copied_again()
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
         await WaitForDirectoryAssignmentsAsync(cluster);
-        await Task.WhenAll(All.Select(cluster.SyncedAsync));
+        await Task.WhenAll(AllPartitions.Select(cluster.WaitUntilInSyncAsync));
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Controller.Fence(1);
         cluster.DiskOf(1).DeleteFolder(TestNode.PathOf(2));
@@ -206,12 +206,12 @@ public sealed class DirectoryFailureTests
         Assert.Contains(
             node.NodeOutput.Lines,
             line => line.Contains($"{TestNode.PathOf(2)}: the log directory began empty", StringComparison.Ordinal));
-        await Task.WhenAll(All.Select(cluster.SyncedAsync));
+        await Task.WhenAll(AllPartitions.Select(cluster.WaitUntilInSyncAsync));
     }
 
     private static Task WaitForDirectoryAssignmentsAsync(TestCluster cluster) => cluster.WhenAsync(
         "the controller knows where all replicas lie",
-        () => TestCluster.Ids.All(id => All.All(partition =>
+        () => TestCluster.Ids.All(id => AllPartitions.All(partition =>
             cluster.Nodes[id].Find(partition) is { } replica
                 && cluster.Controller.Find(partition)
                     .DirectoryOf(id) == cluster.Nodes[id].Host.LogDirectories.Of(replica.Log).Identity.DirectoryId)));

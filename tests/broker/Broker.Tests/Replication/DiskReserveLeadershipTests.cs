@@ -21,7 +21,7 @@ public sealed class DiskReserveLeadershipTests
     /// are out of sync only because they lack disk space.
     /// </summary>
     [Fact]
-    public async Task An_accepted_loss_leaves_what_replicas_without_space_hold()
+    public async Task An_unclean_election_keeps_the_records_of_replicas_that_lack_disk_space()
     {
         await using var cluster = await StartAsync(directories: 2, settings: ("min.insync.replicas", "1"));
         await cluster.WhenAsync(
@@ -47,7 +47,7 @@ public sealed class DiskReserveLeadershipTests
 
     /// <summary>Broker 3 has left the in-sync replicas last, and nothing was committed since.</summary>
     [Fact]
-    public async Task The_last_complete_replica_leads_though_it_has_no_space()
+    public async Task The_last_eligible_replica_is_elected_even_without_disk_space()
     {
         await using var cluster = await StartAsync(keepsEligibleLeaders: true);
         SetFreeSpace(cluster, 2, (Reserve / 2) - 1);
@@ -63,7 +63,7 @@ public sealed class DiskReserveLeadershipTests
     }
 
     [Fact]
-    public async Task The_lead_reaches_the_one_broker_that_has_space()
+    public async Task Leadership_moves_to_the_only_broker_with_disk_space()
     {
         await using var cluster = await StartAsync();
         SetFreeSpace(cluster, 1, Reserve - 1);
@@ -78,7 +78,7 @@ public sealed class DiskReserveLeadershipTests
     /// leader accepts during that time.
     /// </summary>
     [Fact]
-    public async Task The_lead_does_not_go_to_a_replica_that_lacks_acknowledged_records()
+    public async Task Leadership_does_not_move_to_a_replica_that_lacks_acknowledged_records()
     {
         await using var cluster = await StartAsync();
         SetFreeSpace(cluster, 2, (Reserve / 2) - 1);
@@ -95,11 +95,11 @@ public sealed class DiskReserveLeadershipTests
     }
 
     [Fact]
-    public async Task Transactions_end_where_all_disks_are_short()
+    public async Task Transaction_markers_are_replicated_even_if_all_disks_are_low_on_space()
     {
         await using var cluster = await StartAsync();
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, transactional: true));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, (Reserve / 2) - 1));
         var completion = new AppendCompletion();
         cluster.LeaderOf(Orders)!.Find(Orders)!.Actor.Tell(
@@ -117,7 +117,7 @@ public sealed class DiskReserveLeadershipTests
             directories: directories, keepsEligibleLeaders: keepsEligibleLeaders,
             settings: [(DiskReserve.Setting, $"{Reserve}"), .. settings]);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         return cluster;
     }
 

@@ -15,7 +15,7 @@ public sealed class DiskReserveTests
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
     [Fact]
-    public async Task Producers_are_notified_why_go_on_at_a_leader_with_space_and_nothing_is_lost()
+    public async Task A_leader_low_on_space_rejects_produce_with_a_reason_and_hands_over_without_loss()
     {
         await using var cluster = await StartAsync();
         SetFreeSpace(cluster, 1, Reserve - 1);
@@ -26,18 +26,18 @@ public sealed class DiskReserveTests
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
         Assert.NotEqual(1, cluster.Controller.Find(Orders).Leader);
         // As a follower, broker 1 may use half of the reserve, so it stays in sync.
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
     }
 
     [Fact]
-    public async Task Where_all_disks_are_short_records_are_read_and_coordinators_write_until_there_is_clearly_more_space()
+    public async Task Fetches_and_coordinator_writes_work_when_all_disks_are_low_on_space()
     {
         await using var cluster = await StartAsync();
         Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, Reserve - 1));
         Assert.Equal(ErrorCode.KafkaStorageError, (await ProduceAsync(cluster.Nodes[1])).ErrorCode);
         // Wait for the handover to finish, because a record appended during it might be lost.
         await cluster.WhenAsync("another broker leads", () => cluster.Controller.Find(Orders).Leader != 1);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(ErrorCode.None, await AppendAsCoordinatorAsync(cluster.LeaderOf(Orders)!.Find(Orders)!));
         await cluster.WhenAsync(
             "a consumer gets both records",
@@ -49,11 +49,11 @@ public sealed class DiskReserveTests
         Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, 2 * Reserve));
         Assert.All(cluster.Nodes.Values, node => Assert.Empty(node.Host.DiskSpace.Shortages));
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
     }
 
     [Fact]
-    public async Task A_follower_leaves_the_in_sync_replicas_before_it_fills_its_disk_and_comes_back_with_space()
+    public async Task A_follower_leaves_the_ISR_before_its_disk_is_full_and_rejoins_when_space_is_freed()
     {
         await using var cluster = await StartAsync();
         SetFreeSpace(cluster, 3, (Reserve / 2) - 1);
@@ -63,7 +63,7 @@ public sealed class DiskReserveTests
         Assert.Equal([1, 2], cluster.Controller.Find(Orders).Isr.Order());
         Assert.Equal(end, cluster.Nodes[3].Find(Orders)!.Log.LogEndOffset);
         SetFreeSpace(cluster, 3, 2 * Reserve);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
     }
 
     /// <summary>Quickly writes more than the free space, without triggering a measurement from the test.</summary>
@@ -71,7 +71,7 @@ public sealed class DiskReserveTests
     [InlineData(1)]
     [InlineData(3)]
     [Trait("Set", "Full")]
-    public async Task A_fast_producer_does_not_fill_a_disk_between_two_looks_of_the_clock(int broker)
+    public async Task A_fast_producer_cannot_fill_a_disk_between_periodic_space_checks(int broker)
     {
         await using var cluster = await StartAsync();
         cluster.Controller.Configure(Orders.Topic, "segment.bytes", $"{64 * Reserve}");
@@ -91,7 +91,7 @@ public sealed class DiskReserveTests
     /// <summary>Broker 1 also leads the last partition, so it keeps receiving fetches from broker 3.</summary>
     [Fact]
     [Trait("Set", "Full")]
-    public async Task Nobody_waits_for_a_follower_without_space_whose_broker_copies_other_partitions()
+    public async Task A_follower_without_space_leaves_the_ISR_even_if_its_broker_fetches_other_partitions()
     {
         await using var cluster = await StartAsync(partitions: 4);
         SetFreeSpace(cluster, 3, (Reserve / 2) - 1);
@@ -103,7 +103,7 @@ public sealed class DiskReserveTests
     {
         var cluster = TestCluster.Start(partitions, settings: [(DiskReserve.Setting, $"{Reserve}")]);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         return cluster;
     }
 

@@ -16,7 +16,7 @@ public sealed class DuplicateLogTests
     private readonly FaultyDisk _disk = new();
 
     [Fact]
-    public void Deleted_records_stay_deleted_when_the_process_that_settles_them_crashes_too()
+    public void The_log_start_offset_survives_a_second_crash_after_duplicates_are_resolved()
     {
         using (var moving = Start())
         {

@@ -17,7 +17,7 @@ public sealed class DurableAckTests
     [InlineData(1, 1)]
     [InlineData(-1, 1)]
     [InlineData(-1, 2)]
-    public async Task A_response_waits_for_the_sync_while_appends_go_on_and_one_more_sync_covers_them(
+    public async Task Acks_wait_for_the_fsync_and_appends_made_meanwhile_share_the_next_one(
         short acks, int slowBroker)
     {
         await using var cluster = await StartAsync(flushMessages: 1);
@@ -37,7 +37,7 @@ public sealed class DurableAckTests
     }
 
     [Fact]
-    public async Task With_a_larger_value_only_the_record_that_reaches_it_waits()
+    public async Task Only_the_append_that_reaches_flush_messages_waits_for_the_fsync()
     {
         await using var cluster = await StartAsync(flushMessages: 4);
         var leader = cluster.Nodes[1];
@@ -52,7 +52,7 @@ public sealed class DurableAckTests
     }
 
     [Fact]
-    public async Task A_batch_that_is_sent_again_waits_for_the_sync_of_the_first()
+    public async Task A_duplicate_batch_waits_for_the_fsync_of_the_original()
     {
         await using var cluster = await StartAsync(flushMessages: 1);
         var leader = cluster.Nodes[1];
@@ -68,7 +68,7 @@ public sealed class DurableAckTests
     }
 
     [Fact]
-    public async Task A_follower_with_a_slow_sync_goes_on_with_other_partitions()
+    public async Task A_slow_fsync_on_a_follower_does_not_block_other_partitions()
     {
         await using var cluster = await StartAsync(flushMessages: 1);
         var other = new TopicPartition("other", 0);
@@ -125,7 +125,7 @@ public sealed class DurableAckTests
             var appends = new List<Task>();
             foreach (var partition in partitions)
             {
-                await cluster.SyncedAsync(partition);
+                await cluster.WaitUntilInSyncAsync(partition);
             }
 
             for (var left = 60; left > 0; left--)
@@ -144,7 +144,7 @@ public sealed class DurableAckTests
 
         foreach (var partition in partitions)
         {
-            await cluster.SyncedAsync(partition);
+            await cluster.WaitUntilInSyncAsync(partition);
             cluster.Nodes.Values.ToList()
                 .ForEach(node => observations.CheckAcknowledged(node.Find(partition)!, $"broker {node.Id}"));
         }
@@ -161,7 +161,7 @@ public sealed class DurableAckTests
         }
 
         async Task AppendAsync(TestNode leader, TopicPartition partition, long[] ids) =>
-            observations.Appended(partition, await leader.AppendAsync(partition, Observations.Batch(ids)), ids);
+            observations.RecordAppend(partition, await leader.AppendAsync(partition, Observations.Batch(ids)), ids);
     }
 
     private static bool IsSyncOfRecords(DiskOperation operation, string path) =>
@@ -174,7 +174,7 @@ public sealed class DurableAckTests
         var cluster = TestCluster.Start(
             settings: [(FlushMessages, $"{flushMessages}"), ("replica.fetch.wait.max.ms", "15000")]);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         return cluster;
     }
 

@@ -18,7 +18,7 @@ public sealed class EligibleLeaderModelTests
     /// <summary>Checks the invariant EligibleReplicasHoldWhatIsCommitted.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Whoever_is_in_sync_or_eligible_holds_everything_that_was_committed(int seed)
+    public void Every_in_sync_or_eligible_replica_holds_all_committed_records(int seed)
     {
         var run = new EligibleLeadersRun(new Random(seed));
         for (var step = 0; step < Steps; step++)
@@ -29,7 +29,7 @@ public sealed class EligibleLeaderModelTests
     }
 
     [Fact]
-    public void What_the_model_is_about_comes_about()
+    public void The_simulation_exercises_eligible_replicas_elections_and_commits()
     {
         var cleanElections = 0;
         var eligible = 0;

@@ -10,7 +10,7 @@ public sealed class FairWorkQueueTests
     private readonly List<int> _done = [];
 
     [Fact]
-    public void Other_work_of_the_pool_overtakes_a_burst_which_stays_in_order()
+    public void Other_thread_pool_work_overtakes_a_burst_and_the_burst_keeps_its_order()
     {
         var queue = new FairWorkQueue(_pool.Enqueue);
         foreach (var index in Enumerable.Range(0, Burst))
@@ -28,7 +28,7 @@ public sealed class FairWorkQueueTests
     }
 
     [Fact]
-    public void Items_that_have_not_returned_hold_up_no_others()
+    public void Items_that_are_still_running_do_not_block_queued_items()
     {
         var queue = new FairWorkQueue(_pool.Enqueue);
         var indexes = Enumerable.Range(0, 2 * FairWorkQueue.MaxInPool);

@@ -6,94 +6,94 @@ namespace Milena.Broker.Tests.Replication;
 /// <summary>Tests how long a leader delays (lingers) a small response to a follower to collect more records.</summary>
 public sealed class FetchLingerTests
 {
-    private const int Batch = 100;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(8);
+    private const int BatchBytes = 100;
+    private static readonly TimeSpan LingerTime = TimeSpan.FromMilliseconds(8);
     private readonly FakeTimeProvider _time = new();
-    private readonly FetchLinger _gathering;
+    private readonly FetchLinger _linger;
 
     public FetchLingerTests()
     {
-        _gathering = new FetchLinger(Pause, _time);
-        _gathering.OnResponse(0);
+        _linger = new FetchLinger(LingerTime, _time);
+        _linger.OnResponse(0);
     }
 
     [Fact]
-    public void What_comes_long_after_the_last_response_goes_at_once()
+    public void Records_are_sent_immediately_if_the_last_response_is_older_than_the_linger_time()
     {
-        _time.Advance(Pause);
-        Assert.Equal(TimeSpan.Zero, _gathering.Left(CreateReadResult(Batch), out _));
+        _time.Advance(LingerTime);
+        Assert.Equal(TimeSpan.Zero, _linger.GetRemainingDelay(CreateReadResult(BatchBytes), out _));
     }
 
     [Fact]
-    public void What_comes_soon_after_it_waits_for_the_rest_of_the_pause_whatever_else_comes()
+    public void Records_soon_after_a_response_wait_for_the_rest_of_the_linger_time()
     {
-        _time.Advance(Pause / 4);
-        Assert.Equal(Pause * 3 / 4, _gathering.Left(CreateReadResult(Batch), out var wakes));
+        _time.Advance(LingerTime / 4);
+        Assert.Equal(LingerTime * 3 / 4, _linger.GetRemainingDelay(CreateReadResult(BatchBytes), out var wakes));
         Assert.False(wakes);
     }
 
     [Fact]
-    public void A_high_watermark_alone_waits_twice_as_long_and_no_longer_than_until_records_come()
+    public void A_high_watermark_update_waits_twice_the_linger_time_or_until_records_arrive()
     {
-        Assert.Equal(2 * Pause, _gathering.Left(CreateReadResult(0), out var wakes));
+        Assert.Equal(2 * LingerTime, _linger.GetRemainingDelay(CreateReadResult(0), out var wakes));
         Assert.True(wakes);
     }
 
     [Fact]
-    public void Much_and_errors_never_wait()
+    public void Large_responses_and_errors_do_not_linger()
     {
-        Assert.Equal(TimeSpan.Zero, _gathering.Left(CreateReadResult(1 << 20), out _));
-        var error = CreateReadResult(Batch);
+        Assert.Equal(TimeSpan.Zero, _linger.GetRemainingDelay(CreateReadResult(1 << 20), out _));
+        var error = CreateReadResult(BatchBytes);
         error.HasErrors = true;
-        Assert.Equal(TimeSpan.Zero, _gathering.Left(error, out _));
+        Assert.Equal(TimeSpan.Zero, _linger.GetRemainingDelay(error, out _));
     }
 
     [Fact]
-    public void Without_a_pause_nothing_waits()
+    public void A_zero_linger_time_disables_lingering()
     {
         var none = new FetchLinger(TimeSpan.Zero, _time);
-        none.OnResponse(Batch);
+        none.OnResponse(BatchBytes);
         Assert.Equal(
             (TimeSpan.Zero, TimeSpan.Zero),
-            (none.Left(CreateReadResult(Batch), out _), none.Left(CreateReadResult(0), out _)));
+            (none.GetRemainingDelay(CreateReadResult(BatchBytes), out _), none.GetRemainingDelay(CreateReadResult(0), out _)));
     }
 
     [Fact]
-    public void A_producer_that_waits_for_each_acknowledgement_is_hardly_ever_held_up()
+    public void A_synchronous_producer_is_rarely_delayed()
     {
         // The producer sends its next batch only after the acknowledgement, so nothing arrives during the linger time.
-        var late = Enumerable.Range(0, 10_000).Count(_ => IsLate(bytesDuringWait: 0));
+        var late = Enumerable.Range(0, 10_000).Count(_ => IsNextBatchDelayed(bytesDuringWait: 0));
         Assert.InRange(late, 1, 100);
     }
 
     [Fact]
-    public void Pauses_go_on_where_batches_come_from_all_sides()
+    public void Lingering_continues_while_it_usually_collects_more_records()
     {
         // One wait in four collects nothing.
         Assert.All(
-            Enumerable.Range(0, 10_000), round => Assert.True(IsLate(bytesDuringWait: round % 4 == 0 ? 0 : Batch)));
+            Enumerable.Range(0, 10_000), round => Assert.True(IsNextBatchDelayed(bytesDuringWait: round % 4 == 0 ? 0 : BatchBytes)));
     }
 
     [Fact]
-    public void A_pause_that_pays_is_followed_by_others_however_many_were_in_vain_before()
+    public void One_successful_wait_resumes_lingering_after_many_useless_ones()
     {
         for (var round = 0; round < 10_000; round++)
         {
-            IsLate(bytesDuringWait: 0);
+            IsNextBatchDelayed(bytesDuringWait: 0);
         }
 
-        var responsesUntilNext = Enumerable.Range(0, 1000).TakeWhile(_ => !IsLate(bytesDuringWait: Batch)).Count();
+        var responsesUntilNext = Enumerable.Range(0, 1000).TakeWhile(_ => !IsNextBatchDelayed(bytesDuringWait: BatchBytes)).Count();
         Assert.InRange(responsesUntilNext, 0, 128);
-        Assert.True(IsLate(bytesDuringWait: Batch));
+        Assert.True(IsNextBatchDelayed(bytesDuringWait: BatchBytes));
     }
 
     /// <summary>Simulates a batch that arrives just after a response, and returns whether it is delayed.</summary>
-    private bool IsLate(int bytesDuringWait)
+    private bool IsNextBatchDelayed(int bytesDuringWait)
     {
-        _time.Advance(Pause / 8);
-        var left = _gathering.Left(CreateReadResult(Batch), out _);
+        _time.Advance(LingerTime / 8);
+        var left = _linger.GetRemainingDelay(CreateReadResult(BatchBytes), out _);
         _time.Advance(left);
-        _gathering.OnResponse(Batch + (left > TimeSpan.Zero ? bytesDuringWait : 0));
+        _linger.OnResponse(BatchBytes + (left > TimeSpan.Zero ? bytesDuringWait : 0));
         return left > TimeSpan.Zero;
     }
 

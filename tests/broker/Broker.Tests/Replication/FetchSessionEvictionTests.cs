@@ -14,7 +14,7 @@ public sealed class FetchSessionEvictionTests
         _sessions = new(slots: 2, TimeSpan.FromHours(1), TimeSpan.Zero, _clock, new Random(1));
 
     [Fact]
-    public void A_follower_takes_the_place_of_the_consumer_that_has_not_fetched_for_the_longest_time()
+    public void A_follower_evicts_the_least_recently_used_consumer_session()
     {
         var first = BeginSession();
         var second = BeginSession();
@@ -26,7 +26,7 @@ public sealed class FetchSessionEvictionTests
     }
 
     [Fact]
-    public void Neither_a_consumer_nor_another_follower_takes_the_place_of_a_follower()
+    public void An_active_follower_session_is_never_evicted()
     {
         var first = BeginSession(follower: 2);
         var second = BeginSession(follower: 3);
@@ -35,7 +35,7 @@ public sealed class FetchSessionEvictionTests
     }
 
     [Fact]
-    public void A_consumer_takes_the_place_of_nobody_but_a_session_that_has_been_idle_for_two_minutes()
+    public void A_consumer_evicts_only_sessions_idle_for_over_two_minutes()
     {
         var first = BeginSession();
         var second = BeginSession(follower: 2);

@@ -80,7 +80,7 @@ public sealed class FetchSizingTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public async Task A_waiting_fetch_reads_its_records_when_it_has_enough(sbyte isolationLevel)
+    public async Task A_waiting_fetch_does_not_reread_its_records_on_every_append(sbyte isolationLevel)
     {
         const int Appends = 400;
         var batch = Batches.Plain(valueBytes: 1000);
@@ -144,7 +144,7 @@ public sealed class FetchSizingTests
 
     /// <summary>Uses a new connection each time.</summary>
     private static async Task<T> FetchAsync<T>(RequestDispatcher dispatcher, ApiKey key, IRequestMessage request) =>
-        (T)(await dispatcher.DispatchAsync(TestNode.RequestOf(key, key == ApiKey.Fetch ? Version : null), request)
+        (T)(await dispatcher.DispatchAsync(TestNode.CreateRequestContext(key, key == ApiKey.Fetch ? Version : null), request)
             .AsTask()
             .InTime())!;
 

@@ -21,7 +21,7 @@ public sealed class FileSystemRuleTests
 
     [Theory]
     [MemberData(nameof(Systems))]
-    public async Task Every_name_keeps_its_own_records_through_a_kill_and_the_deletion_of_its_twin(string system)
+    public async Task Topics_with_colliding_or_reserved_names_keep_their_records_across_deletions_and_a_crash(string system)
     {
         await using var cluster = StartCluster(system);
         var written = new Dictionary<TopicPartition, byte[]>();
@@ -43,7 +43,7 @@ public sealed class FileSystemRuleTests
         var node = cluster.StartNode(1);
         await cluster.WhenAsync(
             "all replicas run", () => written.Keys.All(partition => node.Find(partition) is not null));
-        Assert.All(written, topic => Assert.Equal(topic.Value, TestCluster.Bytes(node.Find(topic.Key)!)));
+        Assert.All(written, topic => Assert.Equal(topic.Value, TestCluster.ReadLogBytes(node.Find(topic.Key)!)));
         var folders = cluster.DiskOf(1).Folders(Data).Select(Path.GetFileName).ToList();
         Assert.Equal(Names.Length, folders.Count);
         if (system == "linux")
@@ -54,7 +54,7 @@ public sealed class FileSystemRuleTests
 
     [Theory]
     [MemberData(nameof(Systems))]
-    public async Task Twins_move_into_one_directory(string system)
+    public async Task Topics_whose_names_differ_only_in_case_can_move_into_one_directory(string system)
     {
         await using var cluster = StartCluster(system, directories: 2);
         var node = cluster.Nodes[1];
@@ -66,7 +66,7 @@ public sealed class FileSystemRuleTests
             Assert.Equal(ErrorCode.None, node.Host.MoveReplica(partition, target));
             await cluster.WhenAsync(
                 "it has moved", () => Path.GetDirectoryName(node.Find(partition)!.Log.Folder) == target);
-            Assert.Equal(bytes, TestCluster.Bytes(node.Find(partition)!));
+            Assert.Equal(bytes, TestCluster.ReadLogBytes(node.Find(partition)!));
         }
     }
 
@@ -130,6 +130,6 @@ public sealed class FileSystemRuleTests
     {
         cluster.Controller.CreateTopic(partition.Topic, 1, [1]);
         Assert.Equal(0, (await cluster.AppendAsync(partition, Batches.Plain(records))).BaseOffset);
-        return TestCluster.Bytes(cluster.Nodes[1].Find(partition)!);
+        return TestCluster.ReadLogBytes(cluster.Nodes[1].Find(partition)!);
     }
 }

@@ -17,7 +17,7 @@ public sealed class FollowerDiskSpaceTests
     /// <summary>For tiered topics, this is the only way in which a follower deletes records.</summary>
     [Fact]
     [Trait("Set", "Full")]
-    public async Task It_deletes_what_its_leader_has_deleted_though_it_copies_nothing()
+    public async Task A_follower_without_space_still_applies_the_log_start_offset_of_its_leader()
     {
         await using var cluster = await StartWithoutSpaceAsync();
         var follower = await DeleteAsync(cluster, 1);
@@ -29,7 +29,7 @@ public sealed class FollowerDiskSpaceTests
     }
 
     [Fact]
-    public async Task It_is_in_sync_for_good_when_its_leader_has_deleted_all_that_it_lacked()
+    public async Task A_follower_without_space_rejoins_the_ISR_once_the_leader_has_deleted_the_missing_records()
     {
         await using var cluster = await StartWithoutSpaceAsync();
         var follower = await DeleteAsync(cluster, 2);
@@ -45,7 +45,7 @@ public sealed class FollowerDiskSpaceTests
         var cluster = TestCluster.Start(
             settings: [(DiskReserve.Setting, $"{Reserve}"), ("log.retention.ms", "-1")]);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var disk = cluster.DiskOf(3);
         disk.CapacityBytes = disk.UsedBytes + (Reserve / 2) - 1;
         cluster.Nodes[3].Host.DiskSpace.Measure();

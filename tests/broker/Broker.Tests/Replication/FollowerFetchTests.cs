@@ -20,7 +20,7 @@ public sealed class FollowerFetchTests
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
     [Fact]
-    public async Task Nobody_but_a_registered_incarnation_of_a_replica_sees_what_is_not_committed()
+    public async Task Only_a_replica_with_the_registered_broker_epoch_can_fetch_uncommitted_records()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
@@ -41,7 +41,7 @@ public sealed class FollowerFetchTests
     }
 
     [Fact]
-    public async Task A_follower_whose_log_parts_from_the_leaders_is_notified_where_and_counts_for_nothing()
+    public async Task A_diverged_follower_gets_the_diverging_epoch_and_does_not_advance_the_high_watermark()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
@@ -60,7 +60,7 @@ public sealed class FollowerFetchTests
     }
 
     [Fact]
-    public async Task A_fetch_at_the_end_says_that_the_follower_holds_everything()
+    public async Task Follower_fetches_at_the_log_end_advance_the_high_watermark()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
@@ -94,11 +94,11 @@ public sealed class FollowerFetchTests
     }
 
     [Fact]
-    public async Task A_fetch_that_waits_for_records_does_not_hold_up_the_response_behind_it()
+    public async Task A_waiting_fetch_completes_when_its_connection_is_woken()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
-        var context = TestNode.RequestOf(ApiKey.Fetch, 18);
+        var context = TestNode.CreateRequestContext(ApiKey.Fetch, 18);
         context.Connection.WakeUp();
         var fetch = node.RequestAsync(context,
             CreateFetchRequest(
@@ -110,7 +110,7 @@ public sealed class FollowerFetchTests
     }
 
     [Fact]
-    public async Task A_fetch_that_asks_for_more_than_a_response_may_hold_gets_a_full_one()
+    public async Task A_fetch_does_not_wait_for_MinBytes_above_MaxBytes()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
@@ -123,7 +123,7 @@ public sealed class FollowerFetchTests
     }
 
     [Fact]
-    public async Task A_new_leader_tells_no_end_before_it_has_committed_its_epochs_start()
+    public async Task A_new_leader_hides_the_latest_offset_from_consumers_until_it_has_committed_up_to_its_epoch_start()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
@@ -133,17 +133,17 @@ public sealed class FollowerFetchTests
         Assert.Equal((ErrorCode.OffsetNotAvailable, -1), await GetLatestOffsetAsync(node, -1));
         Assert.Equal((ErrorCode.None, 2), await GetLatestOffsetAsync(node, 2));
         cluster.Network.HealAll();
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal((ErrorCode.None, 2), await GetLatestOffsetAsync(node, -1));
     }
 
     [Fact]
-    public async Task A_consumer_that_has_come_further_is_thrown_back_by_nobody_but_a_broker_that_surely_leads()
+    public async Task Only_a_leader_with_recent_quorum_contact_returns_OffsetOutOfRange_to_consumers()
     {
         var clock = new FakeTimeProvider();
         await using var cluster = TestCluster.Start(clockOfFirst: clock);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var leader = cluster.Nodes[1];
         Assert.Equal((ErrorCode.OffsetOutOfRange, false, -1), await FetchBeyondLogEndAsync(leader, -1));
         for (var i = 0; i < 12; i++)
@@ -163,11 +163,11 @@ public sealed class FollowerFetchTests
     }
 
     [Fact]
-    public async Task With_too_few_in_sync_replicas_an_append_is_refused_and_one_that_was_taken_is_notified()
+    public async Task An_ISR_below_the_minimum_fails_pending_and_new_appends_with_acks_all()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Network.Isolate(1, [2, 3]);
         var pendingAppend = cluster.Nodes[1].AppendAsync(Orders, Batches.Plain());
         Assert.Equal(2, await cluster.Nodes[1].BarrierAsync(Orders));
@@ -180,7 +180,7 @@ public sealed class FollowerFetchTests
     }
 
     [Fact]
-    public async Task Followers_reach_leaders_over_tcp_in_the_versions_that_both_know()
+    public async Task Followers_fetch_over_TCP_with_negotiated_API_versions()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
@@ -251,7 +251,7 @@ public sealed class FollowerFetchTests
     private static async Task<(ErrorCode Error, bool Closes, int Leader)> FetchBeyondLogEndAsync(
         TestNode node, int replicaId)
     {
-        var context = TestNode.RequestOf(ApiKey.Fetch, 18);
+        var context = TestNode.CreateRequestContext(ApiKey.Fetch, 18);
         var brokerEpoch = replicaId < 0 ? -1 : node.Metadata.Current.Brokers[replicaId].Epoch;
         var response = (FetchResponse)await node.RequestAsync(
             context,

@@ -13,7 +13,7 @@ public sealed class FollowerRetentionTests
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
     [Fact]
-    public async Task Followers_that_have_nothing_left_take_the_next_record()
+    public async Task Followers_emptied_by_retention_replicate_the_next_record()
     {
         await using var cluster = await StartWithOldRecordAsync();
         await ExpireAsync(cluster, 2);
@@ -26,7 +26,7 @@ public sealed class FollowerRetentionTests
     /// log end must not move back.
     /// </summary>
     [Fact]
-    public async Task The_end_of_a_follower_that_comes_back_with_nothing_left_does_not_move_back()
+    public async Task A_rejoining_follower_emptied_by_retention_does_not_rewind_its_log()
     {
         await using var cluster = await StartWithOldRecordAsync();
         cluster.Network.Isolate(3, [1, 2]);
@@ -45,7 +45,7 @@ public sealed class FollowerRetentionTests
     {
         var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         return cluster;
     }
 

@@ -20,10 +20,10 @@ public sealed class FollowerSessionTests
     private static readonly TopicPartition Second = new(TestCluster.Topic, 1);
 
     [Fact]
-    public async Task A_request_that_names_nothing_gets_the_partitions_that_have_changed()
+    public async Task An_empty_incremental_fetch_returns_the_changed_partitions()
     {
         await using var leader = await StartAsync();
-        await leader.FetchAsync(At(0), At(1));
+        await leader.FetchAsync(PartitionAt(0), PartitionAt(1));
         Assert.Empty((await leader.FetchAsync()).Responses);
         await leader.AppendAsync(Second);
         var response = await leader.FetchAsync();
@@ -32,10 +32,10 @@ public sealed class FollowerSessionTests
     }
 
     [Fact]
-    public async Task A_fetch_that_waits_is_woken_by_news_of_any_partition_of_its_session()
+    public async Task An_append_to_any_partition_of_the_session_wakes_a_waiting_fetch()
     {
         await using var leader = await StartAsync();
-        await leader.FetchAsync(At(0), At(1));
+        await leader.FetchAsync(PartitionAt(0), PartitionAt(1));
         var waiting = leader.FetchAsync(maxWaitMs: 60_000);
         Assert.False(waiting.IsCompleted);
         await leader.AppendAsync(First);
@@ -43,14 +43,14 @@ public sealed class FollowerSessionTests
     }
 
     [Fact]
-    public async Task What_did_not_fit_into_a_response_is_in_the_next_one_though_nobody_names_it_again()
+    public async Task Records_that_did_not_fit_are_returned_by_the_next_incremental_fetch()
     {
         await using var leader = await StartAsync();
         await leader.AppendAsync(First);
         await leader.AppendAsync(Second);
-        var first = Assert.Single((await leader.FetchAsync(maxBytes: 1, At(0), At(1))).Responses[0].Partitions,
+        var first = Assert.Single((await leader.FetchAsync(maxBytes: 1, PartitionAt(0), PartitionAt(1))).Responses[0].Partitions,
             partition => !partition.Records.IsEmpty);
-        var second = GetSinglePartition(await leader.FetchAsync(maxBytes: 1, At(first.PartitionIndex, offset: 1)));
+        var second = GetSinglePartition(await leader.FetchAsync(maxBytes: 1, PartitionAt(first.PartitionIndex, offset: 1)));
         Assert.Equal([0, 1], new[] { first.PartitionIndex, second.PartitionIndex }.Order());
         Assert.False(second.Records.IsEmpty);
     }
@@ -64,24 +64,24 @@ public sealed class FollowerSessionTests
             await leader.AppendAsync(partition);
         }
 
-        var first = GetServedPartitionIndex(await leader.FetchAsync(maxBytes: 1, At(0), At(1)));
-        var second = GetServedPartitionIndex(await leader.FetchAsync(maxBytes: 1, At(first, offset: 1)));
-        var third = GetServedPartitionIndex(await leader.FetchAsync(maxBytes: 1, At(second, offset: 1)));
+        var first = GetServedPartitionIndex(await leader.FetchAsync(maxBytes: 1, PartitionAt(0), PartitionAt(1)));
+        var second = GetServedPartitionIndex(await leader.FetchAsync(maxBytes: 1, PartitionAt(first, offset: 1)));
+        var third = GetServedPartitionIndex(await leader.FetchAsync(maxBytes: 1, PartitionAt(second, offset: 1)));
         Assert.Equal([0, 1, 0], [first, second, third]);
     }
 
     [Fact]
-    public async Task What_a_forgotten_partition_asked_is_not_served_to_the_one_that_comes_back()
+    public async Task A_partition_added_to_the_session_again_does_not_inherit_its_old_state()
     {
         await using var leader = await StartAsync();
         await leader.AppendAsync(First);
         // The follower fetches from offset 2, but the leader's log ends at offset 1.
-        Assert.Contains((await leader.FetchAsync(At(0, offset: 2), At(1))).Responses[0].Partitions,
+        Assert.Contains((await leader.FetchAsync(PartitionAt(0, offset: 2), PartitionAt(1))).Responses[0].Partitions,
             partition => partition.DivergingEpoch.EndOffset == 1);
         Assert.Empty(
             (await leader.FetchAsync(new FetchRequest.ForgottenTopic { TopicId = leader.TopicId, Partitions = [0] }))
                 .Responses);
-        var response = GetSinglePartition(await leader.FetchAsync(At(0)));
+        var response = GetSinglePartition(await leader.FetchAsync(PartitionAt(0)));
         Assert.Equal((-1, false), (response.DivergingEpoch.Epoch, response.Records.IsEmpty));
     }
 
@@ -90,34 +90,34 @@ public sealed class FollowerSessionTests
     {
         await using var leader = await StartAsync();
         await leader.AppendAsync(First);
-        await leader.FetchAsync(At(0, offset: 1), At(1));
-        var diverging = GetSinglePartition(await leader.FetchAsync(At(0, offset: 2)));
+        await leader.FetchAsync(PartitionAt(0, offset: 1), PartitionAt(1));
+        var diverging = GetSinglePartition(await leader.FetchAsync(PartitionAt(0, offset: 2)));
         Assert.Equal(1, diverging.DivergingEpoch.EndOffset);
         Assert.Equal(
-            diverging.HighWatermark, GetSinglePartition(await leader.FetchAsync(At(0, offset: 1))).HighWatermark);
+            diverging.HighWatermark, GetSinglePartition(await leader.FetchAsync(PartitionAt(0, offset: 1))).HighWatermark);
     }
 
     [Fact]
-    public async Task A_new_session_of_a_follower_ends_the_one_before()
+    public async Task A_new_session_of_a_follower_replaces_its_previous_session()
     {
         await using var leader = await StartAsync();
-        await leader.FetchAsync(At(0));
+        await leader.FetchAsync(PartitionAt(0));
         var before = leader.Session;
         leader.Session = (0, 0);
-        await leader.FetchAsync(At(0));
+        await leader.FetchAsync(PartitionAt(0));
         leader.Session = before;
         Assert.Equal(ErrorCode.FetchSessionIdNotFound, (await leader.FetchAsync()).ErrorCode);
     }
 
     [Fact]
-    public async Task Who_only_says_that_he_is_a_follower_gets_no_session_and_ends_none()
+    public async Task A_fetch_with_a_wrong_broker_epoch_neither_creates_nor_evicts_a_session()
     {
         await using var leader = await StartAsync();
-        await leader.FetchAsync(At(0));
+        await leader.FetchAsync(PartitionAt(0));
         var session = leader.Session;
         leader.Session = (0, 0);
         leader.ClaimedEpoch = 999;
-        await leader.FetchAsync(At(0));
+        await leader.FetchAsync(PartitionAt(0));
         Assert.Equal(0, leader.Session.Id);
         leader.Session = session;
         leader.ClaimedEpoch = null;
@@ -125,13 +125,13 @@ public sealed class FollowerSessionTests
     }
 
     [Fact]
-    public async Task A_small_batch_soon_after_a_response_waits_and_takes_along_what_comes_meanwhile()
+    public async Task A_small_response_lingers_and_includes_records_appended_meanwhile()
     {
         var clock = new FakeTimeProvider();
         var pause = TimeSpan.FromMilliseconds(8);
         await using var leader = await StartAsync(clock);
-        leader.GatherFor(pause, clock);
-        await leader.FetchAsync(At(0), At(1));
+        leader.SetLingerTime(pause, clock);
+        await leader.FetchAsync(PartitionAt(0), PartitionAt(1));
         await leader.AppendAsync(First);
         var waiting = leader.FetchAsync(maxWaitMs: 60_000);
         clock.Advance(pause - TimeSpan.FromMilliseconds(1));
@@ -143,13 +143,13 @@ public sealed class FollowerSessionTests
     }
 
     [Fact]
-    public async Task Fetches_that_are_hurried_are_served_no_more_often_than_others()
+    public async Task A_woken_fetch_still_observes_the_linger_time()
     {
         var clock = new FakeTimeProvider();
         var pause = TimeSpan.FromMilliseconds(8);
         await using var leader = await StartAsync(clock);
-        leader.GatherFor(pause, clock);
-        await leader.FetchAsync(At(0), At(1));
+        leader.SetLingerTime(pause, clock);
+        await leader.FetchAsync(PartitionAt(0), PartitionAt(1));
         var responded = clock.GetTimestamp();
         var waiting = leader.FetchAsync(maxWaitMs: 60_000);
         leader.WakeUp();
@@ -162,23 +162,23 @@ public sealed class FollowerSessionTests
     }
 
     [Fact]
-    public async Task What_a_follower_names_is_what_it_holds()
+    public async Task The_fetch_offset_updates_the_log_end_offset_of_the_follower()
     {
         await using var leader = await StartAsync();
-        await leader.FetchAsync(At(0));
+        await leader.FetchAsync(PartitionAt(0));
         await leader.AppendAsync(First);
-        await leader.FetchAsync(At(0, offset: 1));
+        await leader.FetchAsync(PartitionAt(0, offset: 1));
         await leader.Cluster.WhenAsync(
             "the leader knows how far its follower is", () => leader.Replica(First).FollowerEnd(Follower) == 1);
     }
 
     [Fact]
-    public async Task A_fetch_wakes_when_a_throttle_releases_what_it_holds_back()
+    public async Task A_waiting_fetch_completes_when_the_throttle_ends()
     {
         var clock = new FakeTimeProvider();
         await using var leader = await StartAsync(clock, isFollowerInSync: false);
         var pause = await ExceedQuotaAsync(leader);
-        var waiting = leader.FetchAsync(At(0, offset: 1), maxWaitMs: 60_000);
+        var waiting = leader.FetchAsync(PartitionAt(0, offset: 1), maxWaitMs: 60_000);
         clock.Advance(pause - TimeSpan.FromMilliseconds(1));
         Assert.False(waiting.IsCompleted);
         clock.Advance(TimeSpan.FromMilliseconds(1));
@@ -186,12 +186,12 @@ public sealed class FollowerSessionTests
     }
 
     [Fact]
-    public async Task What_a_throttle_held_back_is_in_a_later_response_though_nobody_names_it_again()
+    public async Task Throttled_records_are_returned_by_a_later_incremental_fetch()
     {
         var clock = new FakeTimeProvider();
         await using var leader = await StartAsync(clock, isFollowerInSync: false);
         var pause = await ExceedQuotaAsync(leader);
-        Assert.Empty((await leader.FetchAsync(At(0, offset: 1))).Responses);
+        Assert.Empty((await leader.FetchAsync(PartitionAt(0, offset: 1))).Responses);
         clock.Advance(pause - TimeSpan.FromMilliseconds(1));
         Assert.Empty((await leader.FetchAsync()).Responses);
         clock.Advance(TimeSpan.FromMilliseconds(1));
@@ -200,11 +200,11 @@ public sealed class FollowerSessionTests
     }
 
     [Fact]
-    public async Task A_throttle_does_not_hold_up_who_is_in_sync()
+    public async Task In_sync_followers_are_not_throttled()
     {
         await using var leader = await StartAsync(new FakeTimeProvider());
         await ExceedQuotaAsync(leader);
-        Assert.False(GetSinglePartition(await leader.FetchAsync(At(0, offset: 1))).Records.IsEmpty);
+        Assert.False(GetSinglePartition(await leader.FetchAsync(PartitionAt(0, offset: 1))).Records.IsEmpty);
     }
 
     [Fact]
@@ -213,7 +213,7 @@ public sealed class FollowerSessionTests
         await using var leader = await StartAsync(new FakeTimeProvider(), isFollowerInSync: false);
         await ExceedQuotaAsync(leader);
         await leader.AppendAsync(Second);
-        var response = GetSinglePartition(await leader.FetchAsync(At(0, offset: 1), At(1)));
+        var response = GetSinglePartition(await leader.FetchAsync(PartitionAt(0, offset: 1), PartitionAt(1)));
         Assert.Equal((1, false), (response.PartitionIndex, response.Records.IsEmpty));
     }
 
@@ -228,12 +228,12 @@ public sealed class FollowerSessionTests
             "all is committed, or waits for the follower",
             () => leader.Replica(First).Log.LogEndOffset == 2
                 && leader.Replica(First).HighWatermark == (leader.IsFollowerInSync ? 0 : 2));
-        var fetched = GetSinglePartition(await leader.FetchAsync(maxBytes: 1, At(0)));
+        var fetched = GetSinglePartition(await leader.FetchAsync(maxBytes: 1, PartitionAt(0)));
         Assert.True(leader.IsLimitExceeded);
         return TimeSpan.FromMilliseconds(Math.Ceiling(fetched.Records.Length * 1000 / 100.0));
     }
 
-    private static FetchRequest.FetchPartition At(int partition, long offset = 0) =>
+    private static FetchRequest.FetchPartition PartitionAt(int partition, long offset = 0) =>
         new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = 1 << 20 };
 
     private static int GetServedPartitionIndex(FetchResponse response) =>
@@ -276,7 +276,7 @@ public sealed class FollowerSessionTests
     private sealed class Leader(TestCluster cluster, bool isFollowerInSync) : IAsyncDisposable
     {
         private readonly TestNode _node = cluster.Nodes[1];
-        private RequestDispatcher? _gathering;
+        private RequestDispatcher? _lingeringDispatcher;
         private ClientConnection? _connection;
 
         public (int Id, int Epoch) Session { get; set; }
@@ -305,8 +305,8 @@ public sealed class FollowerSessionTests
         }
 
         /// <summary>Sets the minimum interval between small responses.</summary>
-        public void GatherFor(TimeSpan pause, TimeProvider clock) =>
-            _gathering = new(
+        public void SetLingerTime(TimeSpan pause, TimeProvider clock) =>
+            _lingeringDispatcher = new(
                 [
                     new FetchHandler(
                         _node.Context, new FetchSessions(slots: 1, TimeSpan.FromHours(1), pause, clock, new Random(1))),
@@ -370,11 +370,11 @@ public sealed class FollowerSessionTests
                 ForgottenTopicsData = forgottenTopics,
                 Topics = named.Length == 0 ? [] : [new() { TopicId = TopicId, Partitions = [.. named] }],
             };
-            var context = TestNode.RequestOf(ApiKey.Fetch);
+            var context = TestNode.CreateRequestContext(ApiKey.Fetch);
             _connection = context.Connection;
-            var response = (FetchResponse)(_gathering is null
+            var response = (FetchResponse)(_lingeringDispatcher is null
                 ? await _node.RequestAsync(context, request)
-                : await _gathering.DispatchAsync(context, request))!;
+                : await _lingeringDispatcher.DispatchAsync(context, request))!;
             Session = (response.SessionId, Session.Epoch + 1);
             return response;
         }

@@ -14,7 +14,7 @@ public sealed class FollowerTests
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
     [Fact]
-    public async Task Followers_end_with_the_bytes_of_their_leader()
+    public async Task Followers_replicate_the_exact_bytes_of_the_leader()
     {
         await using var cluster = TestCluster.Start();
         for (var i = 0; i < 50; i++)
@@ -23,13 +23,13 @@ public sealed class FollowerTests
             Assert.Equal(3 * i, outcome.BaseOffset);
         }
 
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.True(cluster.Nodes[1].Find(Orders)!.Log.SegmentCount > 2);
         AssertEqualBytes(cluster);
     }
 
     [Fact]
-    public async Task A_new_partition_is_followed_at_once_though_those_before_it_have_nothing_new()
+    public async Task A_new_partition_is_replicated_without_waiting_for_a_pending_fetch()
     {
         await using var cluster = TestCluster.Start(settings:
             [("replica.fetch.wait.max.ms", "600000"), ("replica.socket.timeout.ms", "900000")]);
@@ -44,7 +44,7 @@ public sealed class FollowerTests
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task Records_leave_the_memory_of_followers_but_not_that_of_their_leader()
+    public async Task Followers_evict_records_from_the_page_cache_but_the_leader_does_not()
     {
         await using var cluster = TestCluster.Start(settings: ("log.segment.bytes", "100000000"));
         var evicting = TestCluster.Ids.ToDictionary(
@@ -64,11 +64,11 @@ public sealed class FollowerTests
     }
 
     [Fact]
-    public async Task What_rests_on_an_earlier_epoch_of_the_same_leader_is_not_appended()
+    public async Task An_append_for_an_earlier_epoch_of_the_same_leader_is_rejected()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var replica = cluster.Nodes[1].Find(Orders)!;
         var epoch = replica.Leadership.Epoch;
         cluster.Controller.Elect(Orders, 2);
@@ -89,11 +89,11 @@ public sealed class FollowerTests
     }
 
     [Fact]
-    public async Task A_batch_that_waits_for_followers_is_released_when_it_is_in_the_log()
+    public async Task A_batch_buffer_is_released_after_the_local_append_without_waiting_for_followers()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Network.Isolate(1, [2, 3]);
         var replica = cluster.Nodes[1].Find(Orders)!;
         using var batch = new Released();
@@ -117,11 +117,11 @@ public sealed class FollowerTests
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_leader_that_was_cut_off_drops_what_its_successor_does_not_have()
+    public async Task An_isolated_leader_truncates_records_that_its_successor_lacks()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Network.Isolate(1, [TestNetwork.Controller, .. TestCluster.Ids]);
         cluster.Controller.Hold(1, true);
         var lost = await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(records: 5), timeoutMs: 50);
@@ -136,17 +136,17 @@ public sealed class FollowerTests
         cluster.Network.HealAll();
         cluster.Controller.Hold(1, false);
         cluster.Controller.Unfence(1);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(3, cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset);
         AssertEqualBytes(cluster);
     }
 
     [Fact]
-    public async Task A_follower_drops_its_own_epoch_where_the_leader_has_more_of_the_one_before()
+    public async Task A_follower_truncates_its_own_epoch_if_the_leader_has_more_records_of_the_previous_epoch()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Network.Isolate(1, [2, 3]);
         cluster.Network.Cut(2, 3);
         var kept = await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(records: 5), acks: 1);
@@ -157,7 +157,7 @@ public sealed class FollowerTests
         // The first epoch ends at offset 6 on broker 1, and at offset 1 on broker 2.
         await ElectAsync(1);
         cluster.Network.HealAll();
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(6, cluster.Nodes[2].Find(Orders)!.Log.LogEndOffset);
         AssertEqualBytes(cluster);
 
@@ -172,11 +172,11 @@ public sealed class FollowerTests
     }
 
     [Fact]
-    public async Task An_epoch_in_which_nothing_was_written_does_not_keep_a_follower_from_its_leader()
+    public async Task Epochs_without_records_do_not_prevent_replication()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         // Brokers 2 and 3 lead without writing while broker 1 gets no metadata. Then broker 1 leads again.
         cluster.Controller.Hold(1, true);
         cluster.Controller.Elect(Orders, 2);
@@ -186,7 +186,7 @@ public sealed class FollowerTests
         cluster.Controller.Hold(1, false);
         cluster.Controller.Elect(Orders, 1);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         AssertEqualBytes(cluster);
     }
 
@@ -199,33 +199,33 @@ public sealed class FollowerTests
             await cluster.AppendAsync(Orders, Batches.Plain(records: 10, valueBytes: 100));
         }
 
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         await cluster.CrashAsync(3, losesPower: false);
         cluster.DiskOf(3).DeleteFolder(Path.GetFullPath("/data"));
         cluster.Controller.Fence(3);
         cluster.StartNode(3);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         AssertEqualBytes(cluster);
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_cut_link_between_leader_and_follower_holds_nobody_up_for_as_long_as_a_slow_follower_might()
+    public async Task An_unreachable_follower_leaves_the_ISR_before_the_max_lag_time()
     {
         await using var cluster = TestCluster.Start(settings: ("broker.session.timeout.ms", "1500"));
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         // Cut only the link between leader and follower. Both still reach the controller.
         cluster.Network.Cut(1, 2);
         await cluster.AppendAsync(Orders, Batches.Plain());
         Assert.Equal([1, 3], cluster.Controller.Find(Orders).Isr.Order());
         cluster.Network.HealAll();
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_leader_that_hears_nothing_of_the_quorum_sends_its_producers_away()
+    public async Task A_leader_without_quorum_contact_rejects_produce_requests()
     {
         var clock = TestClock.Create();
         await using var cluster = TestCluster.Start(clockOfFirst: clock);
@@ -237,7 +237,7 @@ public sealed class FollowerTests
         leader.LoseQuorumContact(clock);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await waiting).Error);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await leader.AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
-        var context = TestNode.RequestOf(ApiKey.Produce, LeaderHintVersion);
+        var context = TestNode.CreateRequestContext(ApiKey.Produce, LeaderHintVersion);
         var response = (ProduceResponse)await leader.RequestAsync(context, new ProduceRequest
         {
             Acks = -1,
@@ -256,16 +256,16 @@ public sealed class FollowerTests
         leader.Host.Contact.Observe(hasLeaderContact: true);
         cluster.Network.HealAll();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_follower_below_the_start_of_its_leader_starts_over_there()
+    public async Task A_follower_below_the_log_start_offset_of_the_leader_restarts_from_that_offset()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         await cluster.CrashAsync(3, losesPower: false);
         cluster.Controller.Fence(3);
         for (var i = 0; i < 30; i++)
@@ -279,7 +279,7 @@ public sealed class FollowerTests
             new ReplicaActor.MoveLogStart(256, moved), Akka.Actor.ActorRefs.NoSender);
         Assert.Equal((ErrorCode.None, 256L), await moved.Task);
         cluster.StartNode(3);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         await cluster.WhenAsync(
             "all logs start at 256",
             () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.LogStartOffset == 256));
@@ -287,12 +287,12 @@ public sealed class FollowerTests
     }
 
     [Fact]
-    public async Task Producers_epochs_and_open_transactions_are_known_to_the_replica_that_takes_over()
+    public async Task A_new_leader_has_the_producer_state_leader_epochs_and_open_transactions()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, records: 2));
         await cluster.AppendAsync(Orders, Batches.Idempotent(8, 0, 0, transactional: true));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Controller.Elect(Orders, 2);
         await cluster.WhenAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
 
@@ -304,11 +304,11 @@ public sealed class FollowerTests
     }
 
     [Fact]
-    public async Task A_failing_disk_takes_a_follower_offline_and_no_other()
+    public async Task A_disk_failure_takes_only_the_affected_follower_offline()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.DiskOf(3).Fault = (operation, path) =>
         {
             if (operation == DiskOperation.Write && path.EndsWith(".log", StringComparison.Ordinal))
@@ -325,13 +325,13 @@ public sealed class FollowerTests
     }
 
     [Fact]
-    public async Task A_partition_that_fails_holds_up_none_of_its_leaders_others()
+    public async Task A_failing_partition_does_not_block_other_partitions_of_the_same_leader()
     {
         await using var cluster = TestCluster.Start(partitions: 4);
         var other = new TopicPartition(TestCluster.Topic, 3);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.AppendAsync(other, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         // Corrupt the record on both other replicas, so that broker 3 cannot copy it.
         foreach (var id in (int[])[1, 2])
         {
@@ -346,16 +346,16 @@ public sealed class FollowerTests
         await cluster.WhenAsync(
             "the other partition is copied", () => cluster.Nodes[3].Find(other)?.Log.LogEndOffset == 1);
         await cluster.AppendAsync(other, Batches.Plain());
-        await cluster.SyncedAsync(other);
+        await cluster.WaitUntilInSyncAsync(other);
         Assert.Equal(0, cluster.Nodes[3].Find(Orders)?.Log.LogEndOffset ?? 0);
     }
 
     [Fact]
-    public async Task A_replica_that_is_assigned_elsewhere_is_retired_with_its_log()
+    public async Task A_reassigned_replica_is_stopped_and_its_log_deleted()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var replica = cluster.Nodes[3].Find(Orders)!;
         cluster.Controller.Reassign(Orders, [1, 2]);
         await replica.Ended.InTime();
@@ -364,23 +364,23 @@ public sealed class FollowerTests
         replica.Actor.Tell(new ReplicaActor.Append(Batches.Plain(), -1, late), ActorRefs.NoSender);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await outcome).Error);
         await cluster.WhenAsync(
-            "its folder is gone", () => cluster.Nodes[3].Host.LogDirectories.Holding(Orders) is null);
+            "its folder is gone", () => cluster.Nodes[3].Host.LogDirectories.FindDirectoryWithLog(Orders) is null);
         Assert.Null(cluster.Nodes[3].Find(Orders));
         await cluster.AppendAsync(Orders, Batches.Plain());
         cluster.Controller.Reassign(Orders, [1, 2, 3]);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
     }
 
     [Fact]
-    public async Task A_deleted_topic_is_fetched_no_more_and_may_come_back()
+    public async Task A_deleted_and_recreated_topic_is_replicated_from_offset_zero()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain(records: 5));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Controller.DeleteTopic(TestCluster.Topic);
         cluster.Controller.CreateTopic(TestCluster.Topic, 1, TestCluster.Ids);
         Assert.Equal(0, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
     }
 
     [Fact]
@@ -396,17 +396,17 @@ public sealed class FollowerTests
         cluster.Controller.Fence(1);
         await cluster.AppendAsync(Orders, Batches.Plain());
         cluster.StartNode(1);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(41, cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset);
         AssertEqualBytes(cluster);
     }
 
     [Fact]
-    public async Task What_was_fetched_in_an_earlier_epoch_or_for_another_end_is_not_appended()
+    public async Task Fetched_records_for_a_stale_epoch_or_offset_are_not_appended()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Network.Isolate(3, [1, 2]);
         var replica = cluster.Nodes[3].Find(Orders)!;
         cluster.Controller.Elect(Orders, 2);
@@ -442,8 +442,8 @@ public sealed class FollowerTests
     internal static void AssertEqualBytes(TestCluster cluster, long from = 0, int partition = 0)
     {
         var orders = new TopicPartition(TestCluster.Topic, partition);
-        var bytes = TestCluster.Bytes(cluster.Nodes[1].Find(orders)!, from);
-        Assert.Equal(bytes, TestCluster.Bytes(cluster.Nodes[2].Find(orders)!, from));
-        Assert.Equal(bytes, TestCluster.Bytes(cluster.Nodes[3].Find(orders)!, from));
+        var bytes = TestCluster.ReadLogBytes(cluster.Nodes[1].Find(orders)!, from);
+        Assert.Equal(bytes, TestCluster.ReadLogBytes(cluster.Nodes[2].Find(orders)!, from));
+        Assert.Equal(bytes, TestCluster.ReadLogBytes(cluster.Nodes[3].Find(orders)!, from));
     }
 }

@@ -12,7 +12,7 @@ public sealed class GatheredAppendTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Appends_in_the_mailbox_share_a_write_and_its_failure_and_precede_later_messages(bool fails)
+    public async Task Queued_appends_share_a_write_and_its_result_and_run_before_later_messages(bool fails)
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());

@@ -11,7 +11,7 @@ public sealed class GroupFailoverTests
     private const string Topic = TestCluster.Topic;
 
     [Fact]
-    public async Task What_was_deleted_stays_deleted_and_the_rest_is_there()
+    public async Task Commits_and_deletions_survive_a_failover()
     {
         await using var cluster = TestCluster.Start(partitions: 2);
         await using var groups = new TestGroups(cluster);
@@ -40,12 +40,12 @@ public sealed class GroupFailoverTests
     }
 
     [Fact]
-    public async Task Its_log_is_read_on_threads_of_their_own()
+    public async Task The_log_is_not_read_on_thread_pool_threads()
     {
         await using var cluster = TestCluster.Start();
         await using var groups = new TestGroups(cluster);
         await groups.CommitAsync("group", Topic, 0, 7);
-        await cluster.SyncedAsync(TestGroups.Offsets);
+        await cluster.WaitUntilInSyncAsync(TestGroups.Offsets);
         var readers = new ConcurrentQueue<(string Path, bool IsShared)>();
         cluster.DiskOf(2).Fault = (operation, path) =>
         {
@@ -63,7 +63,7 @@ public sealed class GroupFailoverTests
     }
 
     [Fact]
-    public async Task A_log_that_moves_to_another_directory_while_it_is_read_is_read_to_its_end()
+    public async Task The_load_completes_if_the_log_moves_to_another_directory_meanwhile()
     {
         // Enough commits to fill more than one segment.
         const int count = 60;
@@ -74,7 +74,7 @@ public sealed class GroupFailoverTests
             await groups.CommitAsync($"group-{offset}", Topic, 0, offset);
         }
 
-        await cluster.SyncedAsync(TestGroups.Offsets);
+        await cluster.WaitUntilInSyncAsync(TestGroups.Offsets);
         var node = cluster.Nodes[2];
         var replica = node.Find(TestGroups.Offsets)!;
         var from = Path.GetDirectoryName(replica.Log.Folder);

@@ -11,7 +11,7 @@ namespace Milena.Broker.Tests.Replication;
 public sealed class IsrProposalTests
 {
     [Fact]
-    public async Task They_are_reported_when_they_begin_to_wait_and_then_once_a_minute()
+    public async Task Pending_ISR_changes_are_logged_immediately_and_then_once_a_minute()
     {
         using var logs = new CapturedLogs();
         var time = new LeapingTime();

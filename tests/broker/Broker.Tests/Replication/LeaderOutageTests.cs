@@ -36,7 +36,7 @@ public sealed class LeaderOutageTests
     }
 
     [Fact]
-    public async Task A_leader_that_stays_out_of_reach_delays_requests_only_once()
+    public async Task An_unreachable_leader_delays_metadata_requests_only_once()
     {
         await using var cluster = await LoseLeaderAsync();
         var waiting = RequestAsync(cluster, Followed.Topic);
@@ -47,7 +47,7 @@ public sealed class LeaderOutageTests
     }
 
     [SkippableFact]
-    public async Task A_closed_connection_is_recognized_behind_unread_bytes()
+    public async Task A_closed_connection_is_detected_despite_unread_bytes()
     {
         Skip.IfNot(OperatingSystem.IsLinux());
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -84,6 +84,6 @@ public sealed class LeaderOutageTests
         var broker = cluster.Nodes[1].Context;
         var handler = new MetadataHandler(broker, new TopicAutoCreation(broker));
         var request = new MetadataRequest { Topics = [new() { Name = topic }] };
-        return (MetadataResponse)(await handler.HandleAsync(TestNode.RequestOf(ApiKey.Metadata), request))!;
+        return (MetadataResponse)(await handler.HandleAsync(TestNode.CreateRequestContext(ApiKey.Metadata), request))!;
     }
 }

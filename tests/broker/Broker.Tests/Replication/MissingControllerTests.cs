@@ -8,7 +8,7 @@ namespace Milena.Broker.Tests.Replication;
 public sealed class MissingControllerTests
 {
     [Fact]
-    public async Task An_error_comes_without_a_text_and_not_with_an_empty_one()
+    public async Task NotController_errors_have_a_null_message_instead_of_an_empty_one()
     {
         await using var cluster = TestCluster.Start();
         var broker = cluster.Nodes[1].Context;
@@ -27,5 +27,5 @@ public sealed class MissingControllerTests
     }
 
     private static async Task<TResponse> RequestAsync<TResponse>(IApiHandler handler, IRequestMessage request) =>
-        (TResponse)(await handler.HandleAsync(TestNode.RequestOf(handler.Key), request))!;
+        (TResponse)(await handler.HandleAsync(TestNode.CreateRequestContext(handler.Key), request))!;
 }

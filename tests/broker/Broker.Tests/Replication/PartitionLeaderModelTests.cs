@@ -17,7 +17,7 @@ public sealed class PartitionLeaderModelTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void What_is_below_the_high_watermark_is_on_every_member_of_every_set_that_the_controller_may_have_committed(
+    public void Every_member_of_the_committed_ISR_has_all_records_below_the_high_watermark(
         int seed)
     {
         var run = new Run(new Random(seed));
@@ -39,7 +39,7 @@ public sealed class PartitionLeaderModelTests
         private readonly HashSet<int> _silent = [];
         private PartitionRegistration _committed = Registrations.Partition([1, 2, 3], [1, 2, 3], leader: 1);
         private PartitionRegistration _adopted = Registrations.Partition([1, 2, 3], [1, 2, 3], leader: 1);
-        private IsrProposal? _atController;
+        private IsrProposal? _pendingProposal;
         private long _nowMs;
         private long _highWatermark;
 
@@ -81,7 +81,7 @@ public sealed class PartitionLeaderModelTests
                     Fetch(_random.Next(2, 4));
                     break;
                 case 4:
-                    _atController = _leader.Propose(_nowMs) ?? _atController;
+                    _pendingProposal = _leader.Propose(_nowMs) ?? _pendingProposal;
                     break;
                 case 5:
                     DecideProposal();
@@ -134,7 +134,7 @@ public sealed class PartitionLeaderModelTests
         /// </summary>
         private void DecideProposal()
         {
-            if (_atController is not { } proposal)
+            if (_pendingProposal is not { } proposal)
             {
                 return;
             }
@@ -142,7 +142,7 @@ public sealed class PartitionLeaderModelTests
             if (proposal.PartitionEpoch == _committed.PartitionEpoch && _random.Next(4) == 0)
             {
                 _leader.OnResponse(proposal, new IsrResponse(ErrorCode.IneligibleReplica, 0, 0, []), _nowMs);
-                _atController = null;
+                _pendingProposal = null;
                 return;
             }
 
@@ -160,7 +160,7 @@ public sealed class PartitionLeaderModelTests
             if (_random.Next(3) > 0)
             {
                 _leader.OnResponse(proposal, response, _nowMs);
-                _atController = null;
+                _pendingProposal = null;
             }
         }
     }

@@ -23,7 +23,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void A_new_leader_takes_no_earlier_position_of_a_follower_for_granted()
+    public void A_new_leader_advances_the_high_watermark_only_after_followers_fetch()
     {
         var leader = CreateLeader([1, 2], logEndOffset: 10, highWatermark: 4);
         Assert.Equal(4, leader.HighWatermark);
@@ -41,7 +41,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void A_follower_out_of_sync_holds_nothing_back()
+    public void An_out_of_sync_follower_does_not_block_the_high_watermark()
     {
         var leader = CreateLeader([1, 2]);
         leader.Appended(10);
@@ -56,12 +56,12 @@ public sealed class PartitionLeaderTests
         leader.Appended(10);
         Fetch(leader, 2, 10);
         Assert.Equal(10, leader.Appended(20));
-        Assert.Equal(10, leader.Passed(MaxLagMs));
-        Assert.Equal(20, leader.Passed(MaxLagMs + 1));
+        Assert.Equal(10, leader.RecomputeHighWatermark(MaxLagMs));
+        Assert.Equal(20, leader.RecomputeHighWatermark(MaxLagMs + 1));
     }
 
     [Fact]
-    public void A_follower_that_started_again_is_not_waited_for_on_the_word_of_its_earlier_incarnation()
+    public void A_fetch_with_an_old_broker_epoch_does_not_block_the_high_watermark()
     {
         var leader = CreateLeader([1]);
         leader.Appended(10);
@@ -101,7 +101,7 @@ public sealed class PartitionLeaderTests
     [Theory]
     [InlineData(1, 20)]
     [InlineData(2, 10)]
-    public void A_follower_that_the_controller_takes_out_of_sync_is_not_waited_for_until_it_asks_again(
+    public void A_follower_removed_from_the_ISR_by_the_controller_is_ignored_until_it_fetches(
         int minInSync, long expected)
     {
         var leader = CreateLeader([1, 2], minInSync: minInSync);
@@ -121,7 +121,7 @@ public sealed class PartitionLeaderTests
         var leader = CreateLeader([1], minInSync: 2);
         Assert.True(leader.IsUnderMinIsr);
         Assert.Equal(0, leader.Appended(10));
-        Assert.Equal(10, leader.HeldByIsr);
+        Assert.Equal(10, leader.MinIsrEndOffset);
         Fetch(leader, 2, 10);
         Respond(leader, leader.Propose(0)!, ErrorCode.None);
         Assert.False(leader.IsUnderMinIsr);
@@ -129,7 +129,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void Min_in_sync_replicas_asks_for_no_more_than_there_are()
+    public void Min_in_sync_replicas_is_capped_at_the_replica_count()
     {
         var leader = CreateLeader([1], replicas: [1], minInSync: 2);
         Assert.False(leader.IsUnderMinIsr);
@@ -137,7 +137,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void A_follower_joins_when_it_holds_what_is_committed()
+    public void A_follower_joins_the_ISR_when_it_reaches_the_high_watermark()
     {
         var leader = CreateLeader([1, 2]);
         leader.Appended(10);
@@ -183,7 +183,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void A_follower_that_says_nothing_at_all_leaves_at_once_and_is_not_waited_for_afterwards()
+    public void A_silent_follower_is_removed_from_the_ISR_immediately()
     {
         var leader = CreateLeader([1, 2, 3], minInSync: 2);
         leader.Appended(10);
@@ -200,7 +200,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void Those_who_say_nothing_stay_for_the_lag_time_where_without_them_too_few_would_be_left()
+    public void Silent_followers_stay_for_the_lag_time_if_min_ISR_requires_them()
     {
         var leader = CreateLeader([1, 2, 3], minInSync: 2);
         leader.Appended(10);
@@ -222,7 +222,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void Nobody_leaves_an_idle_partition()
+    public void The_ISR_of_an_idle_partition_does_not_shrink()
     {
         var leader = CreateLeader([1, 2]);
         Fetch(leader, 2, 0);
@@ -241,13 +241,13 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void From_its_proposal_on_a_joining_follower_holds_the_high_watermark_back()
+    public void A_proposed_ISR_member_limits_the_high_watermark()
     {
         var leader = CreateLeader([1]);
         Fetch(leader, 2, 0);
         Assert.NotNull(leader.Propose(0));
         leader.Appended(10);
-        Assert.Equal(0, leader.Passed(10 * MaxLagMs));
+        Assert.Equal(0, leader.RecomputeHighWatermark(10 * MaxLagMs));
     }
 
     [Fact]
@@ -260,7 +260,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void One_proposal_is_under_way_at_a_time()
+    public void Only_one_proposal_is_in_flight_at_a_time()
     {
         var leader = CreateLeader([1]);
         Fetch(leader, 2, 0);
@@ -274,13 +274,13 @@ public sealed class PartitionLeaderTests
     [InlineData(ErrorCode.FencedLeaderEpoch)]
     [InlineData(ErrorCode.NewLeaderElected)]
     [InlineData(ErrorCode.UnknownTopicOrPartition)]
-    public void A_proposal_that_came_too_late_stays_in_force_until_the_metadata_tells_more(ErrorCode error)
+    public void A_stale_proposal_stays_pending_until_newer_metadata_arrives(ErrorCode error)
     {
         var leader = CreateLeader([1]);
         Fetch(leader, 2, 0);
         Respond(leader, leader.Propose(0)!, error);
         leader.Appended(10);
-        Assert.Equal(0, leader.Passed(10 * MaxLagMs));
+        Assert.Equal(0, leader.RecomputeHighWatermark(10 * MaxLagMs));
         Assert.Null(leader.Propose(10 * MaxLagMs));
         Assert.True(leader.Adopt(Registrations.Partition([1, 2, 3], [1], leader: 1, partitionEpoch: 1), 1));
         Assert.Equal(10, leader.HighWatermark);
@@ -289,7 +289,7 @@ public sealed class PartitionLeaderTests
     [Theory]
     [InlineData(ErrorCode.IneligibleReplica)]
     [InlineData(ErrorCode.OperationNotAttempted)]
-    public void A_proposal_that_was_refused_is_made_again_after_a_pause(ErrorCode error)
+    public void A_rejected_proposal_is_retried_after_a_backoff(ErrorCode error)
     {
         var leader = CreateLeader([1]);
         Fetch(leader, 2, 0);
@@ -299,7 +299,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void A_response_to_a_proposal_that_the_metadata_has_overtaken_says_nothing()
+    public void A_response_older_than_the_metadata_is_ignored()
     {
         var leader = CreateLeader([1, 2]);
         leader.Appended(10);
@@ -312,7 +312,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void Metadata_no_later_than_what_is_known_changes_nothing()
+    public void Stale_metadata_is_ignored()
     {
         var leader = CreateLeader([1, 2]);
         leader.Adopt(Registrations.Partition([1, 2, 3], [1, 2, 3], leader: 1, partitionEpoch: 2), 1);
@@ -321,18 +321,18 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void A_later_partition_epoch_keeps_what_is_known_of_the_followers()
+    public void A_new_partition_epoch_preserves_follower_progress()
     {
         var leader = CreateLeader([1, 2]);
         leader.Appended(10);
         Fetch(leader, 2, 6);
         Fetch(leader, 3, 8);
         leader.Adopt(Registrations.Partition([1, 2, 3], [1, 3], leader: 1, partitionEpoch: 1), 1);
-        Assert.Equal(8, leader.Passed(MaxLagMs + 1));
+        Assert.Equal(8, leader.RecomputeHighWatermark(MaxLagMs + 1));
     }
 
     [Fact]
-    public void What_was_asked_for_before_the_isr_changed_is_not_asked_for_after_it()
+    public void Metadata_older_than_the_ISR_does_not_lower_min_ISR()
     {
         var leader = CreateLeader([1, 2], minInSync: 2);
         leader.Appended(10);
@@ -340,27 +340,27 @@ public sealed class PartitionLeaderTests
         Respond(leader, leader.Propose(MaxLagMs + 1)!, ErrorCode.None);
         Assert.Equal([1], leader.Isr.AsEnumerable());
         leader.Adopt(Registrations.Partition([1, 2, 3], [1, 2], leader: 1), 1);
-        Assert.Equal(0, leader.Passed(MaxLagMs + 1));
+        Assert.Equal(0, leader.RecomputeHighWatermark(MaxLagMs + 1));
         leader.Adopt(Registrations.Partition([1, 2, 3], [1], leader: 1, partitionEpoch: 1), 1);
-        Assert.Equal(10, leader.Passed(MaxLagMs + 1));
+        Assert.Equal(10, leader.RecomputeHighWatermark(MaxLagMs + 1));
     }
 
     [Theory]
     [InlineData(1, 0)]
     [InlineData(3, 0)]
-    public void A_response_may_rest_on_more_to_be_in_sync_and_never_counts_with_fewer(int later, long expected)
+    public void RaiseMinInSyncReplicas_never_lowers_min_ISR(int later, long expected)
     {
         var leader = CreateLeader([1, 2], minInSync: 2);
         leader.Appended(10);
         Fetch(leader, 2, 0);
         leader.RaiseMinInSyncReplicas(later);
         Respond(leader, leader.Propose(MaxLagMs + 1)!, ErrorCode.None);
-        Assert.Equal(expected, leader.Passed(MaxLagMs + 1));
+        Assert.Equal(expected, leader.RecomputeHighWatermark(MaxLagMs + 1));
         Assert.True(leader.IsUnderMinIsr);
     }
 
     [Fact]
-    public void A_follower_that_copies_nothing_more_stays_out_of_sync_while_the_high_watermark_stands_still()
+    public void A_stalled_follower_does_not_rejoin_the_ISR_at_a_stalled_high_watermark()
     {
         var leader = CreateLeader([1, 2], minInSync: 2);
         Fetch(leader, 2, 0);
@@ -371,7 +371,7 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
-    public void A_restarted_leader_waits_for_the_replicas_that_it_had_proposed_and_not_for_one_that_is_away()
+    public void A_restarted_leader_waits_for_proposed_replicas_but_not_for_offline_ones()
     {
         var before = CreateLeader([1]);
         Fetch(before, 2, 0);
@@ -379,7 +379,7 @@ public sealed class PartitionLeaderTests
         var leader = CreateLeader([1], interrupted: before.Interrupt());
         Assert.Same(proposal, leader.Proposal);
         leader.Appended(10);
-        Assert.Equal(0, leader.Passed(10 * MaxLagMs));
+        Assert.Equal(0, leader.RecomputeHighWatermark(10 * MaxLagMs));
         Assert.Equal(10, Fetch(leader, 2, 10));
     }
 
@@ -399,7 +399,7 @@ public sealed class PartitionLeaderTests
     /// the fetch.
     /// </summary>
     [Fact]
-    public void A_follower_that_got_all_there_was_stays_in_sync_though_appends_wait_in_the_mailbox()
+    public void A_follower_that_reads_to_the_log_end_stays_in_sync_despite_queued_appends()
     {
         var leader = CreateLeader([1, 2], replicas: [1, 2]);
         for (var second = 1; second <= 100; second++)

@@ -13,7 +13,7 @@ namespace Milena.Broker.Tests.Replication;
 public sealed class PendingLeaderTests
 {
     [Fact]
-    public async Task Batches_that_come_before_the_replica_is_there_are_appended_in_their_order()
+    public async Task Batches_received_before_the_replica_starts_are_appended_in_order()
     {
         var responses = new List<Task<IResponseMessage>>();
         await using var cluster = Start(node =>
@@ -29,18 +29,18 @@ public sealed class PendingLeaderTests
     }
 
     [Fact]
-    public async Task The_leader_that_others_name_names_itself_before_its_replica_is_there()
+    public async Task Metadata_reports_the_broker_as_leader_before_its_replica_starts()
     {
         Task<IResponseMessage?>? response = null;
         await using var cluster = Start(
             node => response = new MetadataHandler(node.Context, new TopicAutoCreation(node.Context))
-                .HandleAsync(TestNode.RequestOf(ApiKey.Metadata), new MetadataRequest { Topics = null }).AsTask());
+                .HandleAsync(TestNode.CreateRequestContext(ApiKey.Metadata), new MetadataRequest { Topics = null }).AsTask());
         var partition = ((MetadataResponse)(await response!)!).Topics[0].Partitions[0];
         Assert.Equal((ErrorCode.None, 1), (partition.ErrorCode, partition.LeaderId));
     }
 
     [Fact]
-    public async Task A_batch_for_a_replica_that_does_not_come_is_refused_after_a_second()
+    public async Task A_batch_is_rejected_if_the_replica_does_not_start_within_a_second()
     {
         var clock = new FakeTimeProvider();
         await using var cluster = Start(_ => { });
@@ -48,7 +48,7 @@ public sealed class PendingLeaderTests
         // The handler acts as broker 2 but uses the replicas of broker 1, which does not host the topic.
         var handler = new ProduceHandler(cluster.Nodes[1].Context with { BrokerId = 2, Time = clock });
         var response = handler.HandleAsync(
-            TestNode.RequestOf(ApiKey.Produce, version: 12), CreateProduceRequest("elsewhere")).AsTask();
+            TestNode.CreateRequestContext(ApiKey.Produce, version: 12), CreateProduceRequest("elsewhere")).AsTask();
         clock.Advance(TimeSpan.FromMilliseconds(999));
         Assert.False(response.IsCompleted);
         clock.Advance(TimeSpan.FromMilliseconds(1));

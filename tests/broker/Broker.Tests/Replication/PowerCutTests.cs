@@ -23,7 +23,7 @@ public sealed class PowerCutTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Every_replica_of_a_compacted_topic_has_the_acknowledged_state_when_one_broker_at_a_time_loses_power(int seed)
+    public async Task Compacted_replicas_keep_acknowledged_state_across_single_broker_power_losses(int seed)
     {
         await using var cluster = CompactedReplicaTests.Start(seed);
         var random = new Random(seed);
@@ -50,7 +50,7 @@ public sealed class PowerCutTests
             await CompactedReplicaTests.StopAsync(cluster, broker, losesPower: true);
             await WriteAsync();
             cluster.StartNode(broker);
-            await cluster.SyncedAsync(Orders);
+            await cluster.WaitUntilInSyncAsync(Orders);
             Assert.All(
                 cluster.Nodes.Values,
                 node => Assert.Equal(state, CompactedReplicaTests.StateOf(node.Find(Orders)!.Log)));
@@ -59,7 +59,7 @@ public sealed class PowerCutTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task A_group_keeps_offsets_that_were_durable_once_when_its_only_broker_loses_power(int seed)
+    public async Task Flushed_group_offsets_survive_a_power_loss_of_the_only_replica(int seed)
     {
         const int partitions = 20;
         await using var cluster = CompactedReplicaTests.Start(seed);
@@ -101,7 +101,7 @@ public sealed class PowerCutTests
     /// <summary>Uses a large segment, as in production, so that no segment roll flushes the log.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task A_share_group_keeps_its_state_when_all_brokers_lose_power_just_after_its_log_was_shortened(
+    public async Task Share_group_state_survives_a_cluster_wide_power_loss_after_pruning(
         int seed)
     {
         await using var cluster = TestCluster.Start(seed: seed, settings: ("log.segment.bytes", "10000000"));
@@ -149,7 +149,7 @@ public sealed class PowerCutTests
             cluster.StartNode(id);
         }
 
-        await cluster.SyncedAsync(ShareStates);
+        await cluster.WaitUntilInSyncAsync(ShareStates);
         await using var restarted = StartShareCoordinator(cluster.LeaderOf(ShareStates)!);
         var read = new ReadShareGroupStateSummaryRequest
         {

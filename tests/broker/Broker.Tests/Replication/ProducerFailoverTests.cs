@@ -10,37 +10,37 @@ namespace Milena.Broker.Tests.Replication;
 public sealed class ProducerFailoverTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
-    private static readonly TimeSpan SentBehind = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
     private readonly FakeTimeProvider _time = new();
 
     [Fact]
-    public async Task A_batch_behind_one_that_came_too_early_is_sent_away_like_it()
+    public async Task A_sequence_gap_just_after_a_leader_change_returns_NotLeaderOrFollower()
     {
         await using var cluster = await StartWithNewLeaderAsync();
         Assert.Equal(ErrorCode.NotLeaderOrFollower, await AppendAsync(cluster, sequence: 2));
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 1));
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 2));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(3, cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset);
     }
 
     [Fact]
-    public async Task The_second_batch_of_a_new_producer_does_not_come_before_the_first_that_came_too_early()
+    public async Task A_new_producer_must_start_at_sequence_zero_just_after_a_leader_change()
     {
         await using var cluster = await StartWithNewLeaderAsync();
         Assert.Equal(ErrorCode.NotLeaderOrFollower, await AppendAsync(cluster, sequence: 1, producer: 8));
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 0, producer: 8));
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 1, producer: 8));
         // After the grace period, a producer with no state may continue at any sequence.
-        _time.Advance(SentBehind);
+        _time.Advance(GracePeriod);
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 5, producer: 9));
     }
 
     [Fact]
-    public async Task A_batch_that_is_missing_for_good_is_notified()
+    public async Task A_sequence_gap_after_the_grace_period_returns_OutOfOrderSequenceNumber()
     {
         await using var cluster = await StartWithNewLeaderAsync();
-        _time.Advance(SentBehind);
+        _time.Advance(GracePeriod);
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, await AppendAsync(cluster, sequence: 2));
         // The rejection does not start a new grace period.
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 1));
@@ -49,10 +49,10 @@ public sealed class ProducerFailoverTests
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_batch_behind_one_that_too_few_replicas_were_in_sync_for_is_sent_away_too()
+    public async Task A_sequence_gap_after_NotEnoughReplicas_returns_NotLeaderOrFollower()
     {
         await using var cluster = await StartWithNewLeaderAsync();
-        _time.Advance(SentBehind);
+        _time.Advance(GracePeriod);
         cluster.Controller.Fence(2);
         cluster.Controller.Fence(3);
         var replica = cluster.Nodes[1].Find(Orders)!;
@@ -84,14 +84,14 @@ public sealed class ProducerFailoverTests
     {
         var cluster = TestCluster.Start(clockOfFirst: _time);
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Controller.Elect(Orders, 2);
         await cluster.WhenAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Controller.Elect(Orders, 1);
         await cluster.WhenAsync(
             "broker 1 leads again", () => cluster.Nodes[1].Find(Orders)!.Leadership is { IsLeader: true, Epoch: 2 });
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         return cluster;
     }
 

@@ -19,19 +19,19 @@ public sealed class RandomizedReplicationTests
     private const int Partitions = 2;
 
     /// <summary>Appended when all faults have ended: one batch to each partition.</summary>
-    private const int AppendedLast = Partitions;
+    private const int FinalBatchCount = Partitions;
 
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(12, 250)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Whatever_single_node_fails_nothing_that_was_acknowledged_is_lost_and_all_replicas_end_equal(
+    public async Task Single_node_failures_lose_no_acknowledged_records_and_replicas_converge(
         int seed) =>
         // A seed may be so hard that nothing is acknowledged before all faults have ended.
-        Assert.True(await RunAsync(seed) >= AppendedLast);
+        Assert.True(await RunAsync(seed) >= FinalBatchCount);
 
     [Fact]
-    public async Task Much_is_acknowledged_while_nodes_fail()
+    public async Task Batches_are_acknowledged_while_nodes_fail()
     {
         // Appends are not awaited, so a busy machine acknowledges few in time and needs more seeds.
         const int seeds = 30;
@@ -39,7 +39,7 @@ public sealed class RandomizedReplicationTests
         var acknowledged = 0;
         for (var seed = 1; seed <= seeds && acknowledged <= threshold; seed++)
         {
-            acknowledged += await RunAsync(seed) - AppendedLast;
+            acknowledged += await RunAsync(seed) - FinalBatchCount;
         }
 
         Assert.True(acknowledged > threshold, $"only {acknowledged} batches");
@@ -63,12 +63,12 @@ public sealed class RandomizedReplicationTests
 
     private sealed class Run
     {
-        private static readonly TimeSpan Blink = TimeSpan.FromMilliseconds(4);
-        private readonly Observations _seen = new();
+        private static readonly TimeSpan StepDelay = TimeSpan.FromMilliseconds(4);
+        private readonly Observations _observations = new();
         private readonly List<Task> _appends = [];
         private readonly Random _random;
-        private readonly List<string> _done = [];
-        private int? _down;
+        private readonly List<string> _stepLog = [];
+        private int? _crashedNodeId;
         private long _nextId;
 
         public Run(int seed)
@@ -77,7 +77,7 @@ public sealed class RandomizedReplicationTests
             Cluster = TestCluster.Start(
                 Partitions,
                 seed,
-                _seen.Watch,
+                _observations.Watch,
                 keepsEligibleLeaders: seed % 2 == 0,
                 settings: [("replica.lag.time.max.ms", "500"), ("replica.socket.timeout.ms", "2000")]);
             Cluster.Network.IsSlow = true;
@@ -85,9 +85,9 @@ public sealed class RandomizedReplicationTests
 
         public TestCluster Cluster { get; }
 
-        public int Acknowledged => _seen.Acknowledged;
+        public int Acknowledged => _observations.Acknowledged;
 
-        private static IEnumerable<TopicPartition> All =>
+        private static IEnumerable<TopicPartition> AllPartitions =>
             Enumerable.Range(0, Partitions).Select(index => new TopicPartition(TestCluster.Topic, index));
 
         public async Task StepAsync()
@@ -115,7 +115,7 @@ public sealed class RandomizedReplicationTests
                     Repair();
                     break;
                 case 15:
-                    Start();
+                    RestartCrashedNode();
                     Repair();
                     HoldAll(false);
                     break;
@@ -131,11 +131,11 @@ public sealed class RandomizedReplicationTests
             }
 
             // Usually pause, so that the step takes effect before the next one.
-            await (_random.Next(3) == 0 ? Task.CompletedTask : Task.Delay(Blink * _random.Next(1, 6)));
+            await (_random.Next(3) == 0 ? Task.CompletedTask : Task.Delay(StepDelay * _random.Next(1, 6)));
             _appends.RemoveAll(append => append.IsCompletedSuccessfully);
             foreach (var testNode in Cluster.Nodes.Values)
             {
-                await _seen.ConsumeAsync(testNode, partition);
+                await _observations.ConsumeAsync(testNode, partition);
             }
         }
 
@@ -143,47 +143,47 @@ public sealed class RandomizedReplicationTests
         {
             foreach (var node in Cluster.Nodes.Values)
             {
-                foreach (var partition in All)
+                foreach (var partition in AllPartitions)
                 {
-                    _seen.CheckHighWatermark(node, partition);
+                    _observations.CheckHighWatermark(node, partition);
                 }
             }
 
             Assert.True(
-                _seen.Violations.Count == 0,
-                $"{when}: {string.Join('\n', _seen.Violations)}\nafter {string.Join("; ", _done)}");
+                _observations.Violations.Count == 0,
+                $"{when}: {string.Join('\n', _observations.Violations)}\nafter {string.Join("; ", _stepLog)}");
         }
 
         public async Task HealAsync()
         {
-            Start();
+            RestartCrashedNode();
             Cluster.Network.IsSlow = false;
             Repair();
             HoldAll(false);
-            foreach (var partition in All)
+            foreach (var partition in AllPartitions)
             {
                 var id = ++_nextId;
-                _seen.Appended(partition, await Cluster.AppendAsync(partition, Observations.Batch([id])), [id]);
-                await Cluster.SyncedAsync(partition);
+                _observations.RecordAppend(partition, await Cluster.AppendAsync(partition, Observations.Batch([id])), [id]);
+                await Cluster.WaitUntilInSyncAsync(partition);
                 FollowerTests.AssertEqualBytes(Cluster, partition: partition.Partition);
-                _seen.CheckAcknowledged(Cluster.Nodes[1].Find(partition)!, "At the end every broker");
+                _observations.CheckAcknowledged(Cluster.Nodes[1].Find(partition)!, "At the end every broker");
             }
 
             await Task.WhenAll(_appends).InTime();
         }
 
-        private void Start()
+        private void RestartCrashedNode()
         {
-            if (_down is { } down)
+            if (_crashedNodeId is { } down)
             {
                 RunStep($"start {down}", () => Cluster.StartNode(down));
-                _down = null;
+                _crashedNodeId = null;
             }
         }
 
         private void RunStep(string what, Action action)
         {
-            _done.Add(what);
+            _stepLog.Add(what);
             action();
         }
 
@@ -198,7 +198,7 @@ public sealed class RandomizedReplicationTests
             }
 
             var node = leaders[_random.Next(leaders.Count)];
-            _done.Add($"{batches} batches to {partition} on {node.Id}");
+            _stepLog.Add($"{batches} batches to {partition} on {node.Id}");
             for (var i = 0; i < batches; i++)
             {
                 List<long> ids = [.. Enumerable.Range(0, _random.Next(1, 4)).Select(_ => ++_nextId)];
@@ -207,7 +207,7 @@ public sealed class RandomizedReplicationTests
         }
 
         private async Task AppendAsync(TestNode node, TopicPartition partition, List<long> ids) =>
-            _seen.Appended(partition, await node.AppendAsync(partition, Observations.Batch(ids), timeoutMs: 500), ids);
+            _observations.RecordAppend(partition, await node.AppendAsync(partition, Observations.Batch(ids), timeoutMs: 500), ids);
 
         private void Elect(TopicPartition partition)
         {
@@ -222,7 +222,7 @@ public sealed class RandomizedReplicationTests
         private void Isolate(int node)
         {
             // At most one node may be unavailable at a time.
-            if (_down is null && TestCluster.Ids.All(IsRunningAndUnfenced))
+            if (_crashedNodeId is null && TestCluster.Ids.All(IsRunningAndUnfenced))
             {
                 RunStep($"isolate {node}", () =>
                 {
@@ -258,17 +258,17 @@ public sealed class RandomizedReplicationTests
 
         private async Task CrashOrStartAsync(int node)
         {
-            if (_down is not null)
+            if (_crashedNodeId is not null)
             {
-                Start();
+                RestartCrashedNode();
             }
-            else if (All.All(
+            else if (AllPartitions.All(
                 partition => Cluster.Controller.Find(partition).Isr.Any(
                     member => member != node && IsRunningAndUnfenced(member))))
             {
                 var losesPower = _random.Next(2) == 0;
-                _done.Add($"{(losesPower ? "power loss" : "kill")} of {node}");
-                _down = node;
+                _stepLog.Add($"{(losesPower ? "power loss" : "kill")} of {node}");
+                _crashedNodeId = node;
                 await Cluster.CrashAsync(node, losesPower);
                 Cluster.Controller.Fence(node);
             }

@@ -10,14 +10,14 @@ public sealed class RecreatedTopicOffsetTests
 {
     private const string Group = "readers";
     private const string Topic = TestCluster.Topic;
-    private const short FirstWithAll = 2;
-    private const short FirstOfManyGroups = 8;
-    private const short FirstById = 10;
+    private const short FirstAllTopicsVersion = 2;
+    private const short FirstMultiGroupVersion = 8;
+    private const short FirstTopicIdVersion = 10;
 
     private static readonly IEnumerable<short> Versions = Enumerable.Range(1, 10).Select(version => (short)version);
 
     [Fact]
-    public async Task They_are_none_of_the_new_topics_in_any_version()
+    public async Task Offsets_of_the_deleted_topic_are_not_returned_in_any_version()
     {
         await using var cluster = TestCluster.Start(partitions: 2);
         await using var groups = await StartWithRecreatedTopicAsync(cluster);
@@ -30,12 +30,12 @@ public sealed class RecreatedTopicOffsetTests
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task Who_asks_for_all_is_notified_of_those_of_the_new_topic_alone()
+    public async Task Fetching_all_offsets_returns_only_those_of_the_new_topic()
     {
         await using var cluster = TestCluster.Start(partitions: 2);
         await using var groups = await StartWithRecreatedTopicAsync(cluster);
         await groups.CommitAsync(Group, Topic, 1, 3);
-        foreach (var version in Versions.Where(version => version >= FirstWithAll))
+        foreach (var version in Versions.Where(version => version >= FirstAllTopicsVersion))
         {
             var offsets = await FetchAsync(groups, GetTopicId(cluster, version), version, partitions: null);
             Assert.True(offsets is [(1, 3)], $"version {version}: {string.Join(' ', offsets)}");
@@ -53,13 +53,13 @@ public sealed class RecreatedTopicOffsetTests
     }
 
     private static Guid GetTopicId(TestCluster cluster, short version) =>
-        version >= FirstById ? cluster.Controller.Image.FindTopic(Topic)!.Id : Guid.Empty;
+        version >= FirstTopicIdVersion ? cluster.Controller.Image.FindTopic(Topic)!.Id : Guid.Empty;
 
     /// <param name="partitions">Null for all topics and partitions.</param>
     private static async Task<(int Partition, long Offset)[]> FetchAsync(
         TestGroups groups, Guid topicId, short version, List<int>? partitions)
     {
-        if (version < FirstOfManyGroups)
+        if (version < FirstMultiGroupVersion)
         {
             var request = new OffsetFetchRequest
             {

@@ -13,34 +13,34 @@ public sealed class RecreatedTopicTests
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
     [Fact]
-    public async Task A_topic_made_again_while_a_broker_loads_its_logs_has_its_own_records_there()
+    public async Task A_topic_recreated_during_log_loading_does_not_inherit_old_records()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain(5));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Loaded = () => RecreateTopic(cluster);
         cluster.StartNode(1);
         cluster.Loaded = null;
         await cluster.AppendAsync(Orders, Batches.Plain(2));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(2, cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset);
 
         await cluster.CrashAsync(1, losesPower: false);
         cluster.StartNode(1);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(2, cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset);
     }
 
     [Fact]
-    public async Task The_log_of_a_topic_that_is_deleted_while_a_broker_loads_its_logs_goes()
+    public async Task A_topic_deleted_during_log_loading_has_its_log_removed()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Loaded = () => cluster.Controller.DeleteTopic(TestCluster.Topic);
         var node = cluster.StartNode(1);
-        await cluster.WhenAsync("its folder is gone", () => node.Host.LogDirectories.Holding(Orders) is null);
+        await cluster.WhenAsync("its folder is gone", () => node.Host.LogDirectories.FindDirectoryWithLog(Orders) is null);
         Assert.DoesNotContain(cluster.DiskOf(1).AllFiles, file => file.Contains("-stray", StringComparison.Ordinal));
     }
 
@@ -48,7 +48,7 @@ public sealed class RecreatedTopicTests
     public async Task A_deleted_topic_takes_no_records_while_a_checkpoint_waits_for_the_disk()
     {
         await using var cluster = TestCluster.Start();
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var node = cluster.Nodes[1];
         var deleted = cluster.Controller.Image.FindTopic(TestCluster.Topic)!.Id;
         var waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -75,16 +75,16 @@ public sealed class RecreatedTopicTests
         }
 
         await cluster.AppendAsync(Orders, Batches.Plain(3));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(3, node.Find(Orders)!.Log.LogEndOffset);
     }
 
     [Fact]
-    public async Task A_follower_whose_empty_log_starts_too_late_begins_where_its_leader_does()
+    public async Task An_empty_follower_with_a_higher_log_start_offset_adopts_that_of_the_leader()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain(9));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         await cluster.CrashAsync(3, losesPower: false);
         // Broker 3 is out of sync from then on, and not waited for.
         cluster.Controller.Fence(3);
@@ -96,7 +96,7 @@ public sealed class RecreatedTopicTests
             .SetContent(
                 Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.LogStartOffsets), "0\n1\norders 0 9\n"u8.ToArray());
         cluster.StartNode(3);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(0, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);
     }
 

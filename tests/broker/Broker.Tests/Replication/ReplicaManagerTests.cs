@@ -16,7 +16,7 @@ public sealed class ReplicaManagerTests
     private readonly PublishedTopics _reported = new();
 
     [Fact]
-    public void A_change_is_reported_to_the_partitions_that_it_is_about()
+    public void Only_changed_partitions_are_notified()
     {
         Assert.Equal([0, 1, 2], _reported.Publish(new(Topic, Settings, 1)));
         Assert.Empty(_reported.Publish(new(Topic, Settings, 1)));
@@ -37,7 +37,7 @@ public sealed class ReplicaManagerTests
     }
 
     [Fact]
-    public void Who_was_forgotten_is_notified_of_all_again()
+    public void All_partitions_of_a_forgotten_topic_are_notified_again()
     {
         _reported.Publish(new(Topic, Settings, 1));
         _reported.Forget(Topic.Id);
@@ -46,11 +46,11 @@ public sealed class ReplicaManagerTests
     }
 
     [Fact]
-    public async Task A_leader_whose_actor_ended_leads_on_in_the_same_epoch_with_all_that_it_had_acknowledged()
+    public async Task A_restarted_leader_actor_keeps_its_epoch_and_acknowledged_records()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var leader = cluster.LeaderOf(Orders)!;
         var ended = leader.Find(Orders)!;
         ended.Actor.Tell(Kill.Instance, ActorRefs.NoSender);
@@ -60,15 +60,15 @@ public sealed class ReplicaManagerTests
             () => cluster.Describe(Orders));
         Assert.Equal((0, 1), (leader.Find(Orders)!.Leadership.Epoch, leader.Find(Orders)!.HighWatermark));
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(2, leader.Find(Orders)!.HighWatermark);
     }
 
     [Fact]
-    public async Task A_follower_whose_actor_ended_follows_again()
+    public async Task A_restarted_follower_actor_resumes_replication()
     {
         await using var cluster = TestCluster.Start();
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var follower = cluster.Nodes[2];
         var ended = follower.Find(Orders)!;
         ended.Actor.Tell(Kill.Instance, ActorRefs.NoSender);
@@ -77,7 +77,7 @@ public sealed class ReplicaManagerTests
             () => follower.Find(Orders) is { } next && next != ended,
             () => cluster.Describe(Orders));
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
     }
 
     private static PartitionRegistration Partition(int partitionEpoch = 0) =>

@@ -16,7 +16,7 @@ public sealed class ReplicaMoveTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_replica_moves_with_all_its_records_while_more_come(int broker)
+    public async Task A_move_during_appends_preserves_all_records(int broker)
     {
         await using var cluster = TestCluster.Start(directories: 2);
         for (var batch = 0; batch < 20; batch++)
@@ -24,7 +24,7 @@ public sealed class ReplicaMoveTests
             await cluster.AppendAsync(Orders, Batches.Plain(valueBytes: 500));
         }
 
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var node = cluster.Nodes[broker];
         var (from, to) = GetMoveDirectories(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
@@ -34,9 +34,9 @@ public sealed class ReplicaMoveTests
         }
 
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
-        Assert.Equal(TestCluster.Bytes(cluster.Nodes[3].Find(Orders)!), TestCluster.Bytes(node.Find(Orders)!));
-        Assert.Equal(to, node.Host.LogDirectories.Holding(Orders)!.FullPath);
+        await cluster.WaitUntilInSyncAsync(Orders);
+        Assert.Equal(TestCluster.ReadLogBytes(cluster.Nodes[3].Find(Orders)!), TestCluster.ReadLogBytes(node.Find(Orders)!));
+        Assert.Equal(to, node.Host.LogDirectories.FindDirectoryWithLog(Orders)!.FullPath);
         Assert.Equal(
             node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId,
             cluster.Controller.Find(Orders).DirectoryOf(broker));
@@ -50,7 +50,7 @@ public sealed class ReplicaMoveTests
 
     /// <summary>A batch is checked against its transaction before the move, and appended after it.</summary>
     [Fact]
-    public async Task A_move_does_not_make_a_leader_forget_where_transactions_ended()
+    public async Task A_move_preserves_transaction_verification_state()
     {
         await using var cluster = TestCluster.Start(directories: 2);
         await cluster.AppendAsync(Orders, Batches.Plain());
@@ -84,7 +84,7 @@ public sealed class ReplicaMoveTests
     }
 
     [Fact]
-    public async Task Replicas_move_though_the_metadata_says_all_the_while_where_they_were()
+    public async Task Moves_complete_during_continuous_metadata_updates()
     {
         const int partitions = 60;
         await using var cluster = TestCluster.Start(partitions, directories: 2);
@@ -113,7 +113,7 @@ public sealed class ReplicaMoveTests
     [InlineData("1", 0)]
     [InlineData(null, 1)]
     [InlineData("3", 2)]
-    public async Task A_replica_moves_while_the_copies_of_others_stand_still_as_long_as_a_thread_is_left(
+    public async Task Stalled_moves_do_not_block_another_move_while_a_thread_is_free(
         string? threads, int standingStill)
     {
         await using var cluster = TestCluster.Start(
@@ -127,7 +127,7 @@ public sealed class ReplicaMoveTests
         foreach (var partition in all)
         {
             await cluster.AppendAsync(partition, Batches.Plain());
-            await cluster.SyncedAsync(partition);
+            await cluster.WaitUntilInSyncAsync(partition);
         }
 
         var targets = all.ToDictionary(partition => partition, partition => GetMoveDirectories(node, partition).To);
@@ -172,7 +172,7 @@ public sealed class ReplicaMoveTests
             await cluster.AppendAsync(Orders, batch);
         }
 
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var node = cluster.Nodes[1];
         var (_, to) = GetMoveDirectories(node);
         cluster.Controller.ConfigureBroker(1, "replica.alter.log.dirs.io.max.bytes.per.second", $"{bytesPerSecond}");
@@ -189,7 +189,7 @@ public sealed class ReplicaMoveTests
             {
                 copied = batches;
             }
-            else if (node.Host.LogDirectories.Receiving(Orders) is { } directory
+            else if (node.Host.LogDirectories.FindMoveTarget(Orders) is { } directory
                 && directory.Futures.TryGetValue(Orders, out var copy))
             {
                 copied = copy.LogEndOffset;
@@ -200,35 +200,35 @@ public sealed class ReplicaMoveTests
             return copied == batches;
         });
         await cluster.AppendAsync(Orders, batch);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
     }
 
     [Fact]
-    public async Task A_leader_that_has_moved_serves_and_takes_records_in_the_same_epoch_after_a_crash_too()
+    public async Task A_moved_leader_keeps_its_producer_state_and_the_move_survives_a_crash()
     {
         await using var cluster = TestCluster.Start(directories: 2);
         // The timestamp must be recent, or opening the log would expire the producer.
         var now = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, timestampMs: now));
-        await cluster.SyncedAsync(Orders);
-        await MovedAsync(cluster, 1);
+        await cluster.WaitUntilInSyncAsync(Orders);
+        await MoveAndWaitAsync(cluster, 1);
         Assert.Equal(0, (await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, timestampMs: now))).BaseOffset);
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 1, timestampMs: now))).BaseOffset);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var to = Path.GetDirectoryName(cluster.Nodes[1].Find(Orders)!.Log.Folder);
         await cluster.CrashAsync(1, losesPower: true);
         cluster.Controller.Fence(1);
         cluster.StartNode(1);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(to, Path.GetDirectoryName(cluster.Nodes[1].Find(Orders)!.Log.Folder));
         Assert.Equal(2, cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset);
     }
 
     [Fact]
-    public async Task A_move_is_asked_for_in_vain_with_Kafkas_codes()
+    public async Task Invalid_moves_return_the_same_error_codes_as_Kafka()
     {
         await using var cluster = TestCluster.Start(directories: 2);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var host = cluster.Nodes[1].Host;
         var (from, to) = GetMoveDirectories(cluster.Nodes[1]);
         Assert.Equal(ErrorCode.LogDirNotFound, host.MoveReplica(Orders, "/nowhere"));
@@ -245,7 +245,7 @@ public sealed class ReplicaMoveTests
     }
 
     [Fact]
-    public async Task A_replica_that_comes_later_is_made_in_the_directory_that_was_named_for_it()
+    public async Task A_replica_assigned_later_is_created_in_the_requested_directory()
     {
         await using var cluster = TestCluster.Start(0, directories: 2);
         cluster.Controller.CreateTopic("later", 1, [2, 3]);
@@ -259,11 +259,11 @@ public sealed class ReplicaMoveTests
     }
 
     [Fact]
-    public async Task A_move_is_turned_back_and_nothing_is_left_of_it()
+    public async Task Cancelling_a_move_deletes_the_future_log()
     {
         await using var cluster = TestCluster.Start(directories: 2);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var node = cluster.Nodes[1];
         var (from, to) = GetMoveDirectories(node);
         // Without the controller, the move copies the log but cannot complete.
@@ -274,11 +274,11 @@ public sealed class ReplicaMoveTests
         await cluster.WhenAsync(
             "nothing is left of it",
             () =>
-                node.Host.LogDirectories.Receiving(Orders) is null
+                node.Host.LogDirectories.FindMoveTarget(Orders) is null
                     && !cluster.DiskOf(1).AllFiles.Any(file => file.Contains("-future", StringComparison.Ordinal)));
         cluster.Network.HealAll();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         await cluster.WhenAsync(
             "the controller knows",
             () => cluster.Controller.Find(Orders).DirectoryOf(1)
@@ -287,11 +287,11 @@ public sealed class ReplicaMoveTests
     }
 
     [Fact]
-    public async Task A_directory_that_fails_while_a_replica_moves_in_costs_the_copy_alone()
+    public async Task A_target_directory_failure_loses_only_the_future_log()
     {
         await using var cluster = TestCluster.Start(directories: 2);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var node = cluster.Nodes[1];
         var (from, to) = GetMoveDirectories(node);
         cluster.DiskOf(1).Fault = (operation, path) =>
@@ -306,9 +306,9 @@ public sealed class ReplicaMoveTests
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
         await cluster.WhenAsync(
             "it has failed",
-            () => node.Host.LogDirectories.IsOffline(to) && node.Host.LogDirectories.Receiving(Orders) is null);
+            () => node.Host.LogDirectories.IsOffline(to) && node.Host.LogDirectories.FindMoveTarget(Orders) is null);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal(from, Path.GetDirectoryName(node.Find(Orders)!.Log.Folder));
         await cluster.WhenAsync(
             "the controller knows",
@@ -317,7 +317,7 @@ public sealed class ReplicaMoveTests
     }
 
     [Fact]
-    public async Task A_move_goes_on_after_a_crash_and_after_the_log_was_cut_meanwhile()
+    public async Task A_move_resumes_after_a_crash_and_log_truncation()
     {
         await using var cluster = TestCluster.Start(directories: 2);
         for (var batch = 0; batch < 10; batch++)
@@ -325,7 +325,7 @@ public sealed class ReplicaMoveTests
             await cluster.AppendAsync(Orders, Batches.Plain());
         }
 
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var (_, to) = GetMoveDirectories(cluster.Nodes[1]);
         cluster.Network.Cut(1, TestNetwork.Controller);
         Assert.Equal(ErrorCode.None, cluster.Nodes[1].Host.MoveReplica(Orders, to));
@@ -343,8 +343,8 @@ public sealed class ReplicaMoveTests
             "it has moved",
             () => node.Find(Orders) is { } replica && Path.GetDirectoryName(replica.Log.Folder) == to,
             () => cluster.Describe(Orders));
-        await cluster.SyncedAsync(Orders);
-        Assert.Equal(TestCluster.Bytes(cluster.Nodes[2].Find(Orders)!), TestCluster.Bytes(node.Find(Orders)!));
+        await cluster.WaitUntilInSyncAsync(Orders);
+        Assert.Equal(TestCluster.ReadLogBytes(cluster.Nodes[2].Find(Orders)!), TestCluster.ReadLogBytes(node.Find(Orders)!));
     }
 
     [Fact]
@@ -352,7 +352,7 @@ public sealed class ReplicaMoveTests
     {
         await using var cluster = TestCluster.Start(directories: 2);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var node = cluster.Nodes[1];
         cluster.Network.Cut(1, TestNetwork.Controller);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, GetMoveDirectories(node).To));
@@ -371,7 +371,7 @@ public sealed class ReplicaMoveTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Whatever_crashes_while_replicas_move_nothing_acknowledged_is_lost(int seed)
+    public async Task Crashes_during_moves_lose_no_acknowledged_records(int seed)
     {
         var seen = new Observations();
         await using var cluster = TestCluster.Start(partitions: 2, seed, seen.Watch, directories: 2);
@@ -389,7 +389,7 @@ public sealed class ReplicaMoveTests
                 for (var batch = cluster.Random.Next(12); batch >= 0; batch--)
                 {
                     long[] ids = [next++, next++];
-                    seen.Appended(partition, await cluster.AppendAsync(partition, Observations.Batch(ids)), ids);
+                    seen.RecordAppend(partition, await cluster.AppendAsync(partition, Observations.Batch(ids)), ids);
                 }
             }
 
@@ -397,7 +397,7 @@ public sealed class ReplicaMoveTests
             await cluster.CrashAsync(id, losesPower: cluster.Random.Next(2) == 0);
             cluster.Controller.Fence(id);
             cluster.StartNode(id);
-            await Task.WhenAll(partitions.Select(cluster.SyncedAsync));
+            await Task.WhenAll(partitions.Select(cluster.WaitUntilInSyncAsync));
         }
 
         foreach (var (partition, node) in partitions.SelectMany(
@@ -417,7 +417,7 @@ public sealed class ReplicaMoveTests
 
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(usual: 6, nightly: 100)];
 
-    private static async Task MovedAsync(TestCluster cluster, int broker)
+    private static async Task MoveAndWaitAsync(TestCluster cluster, int broker)
     {
         var node = cluster.Nodes[broker];
         var (_, to) = GetMoveDirectories(node);
@@ -430,7 +430,7 @@ public sealed class ReplicaMoveTests
 
     private static Task WaitForCopyAsync(TestNode node) => Wait.WhenAsync(
         node.Host.NextChange,
-        () => node.Host.LogDirectories.Receiving(Orders) is { } directory
+        () => node.Host.LogDirectories.FindMoveTarget(Orders) is { } directory
             && directory.Futures.TryGetValue(Orders, out var copy)
             && copy.LogEndOffset == node.Find(Orders)!.Log.LogEndOffset);
 

@@ -21,12 +21,12 @@ public sealed class ReplicaRecoveryTests
 
     /// <remarks>If the follower trusted this journal, it would truncate three committed records.</remarks>
     [Fact]
-    public async Task An_actor_whose_journal_contradicts_its_files_says_so_and_keeps_its_records()
+    public async Task A_journal_that_contradicts_the_files_is_logged_and_ignored()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain(3));
         await cluster.AppendAsync(Orders, Batches.Plain(3));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var node = cluster.Nodes[2];
         var id = cluster.Nodes[2].Find(Orders)!.Id;
         await node.StopActorsAsync();
@@ -52,11 +52,11 @@ public sealed class ReplicaRecoveryTests
 
     /// <remarks>The manager delays a new topic with the same name until this event is raised.</remarks>
     [Fact]
-    public async Task An_actor_whose_topic_is_deleted_before_its_first_role_announces_its_end()
+    public async Task Deleting_the_topic_before_the_first_role_assignment_raises_StartFailed()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var node = cluster.Nodes[2];
         var replica = node.Find(Orders)!;
         var role = new ReplicaActor.Assign(
@@ -79,7 +79,7 @@ public sealed class ReplicaRecoveryTests
     }
 
     [Fact]
-    public async Task A_restarted_leader_responds_by_the_epochs_and_the_start_that_it_had_persisted()
+    public async Task A_restarted_leader_uses_its_persisted_epochs_and_log_start_offset()
     {
         await using var cluster = TestCluster.Start();
         for (var epoch = 1; epoch <= 3; epoch++)
@@ -88,7 +88,7 @@ public sealed class ReplicaRecoveryTests
             await ElectAsync(cluster, 1);
         }
 
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var node = cluster.Nodes[1];
         Assert.Equal((ErrorCode.None, 6), await DeleteAsync(node.Find(Orders)!, 6));
 
@@ -106,13 +106,13 @@ public sealed class ReplicaRecoveryTests
     }
 
     [Fact]
-    public async Task Epochs_whose_records_a_crash_has_taken_are_not_replayed()
+    public async Task Epochs_whose_records_were_lost_in_a_crash_are_not_replayed()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain(2));
         await ElectAsync(cluster, 1);
         await cluster.AppendAsync(Orders, Batches.Plain(2));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         await cluster.CrashAsync(2, losesPower: false);
         var disk = cluster.DiskOf(2);
         var segment = disk.AllFiles.Single(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal));
@@ -123,7 +123,7 @@ public sealed class ReplicaRecoveryTests
 
         Assert.Equal<EpochStart>([new(0, 0)], replica.History.Epochs.Starts);
         cluster.Network.HealAll();
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.Equal<EpochStart>([new(0, 0), new(1, 2)], replica.History.Epochs.Starts);
     }
 
@@ -137,7 +137,7 @@ public sealed class ReplicaRecoveryTests
         for (var step = 0; step < 12; step++)
         {
             await cluster.AppendAsync(Orders, Batches.Plain(random.Next(1, 5), random.Next(800)));
-            await cluster.SyncedAsync(Orders);
+            await cluster.WaitUntilInSyncAsync(Orders);
             var id = TestCluster.Ids[random.Next(3)];
             var leader = cluster.LeaderOf(Orders)!.Find(Orders)!;
             await (random.Next(5) switch
@@ -167,7 +167,7 @@ public sealed class ReplicaRecoveryTests
 
     private static async Task ElectAsync(TestCluster cluster, int id)
     {
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Controller.Elect(Orders, id);
         await WaitForRoleAsync(
             cluster.Nodes[id], replica => replica.Leadership.Epoch == cluster.Controller.Find(Orders).LeaderEpoch);

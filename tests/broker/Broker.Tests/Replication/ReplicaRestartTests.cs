@@ -11,11 +11,11 @@ public sealed class ReplicaRestartTests
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
     [Fact]
-    public async Task An_append_that_throws_gets_an_error_and_the_replica_goes_on()
+    public async Task An_append_that_throws_returns_an_error_and_the_replica_recovers()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var thrown = 0;
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
@@ -40,7 +40,7 @@ public sealed class ReplicaRestartTests
         await using var cluster = TestCluster.Start(
             settings: [("min.insync.replicas", "1"), ("replica.lag.time.max.ms", "300")]);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         await cluster.CrashAsync(3, losesPower: false);
         cluster.Controller.Fence(3);
         await cluster.CrashAsync(2, losesPower: false);

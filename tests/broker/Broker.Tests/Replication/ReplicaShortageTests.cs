@@ -45,7 +45,7 @@ public sealed class ReplicaShortageTests
             var node = cluster.Nodes[random.Next(1, 4)];
             shortages[node.Id].BeginAny(random);
             BeginOperation(cluster, node, random);
-            seen.Appended(Orders, await cluster.AppendAsync(Orders, Observations.Batch([step])), [step]);
+            seen.RecordAppend(Orders, await cluster.AppendAsync(Orders, Observations.Batch([step])), [step]);
             await cluster.AppendAsync(Scratch, Batches.Plain());
         }
 
@@ -56,11 +56,11 @@ public sealed class ReplicaShortageTests
 
         await cluster.WhenAsync(
             "all moves have ended", () => cluster.Nodes.Values.All(node => node.Host.Moves.Find(Orders) is null));
-        await cluster.SyncedAsync(Scratch);
+        await cluster.WaitUntilInSyncAsync(Scratch);
         await cluster.WhenAsync(
             "no log waits for its reopening",
             () => cluster.Nodes.Values.All(node => node.Find(Orders) is { Log.Failure: null }));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         FollowerTests.AssertEqualBytes(cluster);
         seen.CheckAcknowledged(cluster.Nodes[1].Find(Orders)!, "At the end every broker");
         Assert.Empty(seen.Violations);
@@ -69,23 +69,23 @@ public sealed class ReplicaShortageTests
     }
 
     [Fact]
-    public async Task Others_go_on_without_a_broker_whose_shortage_lasts_and_it_returns_by_itself()
+    public async Task A_broker_with_a_full_disk_loses_leadership_and_recovers_automatically()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var shortage = new DiskShortages(cluster.DiskOf(1));
         shortage.Begin(ScarceResource.Space, afterUses: 0, failures: int.MaxValue);
         await cluster.AppendAsync(Orders, Batches.Plain());
         Assert.NotEqual(1, cluster.Controller.Find(Orders).Leader);
 
         shortage.End();
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         FollowerTests.AssertEqualBytes(cluster);
     }
 
     [Fact]
-    public async Task No_append_of_a_series_follows_one_that_was_rejected()
+    public async Task A_rejected_append_fails_the_rest_of_its_series()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());

@@ -7,16 +7,16 @@ namespace Milena.Broker.Tests.Replication;
 /// <summary>Tests the concurrency limit and the order of replica starts.</summary>
 public sealed class ReplicaStartQueueTests
 {
-    private const int Max = 2;
+    private const int MaxConcurrentStarts = 2;
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
     private static readonly Guid Topic = Guid.NewGuid();
     private readonly FakeTimeProvider _time = new();
     private readonly ReplicaStartQueue _startQueue;
 
-    public ReplicaStartQueueTests() => _startQueue = new ReplicaStartQueue(Max, StartTimeout, _time);
+    public ReplicaStartQueueTests() => _startQueue = new ReplicaStartQueue(MaxConcurrentStarts, StartTimeout, _time);
 
     [Fact]
-    public void The_first_begin_at_once_and_the_others_in_turn_as_those_before_them_have_begun()
+    public void Replicas_start_in_order_up_to_the_concurrency_limit()
     {
         Add(0, 1, 2, 3);
         Assert.Equal([0, 1], TakeNextPartitions());
@@ -29,7 +29,7 @@ public sealed class ReplicaStartQueueTests
     }
 
     [Fact]
-    public void A_replica_is_found_with_how_far_it_has_come_until_it_has_begun()
+    public void Find_returns_the_stage_until_the_start_ends()
     {
         Add(0, 1, 2);
         TakeNextPartitions();
@@ -54,7 +54,7 @@ public sealed class ReplicaStartQueueTests
     }
 
     [Fact]
-    public void A_place_that_becomes_free_while_replicas_are_handed_out_is_given_to_the_next()
+    public void A_slot_freed_during_dequeuing_goes_to_the_next_replica()
     {
         Add(0, 1, 2, 3);
         var begun = new List<int>();
@@ -71,7 +71,7 @@ public sealed class ReplicaStartQueueTests
     }
 
     [Fact]
-    public void A_replica_that_never_begins_does_not_keep_the_others_from_it_for_ever()
+    public void A_stalled_start_releases_its_slot_after_the_timeout()
     {
         Add(0, 1, 2);
         TakeNextPartitions();
@@ -83,13 +83,13 @@ public sealed class ReplicaStartQueueTests
     }
 
     [Fact]
-    public async Task A_topic_of_many_partitions_is_led_and_followed_in_all_of_them()
+    public async Task All_replicas_of_a_large_topic_start()
     {
         const int partitions = 100;
         await using var cluster = TestCluster.Start(partitions);
         foreach (var index in Enumerable.Range(0, partitions))
         {
-            await cluster.SyncedAsync(new TopicPartition(TestCluster.Topic, index));
+            await cluster.WaitUntilInSyncAsync(new TopicPartition(TestCluster.Topic, index));
         }
 
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(partitions, node.Host.Directory.Count));

@@ -10,11 +10,11 @@ public sealed class ReplicaUpkeepTests
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
     [Fact]
-    public async Task Replicas_that_get_no_more_records_are_flushed_when_their_interval_is_over()
+    public async Task Idle_replicas_are_flushed_after_the_flush_interval()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var synced = new Recorded<int>();
         Array.ForEach(TestCluster.Ids, id => cluster.DiskOf(id).Fault = (operation, path) =>
         {
@@ -34,7 +34,7 @@ public sealed class ReplicaUpkeepTests
     public async Task A_wait_for_leadership_ends_with_the_election_or_with_its_timeout()
     {
         await using var cluster = TestCluster.Start();
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var node = cluster.Nodes[2];
         var clock = TestClock.Create();
         (Guid, int)[] partitions = [(node.Find(Orders)!.Id.TopicId, 0)];
@@ -51,7 +51,7 @@ public sealed class ReplicaUpkeepTests
     [InlineData(0)]
     [InlineData(-1)]
     [InlineData(long.MinValue)]
-    public async Task Without_an_interval_for_checkpoints_they_are_written_at_the_start_alone(long intervalMs)
+    public async Task A_non_positive_interval_writes_checkpoints_only_at_startup(long intervalMs)
     {
         await using var cluster =
             new TestCluster(settings: ("replica.high.watermark.checkpoint.interval.ms", $"{intervalMs}"));
@@ -68,7 +68,7 @@ public sealed class ReplicaUpkeepTests
         var isWrittenAgain = false;
         cluster.DiskOf(1).Fault = (_, path) => isWrittenAgain |= path.StartsWith(checkpoint, StringComparison.Ordinal);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.False(isWrittenAgain);
     }
 }

@@ -29,7 +29,7 @@ public sealed class ReplicationQuotaTests
     }
 
     [Fact]
-    public void What_nobody_sent_before_the_first_bytes_is_no_credit()
+    public void Idle_time_before_the_first_bytes_earns_no_credit()
     {
         var quota = new ReplicationQuota(_time, windows: 11, window: Second) { BytesPerSecond = 100 };
         _time.Advance(TimeSpan.FromSeconds(10));
@@ -38,7 +38,7 @@ public sealed class ReplicationQuotaTests
     }
 
     [Fact]
-    public void What_was_sent_before_the_windows_counts_no_more()
+    public void Bytes_in_expired_windows_are_not_counted()
     {
         var quota = new ReplicationQuota(_time, windows: 3, window: Second) { BytesPerSecond = 100 };
         quota.Record(100_000);
@@ -90,7 +90,7 @@ public sealed class ReplicationQuotaTests
     }
 
     [Fact]
-    public void Who_sends_as_often_as_it_may_keeps_the_limit_but_for_what_is_sent_at_once()
+    public void A_sender_that_observes_the_pause_exceeds_the_limit_only_by_one_burst()
     {
         const int burstBytes = 3_000;
         const int limit = 1_000;
@@ -114,7 +114,7 @@ public sealed class ReplicationQuotaTests
     [InlineData("0:2", "")]
     [InlineData("", "")]
     [InlineData(null, "")]
-    public void A_topic_says_which_replicas_are_throttled_and_on_which_brokers(string? setting, string expected)
+    public void The_topic_config_selects_the_throttled_replicas(string? setting, string expected)
     {
         var delta = new MetadataDelta(MetadataImage.Empty);
         delta.Replay(
@@ -126,12 +126,12 @@ public sealed class ReplicationQuotaTests
                 Value = setting
             });
         var throttle = ReplicationThrottle.Leading(1, new ReplicationQuota(_time, 11, Second));
-        throttle.Follow(delta.Apply(1, 1), new ConfigResolver(StaticSettings.Defaults, 1));
+        throttle.ApplySettings(delta.Apply(1, 1), new ConfigResolver(StaticSettings.Defaults, 1));
         Assert.Equal(
             expected,
             string.Join(
-                ',', Enumerable.Range(0, 3).Where(index => throttle.Counts(new TopicPartition("orders", index)))));
-        Assert.False(throttle.Counts(new TopicPartition("payments", 0)));
+                ',', Enumerable.Range(0, 3).Where(index => throttle.IsThrottled(new TopicPartition("orders", index)))));
+        Assert.False(throttle.IsThrottled(new TopicPartition("payments", 0)));
         Assert.Equal(ReplicationQuota.Unlimited, throttle.Quota.BytesPerSecond);
     }
 }

@@ -12,11 +12,11 @@ public sealed class ReplicationThrottleTests
 
     /// <summary>Two partitions that broker 1 leads: one to be throttled, one not.</summary>
     private static readonly TopicPartition Throttled = new(TestCluster.Topic, 0);
-    private static readonly TopicPartition Free = new(TestCluster.Topic, 3);
+    private static readonly TopicPartition Unthrottled = new(TestCluster.Topic, 3);
     private static readonly int BatchBytes = Batch().Length;
 
     [Fact]
-    public async Task A_leader_holds_back_who_is_not_in_sync_and_nobody_else()
+    public async Task A_leader_throttles_only_out_of_sync_followers()
     {
         await using var cluster = Start();
         await SetThrottleAsync(cluster, "leader", 1, 1);
@@ -30,16 +30,16 @@ public sealed class ReplicationThrottleTests
         var before = GetLogEndOffset(cluster, 3, Throttled);
         cluster.Controller.Unfence(3);
         cluster.Network.HealAll();
-        await cluster.SyncedAsync(Free);
+        await cluster.WaitUntilInSyncAsync(Unthrottled);
         Assert.Equal(before, GetLogEndOffset(cluster, 3, Throttled));
         Assert.True(GetLogEndOffset(cluster, 2, Throttled) > before);
 
         await SetThrottleAsync(cluster, "leader", 1, 1_000_000_000);
-        await cluster.SyncedAsync(Throttled);
+        await cluster.WaitUntilInSyncAsync(Throttled);
     }
 
     [Fact]
-    public async Task A_follower_that_is_behind_leaves_throttled_partitions_out_and_no_others()
+    public async Task A_lagging_follower_skips_only_throttled_partitions()
     {
         await using var cluster = Start();
         await SetThrottleAsync(cluster, "follower", 3, 1);
@@ -50,28 +50,28 @@ public sealed class ReplicationThrottleTests
         await FillAsync(cluster);
         cluster.Controller.Unfence(3);
         cluster.Network.HealAll();
-        await cluster.SyncedAsync(Free);
+        await cluster.WaitUntilInSyncAsync(Unthrottled);
         Assert.True(GetLogEndOffset(cluster, 3, Throttled) < GetLogEndOffset(cluster, 1, Throttled));
 
         await SetThrottleAsync(cluster, "follower", 3, 1_000_000_000);
-        await cluster.SyncedAsync(Throttled);
+        await cluster.WaitUntilInSyncAsync(Throttled);
     }
 
     /// <summary>
     /// An in-sync follower is never throttled, even if the leader changes while the quota is exceeded.
     /// </summary>
     [Fact]
-    public async Task A_new_leader_is_followed_at_once_by_who_is_in_sync()
+    public async Task An_in_sync_follower_is_not_throttled_after_a_leader_change()
     {
         await using var cluster = Start(partitions: 1);
         await SetThrottleAsync(cluster, "follower", 1, 1);
         cluster.Controller.Elect(Throttled, 2);
         await cluster.AppendAsync(Throttled, Batch());
-        await cluster.SyncedAsync(Throttled);
+        await cluster.WaitUntilInSyncAsync(Throttled);
         await cluster.WhenAsync("the quota is exceeded", () => cluster.Nodes[1].Host.FollowerThrottle.Quota.IsExceeded);
         cluster.Controller.Elect(Throttled, 3);
         await cluster.AppendAsync(Throttled, Batch());
-        await cluster.SyncedAsync(Throttled);
+        await cluster.WaitUntilInSyncAsync(Throttled);
     }
 
     /// <summary>
@@ -83,7 +83,7 @@ public sealed class ReplicationThrottleTests
     // Nothing else is fetched from that leader then.
     [InlineData("leader", 1, 1)]
     [InlineData("follower", 3, 1)]
-    public async Task What_is_held_back_comes_as_fast_as_the_limit_allows_while_all_else_is_as_fast_as_ever(
+    public async Task A_throttled_partition_replicates_at_the_limit_without_slowing_others(
         string side, int limited, int partitions)
     {
         var clock = new FakeTimeProvider();
@@ -101,7 +101,7 @@ public sealed class ReplicationThrottleTests
         cluster.StartNode(3);
         if (partitions > 1)
         {
-            await cluster.SyncedAsync(Free);
+            await cluster.WaitUntilInSyncAsync(Unthrottled);
         }
 
         await Wait.UntilAsync(() =>
@@ -112,7 +112,7 @@ public sealed class ReplicationThrottleTests
             clock.Advance(TimeSpan.FromMilliseconds(200));
             return fetched == BatchBytes * GetLogEndOffset(cluster, 1, Throttled);
         });
-        await cluster.SyncedAsync(Throttled);
+        await cluster.WaitUntilInSyncAsync(Throttled);
     }
 
     /// <summary>
@@ -142,7 +142,7 @@ public sealed class ReplicationThrottleTests
             await cluster.AppendAsync(Throttled, Batch());
             if (cluster.Controller.Image.FindTopic(TestCluster.Topic)!.Partitions.Length > 1)
             {
-                await cluster.AppendAsync(Free, Batch());
+                await cluster.AppendAsync(Unthrottled, Batch());
             }
         }
     }

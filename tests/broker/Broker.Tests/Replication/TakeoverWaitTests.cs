@@ -20,7 +20,7 @@ public sealed class TakeoverWaitTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task An_acknowledged_record_survives_on_a_broker_that_starts_for_minutes(bool responds)
+    public async Task An_acknowledged_record_survives_on_a_broker_that_takes_minutes_to_start(bool responds)
     {
         await using var cluster = TestCluster.Start();
         var peer = new StartingBroker(TimeSpan.FromMinutes(1), responds);
@@ -43,7 +43,7 @@ public sealed class TakeoverWaitTests
     }
 
     [Fact]
-    public async Task A_machine_that_is_off_is_not_waited_for()
+    public async Task A_takeover_does_not_wait_for_an_unreachable_broker()
     {
         await using var cluster = TestCluster.Start();
         var peer = new StartingBroker(TimeSpan.FromSeconds(1), responds: false)
@@ -70,7 +70,7 @@ public sealed class TakeoverWaitTests
     }
 
     [Fact]
-    public async Task A_broker_that_never_finishes_its_start_is_left_out()
+    public async Task A_takeover_stops_waiting_for_a_broker_that_never_finishes_starting()
     {
         await using var cluster = TestCluster.Start();
         var peer = new StartingBroker(TimeSpan.FromMinutes(4), responds: true);
@@ -86,7 +86,7 @@ public sealed class TakeoverWaitTests
             "broker 1 has waited for minutes, or leads", () => peer.Requests >= 3 || IsFirstBrokerLeader(cluster));
         cluster.StartNode(2);
         cluster.StartNode(3);
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(1, node.Find(Orders)!.Log.LogEndOffset));
     }
 
@@ -96,7 +96,7 @@ public sealed class TakeoverWaitTests
     private static async Task ElectEmptyAsync(TestCluster cluster, StartingBroker peer)
     {
         await cluster.AppendAsync(Orders, Batches.Plain(1));
-        await cluster.SyncedAsync(Orders);
+        await cluster.WaitUntilInSyncAsync(Orders);
         var folder = cluster.Nodes[1].Find(Orders)!.Log.Folder;
         foreach (var id in TestCluster.Ids)
         {

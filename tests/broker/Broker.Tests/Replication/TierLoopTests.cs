@@ -14,7 +14,7 @@ public sealed class TierLoopTests
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
 
     [Fact]
-    public async Task A_partition_that_fails_is_tried_less_and_less_often_and_holds_up_no_other()
+    public async Task A_failing_partition_backs_off_exponentially_without_blocking_others()
     {
         var folder = Directory.CreateTempSubdirectory("milena-tier-");
         var time = new FakeTimeProvider();
@@ -63,7 +63,7 @@ public sealed class TierLoopTests
     }
 
     [Fact]
-    public async Task A_copy_that_takes_long_holds_up_neither_new_leaders_nor_deletions()
+    public async Task A_slow_copy_blocks_neither_new_leaders_nor_deletions()
     {
         var folder = Directory.CreateTempSubdirectory("milena-tier-");
         await using var cluster = TestCluster.Start(partitions: 2);

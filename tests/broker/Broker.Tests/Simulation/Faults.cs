@@ -64,7 +64,7 @@ internal sealed class Faults
                 CrashOrStart(node);
                 break;
             case 2:
-                CrashOrStart(_cluster.Nodes.FirstOrDefault(simulatedNode => simulatedNode.Leads) ?? node);
+                CrashOrStart(_cluster.Nodes.FirstOrDefault(simulatedNode => simulatedNode.IsLeader) ?? node);
                 break;
             case 3:
                 CutLink(node, _cluster.Nodes[_random.Next(_cluster.Nodes.Count)]);
@@ -81,8 +81,8 @@ internal sealed class Faults
                 _cluster.Trace($"{node} has a disk of {node.DiskMs} ms");
                 break;
             case 8:
-                _cluster.Network.DropShare = _random.NextDouble() * 0.3;
-                _cluster.Network.DoubleShare = _random.NextDouble() * 0.3;
+                _cluster.Network.DropProbability = _random.NextDouble() * 0.3;
+                _cluster.Network.DuplicateProbability = _random.NextDouble() * 0.3;
                 _cluster.Network.MaxDelayMs = 1 + _random.Next(300);
                 _cluster.Trace("the network is lossy and slow");
                 break;
@@ -90,14 +90,14 @@ internal sealed class Faults
                 CrashAll();
                 break;
             case 10:
-                _cluster.Nodes.FirstOrDefault(simulatedNode => simulatedNode.Leads)?.Do(
+                _cluster.Nodes.FirstOrDefault(simulatedNode => simulatedNode.IsLeader)?.Apply(
                     machine => machine.ResignLeadership(_cluster.Clock.NowMs));
                 break;
             case 11 or 12:
                 PickRunningNodes().ForEach(simulatedNode => simulatedNode.WriteSnapshot());
                 break;
             case 13:
-                PickRunningNodes().ForEach(simulatedNode => simulatedNode.Retain());
+                PickRunningNodes().ForEach(simulatedNode => simulatedNode.ApplyRetention());
                 break;
             default:
                 ChangeVoters(node.Id);
@@ -128,7 +128,7 @@ internal sealed class Faults
     {
         node.Damage();
         node.Start();
-        if (_random.Next(2) == 0 && _cluster.Nodes.FirstOrDefault(other => other.Leads) is { } leader)
+        if (_random.Next(2) == 0 && _cluster.Nodes.FirstOrDefault(other => other.IsLeader) is { } leader)
         {
             leader.Crash();
         }
@@ -175,7 +175,7 @@ internal sealed class Faults
 
     private void ChangeVoters(int id)
     {
-        if (_cluster.Nodes.FirstOrDefault(node => node.Leads) is not { } leader)
+        if (_cluster.Nodes.FirstOrDefault(node => node.IsLeader) is not { } leader)
         {
             return;
         }

@@ -48,7 +48,7 @@ internal sealed class OneLeaderPerEpoch : Invariant
     {
         foreach (var node in cluster.Nodes)
         {
-            if (!node.Leads)
+            if (!node.IsLeader)
             {
                 continue;
             }
@@ -110,7 +110,7 @@ internal sealed class CommittedDataSurvives : Invariant
         var committed = cluster.CommittedBatches;
         foreach (var node in cluster.Nodes)
         {
-            if (!node.Leads || node.Machine!.Epoch < cluster.CommittedInEpoch || committed.Count == 0)
+            if (!node.IsLeader || node.Machine!.Epoch < cluster.CommittedInEpoch || committed.Count == 0)
             {
                 continue;
             }
@@ -139,7 +139,7 @@ internal sealed class CommittedIsDurableOnAMajority : Invariant
     public override void Check(SimulatedCluster cluster)
     {
         var committed = cluster.CommittedBatches;
-        if (committed.Count <= _checked || cluster.CommittedBy is not { Leads: true } leader)
+        if (committed.Count <= _checked || cluster.CommittedBy is not { IsLeader: true } leader)
         {
             return;
         }
@@ -240,13 +240,13 @@ internal sealed class ImagesHoldWhatWasDecided : Invariant
             }
 
             var before = _compared.GetValueOrDefault(node.Id);
-            for (var at = before.Images == node.Images ? before.Count : 0; at < node.Image.Count; at++)
+            for (var at = before.Images == node.ImageGeneration ? before.Count : 0; at < node.Image.Count; at++)
             {
                 Require(at < committed.Count && node.Image[at].SameAs(committed[at]),
                     $"{node} was notified of {node.Image[at]}, where {(at < committed.Count ? committed[at] : "nothing")} was decided");
             }
 
-            _compared[node.Id] = (node.Images, node.Image.Count);
+            _compared[node.Id] = (node.ImageGeneration, node.Image.Count);
             var end = node.Image is [.., var last] ? last.EndOffset : 0;
             Require(
                 end == node.Machine!.HighWatermark,

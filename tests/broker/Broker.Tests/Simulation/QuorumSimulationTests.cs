@@ -73,7 +73,7 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
 
             steps += run.Cluster.Steps;
             committed += run.Cluster.CommittedOffset;
-            snapshots += run.Cluster.Nodes.Sum(node => node.SnapshotsTaken);
+            snapshots += run.Cluster.Nodes.Sum(node => node.SnapshotsInstalled);
             elections += run.Cluster.Nodes.Max(node => node.Machine!.Epoch);
         }
 

@@ -9,7 +9,7 @@ namespace Milena.Broker.Tests.Simulation;
 /// </summary>
 internal sealed class SimulatedCluster
 {
-    private const long AdministratorRequests = 1L << 40;
+    private const long AdminRequestIdBase = 1L << 40;
     private const int ClientEveryMs = 40;
 
     private readonly AtMostOneVotePerEpoch _votes = new();
@@ -20,7 +20,7 @@ internal sealed class SimulatedCluster
     private readonly List<(SimulatedNode Node, int Incarnation, int Epoch, Batch Batch)> _appended = [];
     private readonly List<string>? _trace;
     private long _requestsMade;
-    private long _administratorRequests = AdministratorRequests;
+    private long _administratorRequests = AdminRequestIdBase;
     private int _clientSequence;
 
     public SimulatedCluster(int seed, int voters, int observers, List<string>? trace = null)
@@ -123,24 +123,24 @@ internal sealed class SimulatedCluster
         _pending.Add((from.Id, incarnation, send.Token));
         Clock.After(Settings.RequestTimeoutMs, () => CompleteRequest(from, incarnation, send, null));
         var to = Nodes[send.To.Port - 1];
-        Network.Carry(from.Id, to.Id, () =>
+        Network.Send(from.Id, to.Id, () =>
         {
             if (to.Machine is not null)
             {
                 var id = ++_requestsMade;
                 _requests.Add(id, (from, incarnation, send, to.Id));
-                to.Do(machine => machine.Receive(id, send.Request, Clock.NowMs));
+                to.Apply(machine => machine.Receive(id, send.Request, Clock.NowMs));
             }
             else
             {
-                Network.Carry(to.Id, from.Id, () => ReportPeerDown(from, incarnation, send.To));
+                Network.Send(to.Id, from.Id, () => ReportPeerDown(from, incarnation, send.To));
             }
         });
     }
 
     public void Respond(SimulatedNode by, long requestId, IResponseMessage response)
     {
-        if (requestId > AdministratorRequests)
+        if (requestId > AdminRequestIdBase)
         {
             Trace(
                 $"{by} answers the administrator: {(response as AddRaftVoterResponse)?.ErrorCode ?? (response as RemoveRaftVoterResponse)?.ErrorCode}");
@@ -155,7 +155,7 @@ internal sealed class SimulatedCluster
                 _votes.RecordVote(by.Identity.Key, vote);
             }
 
-            Network.Carry(
+            Network.Send(
                 by.Id,
                 request.From.Id,
                 () => CompleteRequest(request.From, request.Incarnation, request.Sent, response));
@@ -181,7 +181,7 @@ internal sealed class SimulatedCluster
         foreach (var append in completedAppends)
         {
             _appended.Remove(append);
-            if (node.Leads && machine.Epoch == append.Epoch)
+            if (node.IsLeader && machine.Epoch == append.Epoch)
             {
                 Acknowledged.Add(append.Batch);
             }
@@ -208,7 +208,7 @@ internal sealed class SimulatedCluster
     {
         Trace(
             $"{at} is asked: {request.GetType().Name} {(request as AddRaftVoterRequest)?.VoterId ?? (request as RemoveRaftVoterRequest)?.VoterId}");
-        at.Do(machine => machine.Receive(++_administratorRequests, request, Clock.NowMs));
+        at.Apply(machine => machine.Receive(++_administratorRequests, request, Clock.NowMs));
     }
 
     /// <summary>Reports a refused connection. The report may reach the sender after the peer has restarted.</summary>
@@ -216,7 +216,7 @@ internal sealed class SimulatedCluster
     {
         if (from.Incarnation == incarnation && from.Machine is not null)
         {
-            from.Do(machine => machine.OnPeerDown(peer, Clock.NowMs));
+            from.Apply(machine => machine.OnPeerDown(peer, Clock.NowMs));
         }
     }
 
@@ -228,14 +228,14 @@ internal sealed class SimulatedCluster
             && from.Incarnation == incarnation
             && from.Machine is not null)
         {
-            from.Do(machine => machine.OnResponse(send, response, Clock.NowMs));
+            from.Apply(machine => machine.OnResponse(send, response, Clock.NowMs));
         }
     }
 
     private void AppendAsClient()
     {
         Clock.After(1 + Random.Next(2 * ClientEveryMs), AppendAsClient);
-        var leaders = Nodes.Where(node => node.Leads).ToList();
+        var leaders = Nodes.Where(node => node.IsLeader).ToList();
         if (leaders.Count == 0)
         {
             return;
@@ -250,7 +250,7 @@ internal sealed class SimulatedCluster
 
         var bytes = builder.Build();
         var epoch = leader.Machine!.Epoch;
-        leader.Do(machine =>
+        leader.Apply(machine =>
         {
             if (machine.Append(epoch, bytes, Clock.NowMs) is not null)
             {

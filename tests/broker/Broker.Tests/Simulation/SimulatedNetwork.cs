@@ -5,9 +5,9 @@ internal sealed class SimulatedNetwork(SimulatedClock clock, Random random)
 {
     private readonly HashSet<(int From, int To)> _cut = [];
 
-    public double DropShare { get; set; }
+    public double DropProbability { get; set; }
 
-    public double DoubleShare { get; set; }
+    public double DuplicateProbability { get; set; }
 
     public int MaxDelayMs { get; set; } = 3;
 
@@ -16,19 +16,19 @@ internal sealed class SimulatedNetwork(SimulatedClock clock, Random random)
     public void Heal()
     {
         _cut.Clear();
-        DropShare = 0;
-        DoubleShare = 0;
+        DropProbability = 0;
+        DuplicateProbability = 0;
         MaxDelayMs = 3;
     }
 
-    public void Carry(int from, int to, Action deliver)
+    public void Send(int from, int to, Action deliver)
     {
-        var copies = random.NextDouble() < DoubleShare ? 2 : 1;
+        var copies = random.NextDouble() < DuplicateProbability ? 2 : 1;
         for (var i = 0; i < copies; i++)
         {
             // Every copy takes its own time, so that a later message may overtake an earlier one.
             var delay = 1 + random.Next(MaxDelayMs);
-            if (random.NextDouble() >= DropShare)
+            if (random.NextDouble() >= DropProbability)
             {
                 clock.After(delay, () =>
                 {

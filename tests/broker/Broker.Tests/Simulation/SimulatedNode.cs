@@ -15,7 +15,7 @@ internal sealed class SimulatedNode
     private bool _isSyncing;
     private bool _isWritingElection;
     private (long Version, ElectionState State)? _electionToWrite;
-    private (SnapshotId Id, List<byte> Bytes)? _part;
+    private (SnapshotId Id, List<byte> Bytes)? _partialSnapshot;
 
     public SimulatedNode(SimulatedCluster cluster, int id, VoterSet configured)
     {
@@ -39,17 +39,17 @@ internal sealed class SimulatedNode
     public List<Batch> Image { get; private set; } = [];
 
     /// <summary>Counts how often the image was replaced.</summary>
-    public int Images { get; private set; }
+    public int ImageGeneration { get; private set; }
 
     /// <summary>The number of times that a snapshot from the leader replaced the log.</summary>
-    public int SnapshotsTaken { get; private set; }
+    public int SnapshotsInstalled { get; private set; }
 
     /// <summary>The longest that a sync takes.</summary>
     public int DiskMs { get; set; } = 3;
 
     public bool WasDamaged { get; private set; }
 
-    public bool Leads => Machine?.Role == QuorumRole.Leader;
+    public bool IsLeader => Machine?.Role == QuorumRole.Leader;
 
     public static QuorumIdentity IdentityOf(int id) =>
         new("simulated", new ReplicaKey(id, new Guid(id, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0)),
@@ -63,7 +63,7 @@ internal sealed class SimulatedNode
         _isSyncing = false;
         _isWritingElection = false;
         _electionToWrite = null;
-        _part = null;
+        _partialSnapshot = null;
         _nextTickMs = long.MaxValue;
         Disk.Restore();
         var outline = BuildLogOutline();
@@ -74,7 +74,7 @@ internal sealed class SimulatedNode
             Identity, _cluster.Settings, outline, Disk.DurableElection, _cluster.Bootstrap,
             new Random(_cluster.Random.Next()), _cluster.Clock.NowMs);
         _cluster.Trace($"{this} starts, epoch {Machine.Epoch}, end {outline.EndOffset}, voters {outline.Voters}");
-        Do(machine => machine.Tick(_cluster.Clock.NowMs));
+        Apply(machine => machine.Tick(_cluster.Clock.NowMs));
     }
 
     public void Crash()
@@ -108,13 +108,13 @@ internal sealed class SimulatedNode
             {
                 _cluster.Trace($"{this} wrote a snapshot up to {snapshot.Id.EndOffset}");
                 Disk.Freeze(snapshot);
-                Do(machine => machine.SnapshotWritten(snapshot.Id));
+                Apply(machine => machine.SnapshotWritten(snapshot.Id));
             });
         }
     }
 
     /// <summary>Releases the log below one of the snapshots.</summary>
-    public void Retain()
+    public void ApplyRetention()
     {
         var candidates = Disk.Snapshots.Where(snapshot => snapshot.Id.EndOffset > Disk.StartOffset).ToList();
         if (candidates.Count > 0)
@@ -122,12 +122,12 @@ internal sealed class SimulatedNode
             var first = candidates[_cluster.Random.Next(candidates.Count)];
             _cluster.Trace($"{this} lets go of what is below {first.Id.EndOffset}");
             Disk.CutBelow(first);
-            Do(machine => machine.LogCut(first.Id));
+            Apply(machine => machine.LogCut(first.Id));
         }
     }
 
     /// <summary>Applies an input to the state machine, and performs its outputs.</summary>
-    public void Do(Action<QuorumMachine> input)
+    public void Apply(Action<QuorumMachine> input)
     {
         input(Machine!);
         foreach (var output in Machine!.Drain())
@@ -146,7 +146,7 @@ internal sealed class SimulatedNode
                 if (_nextTickMs <= _cluster.Clock.NowMs)
                 {
                     _nextTickMs = long.MaxValue;
-                    Do(machine => machine.Tick(_cluster.Clock.NowMs));
+                    Apply(machine => machine.Tick(_cluster.Clock.NowMs));
                 }
             });
         }
@@ -180,20 +180,20 @@ internal sealed class SimulatedNode
                 break;
             case QuorumOutput.BeginSnapshot begin:
                 _cluster.Trace($"{this} fetches the snapshot up to {begin.Snapshot.EndOffset}");
-                _part = (begin.Snapshot, []);
+                _partialSnapshot = (begin.Snapshot, []);
                 break;
             case QuorumOutput.AppendSnapshotPiece append:
-                _part!.Value.Bytes.AddRange(append.Piece.Span);
+                _partialSnapshot!.Value.Bytes.AddRange(append.Piece.Span);
                 break;
             case QuorumOutput.DropSnapshot:
-                _part = null;
+                _partialSnapshot = null;
                 break;
             case QuorumOutput.FreezeSnapshot:
                 FreezeFetchedSnapshot();
                 break;
             case QuorumOutput.ReplaceLog replace:
                 _cluster.Trace($"{this} goes on from the snapshot up to {replace.Snapshot.EndOffset}");
-                SnapshotsTaken++;
+                SnapshotsInstalled++;
                 Disk.ResetTo(Disk.Find(replace.Snapshot)!);
                 ReplaceImage(Disk.NewestSnapshot);
                 break;
@@ -247,14 +247,14 @@ internal sealed class SimulatedNode
     private void ReplaceImage(SimulatedSnapshot? snapshot)
     {
         Image = [.. snapshot?.Batches ?? []];
-        Images++;
+        ImageGeneration++;
     }
 
     /// <summary>Persists the snapshot and notifies the machine later, so that a crash can occur in between.</summary>
     private void FreezeFetchedSnapshot()
     {
-        var (id, bytes) = _part!.Value;
-        _part = null;
+        var (id, bytes) = _partialSnapshot!.Value;
+        _partialSnapshot = null;
         Schedule(_cluster.Random.Next(DiskMs + 1), () =>
         {
             if (SimulatedSnapshot.TryParse(id, [.. bytes]) is not { } snapshot)
@@ -266,7 +266,7 @@ internal sealed class SimulatedNode
             Disk.Freeze(snapshot);
             Schedule(
                 _cluster.Random.Next(DiskMs + 1),
-                () => Do(machine => machine.SnapshotFrozen(id, snapshot.Voters, _cluster.Clock.NowMs)));
+                () => Apply(machine => machine.SnapshotFrozen(id, snapshot.Voters, _cluster.Clock.NowMs)));
         });
     }
 
@@ -289,7 +289,7 @@ internal sealed class SimulatedNode
             _isSyncing = false;
             Disk.Synced(diskGeneration, count);
             Disk.Extent = extent;
-            Do(machine => machine.Flushed(generation, end, _cluster.Clock.NowMs));
+            Apply(machine => machine.Flushed(generation, end, _cluster.Clock.NowMs));
         });
     }
 
@@ -307,7 +307,7 @@ internal sealed class SimulatedNode
         {
             _isWritingElection = false;
             Disk.ElectionWritten(write.State);
-            Do(machine => machine.ElectionStateWritten(write.Version, _cluster.Clock.NowMs));
+            Apply(machine => machine.ElectionStateWritten(write.Version, _cluster.Clock.NowMs));
         });
     }
 

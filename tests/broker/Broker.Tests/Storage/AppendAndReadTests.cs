@@ -7,7 +7,7 @@ namespace Milena.Broker.Tests.Storage;
 public sealed class AppendAndReadTests
 {
     [Fact]
-    public void A_batch_reads_back_with_its_offset_and_epoch_and_otherwise_as_it_was_sent()
+    public void Append_changes_only_the_offset_and_epoch_of_a_batch()
     {
         var fixture = new LogFixture();
         fixture.Append(Batches.Plain(3));
@@ -50,7 +50,7 @@ public sealed class AppendAndReadTests
     }
 
     [Fact]
-    public void Nothing_from_the_maximum_offset_on_is_returned()
+    public void Reads_stop_before_the_maximum_offset()
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 400, IndexIntervalBytes = 100 });
         for (var i = 0; i < 50; i++)
@@ -82,7 +82,7 @@ public sealed class AppendAndReadTests
     }
 
     [Fact]
-    public void A_full_segment_rolls_and_reading_goes_on_over_the_boundary()
+    public void A_full_segment_rolls_and_reads_cross_segment_boundaries()
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 500, IndexIntervalBytes = 50 });
         var sent = new List<byte>();
@@ -105,7 +105,7 @@ public sealed class AppendAndReadTests
     }
 
     [Fact]
-    public void A_batch_larger_than_a_segment_is_refused_and_bytes_that_are_no_batch_too()
+    public void Oversized_and_malformed_batches_are_rejected()
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 100 });
         Assert.Equal(ErrorCode.RecordListTooLarge, fixture.Append(Batches.Plain(10)).Error);
@@ -115,7 +115,7 @@ public sealed class AppendAndReadTests
     }
 
     [Fact]
-    public void A_segment_rolls_when_its_time_is_over()
+    public void A_segment_rolls_after_segment_ms()
     {
         var fixture = new LogFixture(new LogSettings { SegmentMs = 1000 });
         fixture.Append(Batches.Plain(timestampMs: 5000));
@@ -145,7 +145,7 @@ public sealed class AppendAndReadTests
     }
 
     [Fact]
-    public void A_follower_stores_the_leaders_bytes_and_leaves_a_cut_batch_out()
+    public void A_follower_stores_the_leaders_bytes_and_skips_a_partial_batch()
     {
         var leader = new LogFixture(new LogSettings { SegmentBytes = 700 });
         for (var i = 0; i < 30; i++)

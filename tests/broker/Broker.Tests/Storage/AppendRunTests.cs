@@ -10,7 +10,7 @@ public sealed class AppendRunTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Runs_give_the_results_and_the_log_of_single_appends(int seed)
+    public void Append_runs_are_equivalent_to_single_appends(int seed)
     {
         var random = new Random(seed);
         var settings = new LogSettings { SegmentBytes = random.Next(10_000, 300_000) };

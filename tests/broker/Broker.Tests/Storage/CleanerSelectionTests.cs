@@ -34,7 +34,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => _failed.Add(logDirectory);
 
     [Fact]
-    public void The_log_with_the_largest_part_of_new_records_comes_first()
+    public void The_log_with_the_highest_dirty_ratio_is_cleaned_first()
     {
         var dirtier = OpenLog("much");
         var lessDirty = OpenLog("little");
@@ -65,14 +65,14 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void Logs_that_only_expire_are_left_alone()
+    public void Logs_without_the_compact_policy_are_not_cleaned()
     {
         Write(OpenLog("orders", new LogSettings()), 100);
         Assert.False(_cleaner.CleanNext());
     }
 
     [Fact]
-    public void The_next_start_goes_on_where_compaction_was()
+    public void The_cleaned_offset_survives_a_restart()
     {
         Write(OpenLog("orders"), 100);
         Assert.True(_cleaner.CleanNext());
@@ -85,7 +85,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void A_log_made_again_under_a_name_is_compacted_from_its_start()
+    public void A_recreated_log_is_compacted_from_its_start()
     {
         Write(OpenLog("orders"), 100);
         Assert.True(_cleaner.CleanNext());
@@ -100,7 +100,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void What_takes_the_place_of_damaged_records_is_compacted_though_they_were()
+    public void Truncating_corrupt_records_resets_the_cleaned_offset()
     {
         var log = OpenLog("orders");
         Write(log, 100);
@@ -119,7 +119,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void A_deleted_key_stays_deleted_in_a_directory_to_which_its_log_moves_slowly()
+    public void A_tombstone_is_kept_while_the_log_moves_to_another_directory()
     {
         var log = OpenLog("orders", Compacted with { DeleteRetentionMs = 1000, MinCleanableDirtyRatio = 0 });
         Append(log, "deleted", "value");
@@ -128,7 +128,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
             new LogCleaner(() => [_directory, target], () => new CleanerSettings(), _time, NullLogger.Instance);
         var copy = target.OpenFuture(log.TopicPartition, Guid.NewGuid(), Compacted);
         var copying = new LogCopy(log, copy);
-        Assert.True(copying.Step(maxBytes: 1));
+        Assert.True(copying.CopyNextBatches(maxBytes: 1));
         Append(log, "deleted", null);
         for (var pass = 0; pass < 3; pass++)
         {
@@ -151,7 +151,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public async Task Its_thread_deletes_the_old_files_when_their_delay_is_over()
+    public async Task The_cleaner_thread_deletes_old_files_after_the_delete_delay()
     {
         var log = OpenLog("orders", Compacted with { FileDeleteDelayMs = 0 });
         var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -173,7 +173,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void Damaged_records_end_the_compaction_of_their_log_and_of_no_other()
+    public void Corrupt_records_stop_compaction_only_for_their_log()
     {
         var damaged = OpenLog("damaged");
         var healthy = OpenLog("whole");
@@ -188,7 +188,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void Records_that_are_cut_off_during_a_pass_are_not_taken_for_damaged()
+    public void Truncation_during_a_pass_is_not_treated_as_corruption()
     {
         var log = OpenLog("orders");
         Write(log, 100);
@@ -249,7 +249,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void A_full_disk_puts_compaction_off_and_takes_no_log_offline()
+    public void A_full_disk_postpones_compaction_without_taking_the_log_offline()
     {
         var log = OpenLog("orders");
         Write(log, 100);
@@ -275,23 +275,23 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_higher_rate_ends_the_wait_that_a_lower_one_began()
+    public async Task Raising_the_throttle_rate_shortens_the_pending_wait()
     {
         var rate = 1.0;
         var throttle = new CleanerThrottle(_time, () => rate, CancellationToken.None);
-        throttle.Take(1_000_000);
+        throttle.WaitForQuota(1_000_000);
         rate = 1_000_000;
         _time.AdvanceMs(1000);
-        await Task.Run(() => throttle.Take(1)).InTime();
+        await Task.Run(() => throttle.WaitForQuota(1)).InTime();
     }
 
     [Fact]
-    public async Task A_rate_holds_for_what_is_read_and_written()
+    public async Task The_throttle_enforces_its_rate_and_can_be_cancelled()
     {
         using var stopping = new CancellationTokenSource();
         var throttle = new CleanerThrottle(_time, () => 1000, stopping.Token);
-        throttle.Take(500);
-        var second = Task.Run(() => throttle.Take(1));
+        throttle.WaitForQuota(500);
+        var second = Task.Run(() => throttle.WaitForQuota(1));
         await Wait.UntilAsync(() =>
         {
             _time.AdvanceMs(100);
@@ -300,9 +300,9 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         Assert.InRange(_time.NowMs - TestClock.StartMs, 500, long.MaxValue);
         // Advance past the delay for the second call's byte.
         _time.AdvanceMs(1);
-        var third = Task.Run(() => throttle.Take(1_000_000_000));
+        var third = Task.Run(() => throttle.WaitForQuota(1_000_000_000));
         await third.InTime();
-        var last = Task.Run(() => throttle.Take(1));
+        var last = Task.Run(() => throttle.WaitForQuota(1));
         await stopping.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => last);
     }

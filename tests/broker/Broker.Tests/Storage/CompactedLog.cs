@@ -135,7 +135,7 @@ internal sealed class CompactedLog
     /// Asserts that each record matches the one written at its offset, that none is duplicated, and that replaying
     /// the log produces the same state as replaying the full history.
     /// </summary>
-    public void AssertHoldsWhatWasWritten()
+    public void AssertMatchesHistory()
     {
         var records = Read(committedOnly: true);
         var written = History.ToDictionary(record => record.Offset);

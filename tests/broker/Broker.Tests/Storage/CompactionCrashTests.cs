@@ -16,10 +16,10 @@ public sealed class CompactionCrashTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Readers_find_the_state_that_was_written_wherever_a_pass_is_cut_off(int seed)
+    public void A_power_loss_at_any_step_of_a_pass_preserves_the_state(int seed)
     {
         var crashes = 0;
-        for (var cutAt = 1; new Run(seed).EndsAt(cutAt); cutAt++)
+        for (var cutAt = 1; new Run(seed).TryInterruptAt(cutAt); cutAt++)
         {
             crashes++;
         }
@@ -31,10 +31,10 @@ public sealed class CompactionCrashTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void Readers_find_the_state_that_was_written_whichever_single_operation_of_a_pass_fails(int seed)
+    public void A_single_failed_operation_in_a_pass_preserves_the_state(int seed)
     {
         var failures = 0;
-        for (var failAt = 1; new Run(seed).EndsAt(failAt, failsOnce: true); failAt++)
+        for (var failAt = 1; new Run(seed).TryInterruptAt(failAt, failsOnce: true); failAt++)
         {
             failures++;
         }
@@ -65,13 +65,13 @@ public sealed class CompactionCrashTests
         }
 
         /// <returns>False if the last pass completed in fewer disk operations than the given number.</returns>
-        public bool EndsAt(int operations, bool failsOnce = false)
+        public bool TryInterruptAt(int operations, bool failsOnce = false)
         {
             for (var round = _random.Next(1, 4); round > 0; round--)
             {
                 Write();
                 Clean();
-                _log.AssertHoldsWhatWasWritten();
+                _log.AssertMatchesHistory();
             }
             Write();
             _log.Log.Flush();
@@ -94,10 +94,10 @@ public sealed class CompactionCrashTests
             var isCutOff = !TryClean();
             _log.Fixture.Disk.Fault = null;
             Crash();
-            _log.AssertHoldsWhatWasWritten();
+            _log.AssertMatchesHistory();
             Write();
             Clean();
-            _log.AssertHoldsWhatWasWritten();
+            _log.AssertMatchesHistory();
             return isCutOff;
         }
 

@@ -43,7 +43,7 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Set", "Full")]
-    public void What_is_left_after_a_power_cut_is_the_state_at_the_end_of_the_log(int seed)
+    public void The_state_after_a_power_cut_matches_the_history_up_to_the_log_end(int seed)
     {
         var random = new Random(seed);
         var history = new List<Written>();
@@ -86,7 +86,7 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_segment_that_lost_its_end_takes_the_later_ones_with_it_also_in_a_new_directory()
+    public void Segments_after_a_truncated_one_are_discarded_even_in_a_new_directory()
     {
         var ends = WriteSegmentsAndCutTheFirst();
         using var directory = Load();

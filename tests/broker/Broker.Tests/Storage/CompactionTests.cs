@@ -6,7 +6,7 @@ namespace Milena.Broker.Tests.Storage;
 
 public sealed class CompactionTests
 {
-    private const long Hour = 3_600_000;
+    private const long HourMs = 3_600_000;
 
     [Fact]
     public void The_newest_record_of_each_key_stays_at_its_offset()
@@ -24,7 +24,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void What_is_not_committed_or_still_written_to_stays_as_it_is()
+    public void Uncommitted_records_and_the_active_segment_are_not_compacted()
     {
         var log = new CompactedLog();
         log.Put("a", "1");
@@ -41,24 +41,24 @@ public sealed class CompactionTests
     [Fact]
     public void A_tombstone_stays_for_its_retention_once_compaction_has_seen_it()
     {
-        var log = new CompactedLog(new LogSettings { DeleteRetentionMs = Hour });
+        var log = new CompactedLog(new LogSettings { DeleteRetentionMs = HourMs });
         log.Put("a", "1");
         log.Log.Roll();
         log.Put([("b", "1"), ("a", null), ("b", "2")]);
         log.Log.Roll();
         log.Clean();
         Assert.Equal([("a", null), ("b", "2")], log.Read().Select(record => (record.Key, record.Value)));
-        log.Fixture.Time.AdvanceMs(Hour - 1);
+        log.Fixture.Time.AdvanceMs(HourMs - 1);
         CleanAgain(log);
         Assert.Contains(log.Read(), record => record.Key == "a");
         log.Fixture.Time.AdvanceMs(1);
         CleanAgain(log);
         Assert.DoesNotContain(log.Read(), record => record.Key == "a");
-        log.AssertHoldsWhatWasWritten();
+        log.AssertMatchesHistory();
     }
 
     [Fact]
-    public void Old_segments_stay_where_their_delay_is_the_longest_there_is()
+    public void Old_segments_are_kept_with_the_maximum_file_delete_delay()
     {
         var log = new CompactedLog(new LogSettings { FileDeleteDelayMs = long.MaxValue });
         log.Put("a", "1");
@@ -70,7 +70,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void Closing_a_log_deletes_its_old_segments_though_no_background_work_runs_any_more()
+    public void Close_deletes_old_segments_after_background_work_has_stopped()
     {
         var log = new CompactedLog(new LogSettings { FileDeleteDelayMs = long.MaxValue });
         var fixture = log.Fixture;
@@ -94,7 +94,7 @@ public sealed class CompactionTests
     {
         var log = new CompactedLog();
         log.Put("a", "1");
-        log.Fixture.Time.AdvanceMs(Hour);
+        log.Fixture.Time.AdvanceMs(HourMs);
         var now = log.Fixture.Environment.NowMs;
         log.Put([("a", null), ("b", "1")], CompressionCodec.Gzip);
         log.Log.Roll();
@@ -105,7 +105,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void The_latest_timestamp_is_looked_for_where_there_are_records()
+    public void The_max_timestamp_lookup_skips_empty_batches()
     {
         var log = new CompactedLog();
         var fixture = log.Fixture;
@@ -123,23 +123,23 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void A_time_is_looked_for_where_there_are_records_also_among_times_of_appends()
+    public void A_LogAppendTime_lookup_skips_empty_batches()
     {
         var log = new CompactedLog(new LogSettings { MessageTimestampType = TimestampType.LogAppendTime });
         var before = log.Fixture.Environment.NowMs;
         log.Put("a", "1");
         log.Log.Roll();
-        log.Fixture.Time.AdvanceMs(Hour);
+        log.Fixture.Time.AdvanceMs(HourMs);
         log.Put("a", "2");
         log.Log.Roll();
         log.Clean();
         // The last batch of a segment stays, so that the next one begins where this one ends.
         Assert.Equal([0, 1], LogFixture.Headers(LogFixture.ReadAll(log.Log)).Select(header => header.RecordCount));
-        Assert.Equal(new TimestampOffset(before + Hour, 1, 0), log.Log.FindByTimestamp(before, long.MaxValue));
+        Assert.Equal(new TimestampOffset(before + HourMs, 1, 0), log.Log.FindByTimestamp(before, long.MaxValue));
     }
 
     [Fact]
-    public void An_aborted_write_outdates_nothing_and_goes()
+    public void An_aborted_record_is_removed_without_superseding_earlier_values()
     {
         var log = new CompactedLog();
         log.Put("a", "1");
@@ -148,7 +148,7 @@ public sealed class CompactionTests
         log.Log.Roll();
         log.Clean();
         Assert.Equal([("a", "1"), ("b", "1")], log.Read().Select(record => (record.Key, record.Value)));
-        log.AssertHoldsWhatWasWritten();
+        log.AssertMatchesHistory();
     }
 
     [Fact]
@@ -168,9 +168,9 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void The_marker_of_a_transaction_goes_when_its_records_are_gone_and_its_horizon_is_over()
+    public void The_marker_of_an_emptied_transaction_is_removed_after_its_delete_horizon()
     {
-        var log = new CompactedLog(new LogSettings { DeleteRetentionMs = Hour });
+        var log = new CompactedLog(new LogSettings { DeleteRetentionMs = HourMs });
         log.Transact(7, commit: true, ("a", "1"));
         log.Transact(7, commit: true, ("b", "1"));
         log.Put("a", "2");
@@ -179,13 +179,13 @@ public sealed class CompactionTests
         Assert.Equal(2, CountMarkers(log));
         CleanAgain(log);
         Assert.Equal(2, CountMarkers(log));
-        log.Fixture.Time.AdvanceMs(Hour);
+        log.Fixture.Time.AdvanceMs(HourMs);
         CleanAgain(log);
         Assert.Equal(1, CountMarkers(log));
     }
 
     [Fact]
-    public void A_producer_that_may_still_write_is_known_after_a_crash_though_its_records_are_gone()
+    public void An_active_producer_is_recovered_after_its_records_are_compacted_away()
     {
         var log = new CompactedLog();
         var batch = Batches.Idempotent(7, 3, sequence: 0, records: 4);
@@ -212,7 +212,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void Small_segments_are_joined_and_none_gets_larger_than_its_limit()
+    public void Small_segments_are_merged_up_to_the_segment_size()
     {
         var log = new CompactedLog(new LogSettings { SegmentBytes = 1000 });
         for (var i = 0; i < 100; i++)
@@ -234,7 +234,7 @@ public sealed class CompactionTests
             .Where(file => file.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
             .Select(log.Fixture.Disk.FileLength);
         Assert.All(sizes, size => Assert.InRange(size, 0, 1000));
-        log.AssertHoldsWhatWasWritten();
+        log.AssertMatchesHistory();
     }
 
     [Fact]
@@ -253,7 +253,7 @@ public sealed class CompactionTests
         while (log.Clean() is { } report)
         {
             passes++;
-            log.AssertHoldsWhatWasWritten();
+            log.AssertMatchesHistory();
             Assert.Equal(report.IsWhole, log.Log.Compaction.FindCleanable() is null);
         }
         Assert.InRange(passes, 5, 30);
@@ -261,21 +261,21 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void Records_below_their_smallest_age_wait_and_those_above_the_largest_do_not()
+    public void Compaction_respects_the_min_and_max_compaction_lag()
     {
-        var log = new CompactedLog(new LogSettings { MinCompactionLagMs = Hour, MaxCompactionLagMs = 3 * Hour });
+        var log = new CompactedLog(new LogSettings { MinCompactionLagMs = HourMs, MaxCompactionLagMs = 3 * HourMs });
         log.Put("a", "1");
         log.Log.Roll();
         log.Log.OnHighWatermark(1);
         Assert.Null(log.Log.Compaction.FindCleanable());
-        log.Fixture.Time.AdvanceMs(2 * Hour);
+        log.Fixture.Time.AdvanceMs(2 * HourMs);
         Assert.False(log.Log.Compaction.FindCleanable()!.Value.IsOverdue);
-        log.Fixture.Time.AdvanceMs((2 * Hour) + 1);
+        log.Fixture.Time.AdvanceMs((2 * HourMs) + 1);
         Assert.True(log.Log.Compaction.FindCleanable()!.Value.IsOverdue);
     }
 
     [Fact]
-    public void A_truncation_has_what_lies_behind_it_compacted_again()
+    public void Truncation_lowers_the_cleaned_offset()
     {
         var log = new CompactedLog();
         for (var i = 0; i < 4; i++)
@@ -290,7 +290,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void A_log_that_is_cut_between_the_choice_and_the_pass_stays_as_it_is()
+    public void Truncation_after_selection_aborts_the_pass()
     {
         var log = new CompactedLog();
         log.Put("a", "committed");
@@ -307,7 +307,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void A_log_that_changes_under_a_pass_stays_as_it_is()
+    public void Truncation_during_a_pass_aborts_it()
     {
         var log = new CompactedLog();
         log.Put("a", "1");
@@ -379,7 +379,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void A_disk_that_has_space_for_one_segment_is_enough_for_many()
+    public void Compacting_many_segments_needs_free_space_for_only_one()
     {
         var log = new CompactedLog(new LogSettings { SegmentBytes = 1000 });
         for (var i = 0; i < 300; i++)
@@ -391,11 +391,11 @@ public sealed class CompactionTests
         Assert.InRange(log.Log.SegmentCount, 20, 100);
         log.Fixture.Disk.CapacityBytes = log.Fixture.Disk.UsedBytes + 6000;
         Assert.Equal(300, log.Clean()!.Value.Until);
-        log.AssertHoldsWhatWasWritten();
+        log.AssertMatchesHistory();
     }
 
     [Fact]
-    public void A_reader_goes_on_in_the_old_segment_that_it_holds()
+    public void An_open_slice_stays_readable_after_its_segment_is_replaced()
     {
         var log = new CompactedLog(new LogSettings { FileDeleteDelayMs = 0 });
         log.Put([("a", "1"), ("a", "2")]);

@@ -17,10 +17,10 @@ public sealed class CrashRecoveryTests
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Set", "Full")]
-    public void The_log_is_a_prefix_of_what_was_appended_and_what_was_synced_survives(int seed) => new Run(seed).Go();
+    public void The_log_is_a_prefix_of_what_was_appended_and_what_was_synced_survives(int seed) => new Run(seed).Execute();
 
     [Fact]
-    public void What_a_crash_brings_back_has_the_epochs_of_its_batches_whatever_was_noted_of_those_that_replaced_it()
+    public void Recovery_rebuilds_leader_epochs_from_batches_if_the_checkpoint_disagrees()
     {
         var fixture = new LogFixture();
         fixture.Append(Batches.Plain(5), leaderEpoch: 1);
@@ -53,7 +53,7 @@ public sealed class CrashRecoveryTests
     }
 
     [Fact]
-    public void A_segment_of_an_earlier_epoch_than_the_one_before_it_is_what_a_truncation_took_away()
+    public void Recovery_discards_a_segment_with_a_lower_epoch_than_its_predecessor()
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 150 });
         fixture.Append(Batches.Plain(2), leaderEpoch: 2);
@@ -71,7 +71,7 @@ public sealed class CrashRecoveryTests
     }
 
     [Fact]
-    public void No_part_of_a_checkpoint_passes_for_all_of_it()
+    public void A_truncated_checkpoint_is_rejected()
     {
         var disk = new FaultyDisk();
         var path = Path.GetFullPath("/data/epochs");
@@ -94,7 +94,7 @@ public sealed class CrashRecoveryTests
         private readonly List<byte[]> _model = [];
 
         // Batches removed by an unsynced truncation, which may reappear after a crash. See the Log class.
-        private readonly HashSet<string> _ghosts = [];
+        private readonly HashSet<string> _truncatedBatches = [];
         private readonly Dictionary<long, int> _sequences = [];
         private int _firstProducer;
         private long _checkpoint;
@@ -117,7 +117,7 @@ public sealed class CrashRecoveryTests
 
         private Log Log => _fixture.Log;
 
-        public void Go()
+        public void Execute()
         {
             for (var step = 0; step < Steps; step++)
             {
@@ -152,7 +152,7 @@ public sealed class CrashRecoveryTests
                     _fixture.Reopen();
                     Assert.True(Log.Recovery.IsClean, Log.Recovery.ToString());
                     _checkpoint = Log.RecoveryPoint;
-                    _ghosts.Clear();
+                    _truncatedBatches.Clear();
                     break;
                 case 17:
                     _fixture.Time.AdvanceMs(60_001);
@@ -186,7 +186,7 @@ public sealed class CrashRecoveryTests
         private void Flush()
         {
             Assert.Equal(Log.LogEndOffset, Log.Flush());
-            _ghosts.Clear();
+            _truncatedBatches.Clear();
             if (_random.Next(2) == 0)
             {
                 _checkpoint = Log.RecoveryPoint;
@@ -209,7 +209,7 @@ public sealed class CrashRecoveryTests
 
             foreach (var batch in _model[keep..])
             {
-                _ghosts.Add(Convert.ToHexString(batch));
+                _truncatedBatches.Add(Convert.ToHexString(batch));
             }
 
             _model.RemoveRange(keep, _model.Count - keep);
@@ -252,7 +252,7 @@ public sealed class CrashRecoveryTests
             AdoptRecoveredLog(log);
             // Below the log start, the model cannot tell reappeared batches from their replacements, so switch to
             // new producer IDs.
-            if (_ghosts.Count > 0)
+            if (_truncatedBatches.Count > 0)
             {
                 _firstProducer += Producers;
             }
@@ -264,7 +264,7 @@ public sealed class CrashRecoveryTests
         private void AdoptRecoveredLog(Log log)
         {
             var survived = LogFixture.ReadAll(log, maxBytes: 1 << 20);
-            var allowed = _model.Select(batch => Convert.ToHexString(batch)).Concat(_ghosts).ToHashSet();
+            var allowed = _model.Select(batch => Convert.ToHexString(batch)).Concat(_truncatedBatches).ToHashSet();
             var next = _model.FindIndex(batch => ReadHeader(batch).LastOffset >= log.LogStartOffset);
             var kept = next < 0 ? [.. _model] : _model[..next];
             var end = 0L;

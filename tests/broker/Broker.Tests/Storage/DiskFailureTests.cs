@@ -7,7 +7,7 @@ namespace Milena.Broker.Tests.Storage;
 public sealed class DiskFailureTests
 {
     [Fact]
-    public void A_full_disk_is_no_failed_one_and_leaves_the_log_as_it_was_before_the_append()
+    public void A_full_disk_rolls_back_the_append_and_is_not_reported_as_failed()
     {
         var fixture = new LogFixture();
         for (var i = 0; i < 5; i++)
@@ -31,7 +31,7 @@ public sealed class DiskFailureTests
     }
 
     [Fact]
-    public void A_torn_write_that_cannot_be_taken_back_is_cut_at_the_next_start()
+    public void A_torn_write_that_cannot_be_rolled_back_is_truncated_on_restart()
     {
         var fixture = new LogFixture();
         for (var i = 0; i < 5; i++)
@@ -90,7 +90,7 @@ public sealed class DiskFailureTests
     [InlineData(DiskOperation.Sync)]
     [InlineData(DiskOperation.Read)]
     [InlineData(DiskOperation.SetLength)]
-    public void Any_failing_operation_reaches_the_one_place_and_no_raw_exception_escapes(DiskOperation failing)
+    public void Any_disk_error_is_reported_once_and_wrapped_in_LogIOException(DiskOperation failing)
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 300 });
         for (var i = 0; i < 10; i++)
@@ -122,7 +122,7 @@ public sealed class DiskFailureTests
     }
 
     [Fact]
-    public void A_disk_that_cannot_even_open_a_log_is_reported_too()
+    public void A_disk_error_while_opening_a_log_is_reported()
     {
         var fixture = new LogFixture();
         fixture.Log.Close();
@@ -132,7 +132,7 @@ public sealed class DiskFailureTests
     }
 
     [Fact]
-    public void A_rotten_byte_cuts_the_log_before_its_batch_after_a_crash_and_says_so()
+    public void Recovery_truncates_at_a_corrupt_batch_and_reports_the_offset()
     {
         var random = new Random(3);
         for (var round = 0; round < 60; round++)

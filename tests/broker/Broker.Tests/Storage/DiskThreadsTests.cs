@@ -5,17 +5,17 @@ namespace Milena.Broker.Tests.Storage;
 
 public sealed class DiskThreadsTests
 {
-    private const int Max = 3;
+    private const int MaxThreads = 3;
 
-    private readonly DiskThreads _threads = new("disk", Max);
+    private readonly DiskThreads _threads = new("disk", MaxThreads);
 
     [Fact]
-    public async Task As_many_things_are_done_at_once_as_there_may_be_threads()
+    public async Task Work_runs_concurrently_up_to_the_thread_limit()
     {
-        using var begun = new CountdownEvent(Max);
+        using var begun = new CountdownEvent(MaxThreads);
         using var end = new ManualResetEventSlim();
         var later = 0;
-        var tasks = Enumerable.Range(0, Max).Select(_ => _threads.RunAsync(() =>
+        var tasks = Enumerable.Range(0, MaxThreads).Select(_ => _threads.RunAsync(() =>
         {
             begun.Signal();
             end.Wait(Wait.Timeout);
@@ -29,7 +29,7 @@ public sealed class DiskThreadsTests
     }
 
     [Fact]
-    public void A_stop_finishes_what_is_queued_and_takes_nothing_more()
+    public void Stop_drains_the_queue_and_accepts_no_more_work()
     {
         var done = 0;
         for (var i = 0; i < 1000; i++)
@@ -45,7 +45,7 @@ public sealed class DiskThreadsTests
     }
 
     [Fact]
-    public async Task What_fails_fails_for_who_waits_for_it_and_the_thread_goes_on()
+    public async Task An_exception_reaches_the_caller_and_later_work_still_runs()
     {
         await Assert.ThrowsAsync<IOException>(() => _threads.RunAsync(() => throw new IOException("broken")).InTime());
         var isPooled = true;

@@ -12,14 +12,14 @@ public sealed class IdempotenceCrashTests
 {
     private const int Steps = 60;
     private const int Producers = 3;
-    private const int Remembered = 5;
+    private const int RetainedBatchesPerProducer = 5;
 
     public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 40, nightly: 4_000));
 
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Set", "Full")]
-    public void The_last_five_of_each_producers_epoch_are_known_and_none_before(int seed)
+    public void Only_the_last_five_batches_of_a_producer_epoch_are_detected_as_duplicates(int seed)
     {
         var random = new Random(seed);
         var fixture = new LogFixture(
@@ -54,7 +54,7 @@ public sealed class IdempotenceCrashTests
 
             for (var producer = 0; producer < Producers; producer++)
             {
-                AssertKnown(fixture.Log, producer, leaderEpoch);
+                AssertDuplicateDetection(fixture.Log, producer, leaderEpoch);
             }
         }
     }
@@ -83,7 +83,7 @@ public sealed class IdempotenceCrashTests
         Assert.Equal((ErrorCode.None, false), (result.Error, result.IsDuplicate));
     }
 
-    private static void AssertKnown(Log log, long producer, int leaderEpoch)
+    private static void AssertDuplicateDetection(Log log, long producer, int leaderEpoch)
     {
         var batches = ReadProducerBatches(log, producer);
         if (batches.Count == 0)
@@ -99,7 +99,7 @@ public sealed class IdempotenceCrashTests
             var sequence = batch.Value.BaseSequence;
             var records = batch.Value.RecordCount;
             var retry = log.Append(Batches.Idempotent(producer, epoch, sequence, records), leaderEpoch);
-            if (index < currentEpochBatches.Count - Remembered)
+            if (index < currentEpochBatches.Count - RetainedBatchesPerProducer)
             {
                 Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, retry.Error);
             }

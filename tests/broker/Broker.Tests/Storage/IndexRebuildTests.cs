@@ -13,7 +13,7 @@ public sealed class IndexRebuildTests
     private const int DamagedBytes = 5;
 
     [Fact]
-    public void An_aborted_transaction_stays_aborted()
+    public void An_aborted_transaction_stays_aborted_after_an_interrupted_rebuild()
     {
         var fixture = new LogFixture();
         fixture.Append(Batches.Idempotent(1, 0, sequence: 0, transactional: true));
@@ -27,7 +27,7 @@ public sealed class IndexRebuildTests
     [Theory]
     [InlineData(0)]
     [InlineData(1000)]
-    public void Records_are_found_by_their_time(int rebuiltBytes)
+    public void Timestamp_lookup_works_after_an_interrupted_rebuild(int rebuiltBytes)
     {
         const int records = 1000;
         var fixture = new LogFixture(new LogSettings { IndexIntervalBytes = 0 });

@@ -77,7 +77,7 @@ public sealed class IndexSearchTests
     }
 
     [Fact]
-    public void A_sealed_index_is_halved_down_to_a_block_which_is_read_once()
+    public void A_sealed_index_is_binary_searched_down_to_one_block_that_is_read_once()
     {
         var disk = NewDisk();
         using var index = new OffsetIndex(disk, Path.Combine(Folder, "a.index"), baseOffset: 0);
@@ -100,7 +100,7 @@ public sealed class IndexSearchTests
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Set", "Full")]
-    public void An_index_that_is_appended_to_cut_sealed_and_opened_again_has_the_entries_that_it_should(int seed)
+    public void An_index_matches_a_model_through_appends_truncations_and_reopening(int seed)
     {
         var random = new Random(seed);
         var disk = NewDisk();

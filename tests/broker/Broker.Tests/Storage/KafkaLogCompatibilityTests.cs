@@ -31,7 +31,7 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail(error.ToString());
 
     [Fact]
-    public void It_opens_without_repairs_and_reads_from_end_to_end()
+    public void A_Kafka_log_opens_without_repairs_and_is_fully_readable()
     {
         using var log = Open(Orders, cleanShutdown: true);
         Assert.True(log.Recovery.IsClean);
@@ -39,14 +39,14 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
         Assert.Null(log.FirstUnstableOffset);
         Assert.Equal([new EpochStart(0, 0)], log.LeaderEpochs.Starts.ToList());
         Assert.Equal(new Guid("29c44f96-f5e0-4514-8259-bc5e73175c2a"), log.TopicId);
-        AssertHoldsTheReference(log);
+        AssertContentEqualsReference(log);
         Assert.Equal(
             [new AbortedTransaction(1, 12006, 12011, 12012), new AbortedTransaction(1, 12018, 12023, 12024)],
             log.AbortedTransactions(0, 12144).ToList());
     }
 
     [Fact]
-    public void Its_internal_topics_open_too()
+    public void Kafka_internal_topics_open_without_repairs()
     {
         using var offsets = Open(Path.Combine(_directory, "__consumer_offsets-0"), cleanShutdown: true);
         using var transactions = Open(Path.Combine(_directory, "__transaction_state-0"), cleanShutdown: true);
@@ -55,7 +55,7 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void Every_offset_is_found_through_its_indexes()
+    public void Every_offset_is_found_through_the_Kafka_indexes()
     {
         using var log = Open(Orders, cleanShutdown: true);
         foreach (var header in LogFixture.Headers(LogFixture.ReadAll(log, maxBytes: 1 << 20)))
@@ -69,7 +69,7 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void Rebuilt_indexes_transactions_and_snapshots_are_the_ones_it_came_with()
+    public void Rebuilt_indexes_and_snapshots_equal_the_files_that_Kafka_wrote()
     {
         foreach (var file in Directory.GetFiles(Orders).Where(file => file.EndsWith("index", StringComparison.Ordinal)))
         {
@@ -85,7 +85,7 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
         using (var log = Open(Orders, cleanShutdown: false))
         {
             Assert.Equal((3, 0L), (log.Recovery.SegmentsChecked, log.Recovery.BytesCut));
-            AssertHoldsTheReference(log);
+            AssertContentEqualsReference(log);
             log.Close();
         }
         foreach (var file in Directory.GetFiles(Path.Combine(Reference, "orders-0")))
@@ -103,7 +103,7 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void Closing_it_untouched_leaves_every_file_as_it_was()
+    public void Opening_and_closing_a_Kafka_log_changes_no_file()
     {
         using (var log = Open(Orders, cleanShutdown: true)) log.Close();
         Assert.Equal(
@@ -116,7 +116,7 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void It_is_continued_with_its_producers_sequences()
+    public void Appends_to_a_Kafka_log_continue_the_producer_sequences()
     {
         using (var log = Open(Orders, cleanShutdown: true))
         {
@@ -140,7 +140,7 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
             _environment,
             new LogRecovery(cleanShutdown));
 
-    private static void AssertHoldsTheReference(Log log)
+    private static void AssertContentEqualsReference(Log log)
     {
         var expected = Directory.GetFiles(Path.Combine(Reference, "orders-0"), "*.log")
             .Order(StringComparer.Ordinal)

@@ -22,7 +22,7 @@ public sealed class KeyIndexTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Reads_by_key_equal_the_log_whatever_happens_to_it(int seed)
+    public async Task Reads_by_key_match_a_full_scan_after_random_operations_and_faults(int seed)
     {
         var log = new CompactedLog(Indexed, seed);
         var random = new Random(seed);
@@ -182,7 +182,7 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
-    public async Task An_append_id_counts_as_long_as_compaction_keeps_its_record()
+    public async Task An_append_id_is_found_as_long_as_compaction_keeps_its_record()
     {
         var log = new CompactedLog(Indexed);
         using var batch = new RecordBatchBuilder();
@@ -234,7 +234,7 @@ public sealed class KeyIndexTests
         AdvanceKeyIndex(log.Log, flushEntries: 100);
 
         Assert.Equal(files, ListRunFiles(log));
-        Assert.Equal(2, log.Log.Keys.End);
+        Assert.Equal(2, log.Log.Keys.EndOffset);
         log.Log.Keys.Delete();
         Assert.Empty(ListRunFiles(log));
     }

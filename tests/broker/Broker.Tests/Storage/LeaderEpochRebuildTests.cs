@@ -15,7 +15,7 @@ public sealed class LeaderEpochRebuildTests
     [InlineData(new[] { 0, 0, 0, 1 }, 0, 64, true)]
     [InlineData(new[] { 0, 1, 1, 1 }, 0, 64, false)]
     [InlineData(new[] { 5, 5, 6, 6 }, 1, 1, false)]
-    public void A_changed_epoch_at_the_start_of_the_log_costs_only_its_batch(
+    public void A_corrupted_epoch_at_the_start_of_the_log_marks_only_its_batch_as_damaged(
         int[] epochs, int damaged, int changedTo, bool losesList)
     {
         var fixture = new LogFixture();

@@ -9,7 +9,7 @@ namespace Milena.Broker.Tests.Storage;
 public sealed class LogCopyTests : IDiskErrorSink
 {
     private const string Cluster = "AAAAAAAAAAAAAAAAAAAAAQ";
-    private const int Piece = 600;
+    private const int BytesPerStep = 600;
     private const int MaxSteps = 400;
 
     private static readonly TopicPartition Orders = new("orders", 0);
@@ -24,7 +24,7 @@ public sealed class LogCopyTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_copy_ends_with_the_same_batches_epochs_start_and_producers()
+    public void A_finished_copy_has_the_same_batches_epochs_start_offset_and_producers()
     {
         using var directory = Open("/data");
         using var other = Open("/data2");
@@ -39,14 +39,14 @@ public sealed class LogCopyTests : IDiskErrorSink
         source.AdvanceLogStartOffset(7);
         var copy = other.OpenFuture(Orders, TopicId, Settings);
         var steps = 0;
-        while (new LogCopy(source, copy).Step(Piece))
+        while (new LogCopy(source, copy).CopyNextBatches(BytesPerStep))
         {
             Assert.True(++steps < MaxSteps);
         }
 
         Assert.InRange(steps, 2, MaxSteps);
         Assert.EndsWith("-future", copy.Folder);
-        new LogCopy(source, copy).Finish(Piece);
+        new LogCopy(source, copy).Finish(BytesPerStep);
         AssertEqual(source, copy);
         var moved = other.PromoteFuture(source, Settings);
         Assert.Equal(Path.Combine(other.FullPath, "orders-0"), moved.Folder);
@@ -59,32 +59,32 @@ public sealed class LogCopyTests : IDiskErrorSink
     }
 
     [Fact]
-    public void What_the_source_loses_the_copy_loses_too()
+    public void The_copy_follows_truncations_and_deletions_of_the_source()
     {
         using var directory = Open("/data");
         using var other = Open("/data2");
         var source = directory.OpenLog(Orders, Settings);
         Append(source, 1, 10);
         var copy = other.OpenFuture(Orders, TopicId, Settings);
-        Finish(source, copy);
+        FinishCopyAndAssertEqual(source, copy);
         source.TruncateTo(6);
         Append(source, 2, 2);
-        Finish(source, copy);
+        FinishCopyAndAssertEqual(source, copy);
         source.TruncateTo(3);
         Append(source, 5, 1);
-        Finish(source, copy);
+        FinishCopyAndAssertEqual(source, copy);
         source.TruncateFullyAndStartAt(40);
-        Finish(source, copy);
+        FinishCopyAndAssertEqual(source, copy);
         Append(source, 6, 30);
         source.AdvanceLogStartOffset(65);
-        Finish(source, copy);
+        FinishCopyAndAssertEqual(source, copy);
         source.TruncateTo(2);
         Append(source, 7, 1);
-        Finish(source, copy);
+        FinishCopyAndAssertEqual(source, copy);
     }
 
     [Fact]
-    public void What_was_cut_from_a_copy_does_not_come_back_with_a_crash()
+    public void Records_truncated_from_a_copy_do_not_reappear_after_a_crash()
     {
         for (var seed = 0; seed < 40; seed++)
         {
@@ -93,14 +93,14 @@ public sealed class LogCopyTests : IDiskErrorSink
             var source = directory.OpenLog(Orders, new LogSettings());
             Append(source, 1, 8);
             source.Flush();
-            Finish(source, other.OpenFuture(Orders, TopicId, new LogSettings()));
+            FinishCopyAndAssertEqual(source, other.OpenFuture(Orders, TopicId, new LogSettings()));
             other.Futures[Orders].Flush();
             source.TruncateTo(6);
             for (var batch = 0; batch < 6; batch++)
             {
                 // Copy each batch in a separate write, so that the crash can lose some batches and keep others.
                 Append(source, 2, 1);
-                Finish(source, other.Futures[Orders]);
+                FinishCopyAndAssertEqual(source, other.Futures[Orders]);
             }
 
             source.Flush();
@@ -109,7 +109,7 @@ public sealed class LogCopyTests : IDiskErrorSink
             using var reopened = Open($"/other{seed}");
             Assert.True(
                 LogCopy.IsPartOf(reopened.Futures[Orders], source), $"seed {seed}: {reopened.Futures[Orders].LogEndOffset}");
-            Finish(source, reopened.Futures[Orders]);
+            FinishCopyAndAssertEqual(source, reopened.Futures[Orders]);
         }
     }
 
@@ -122,7 +122,7 @@ public sealed class LogCopyTests : IDiskErrorSink
         Append(source, 1, 3);
         _disk.CorruptByte(LogFiles.Path(source.Folder, 0, LogFiles.LogSuffix), 75);
         var copy = other.OpenFuture(Orders, TopicId, Settings);
-        Assert.Throws<InvalidDataException>(() => new LogCopy(source, copy).Step(int.MaxValue));
+        Assert.Throws<InvalidDataException>(() => new LogCopy(source, copy).CopyNextBatches(int.MaxValue));
         Assert.Equal(0, copy.LogEndOffset);
         other.DeleteFuture(Orders);
         Assert.DoesNotContain(
@@ -136,7 +136,7 @@ public sealed class LogCopyTests : IDiskErrorSink
         var other = Open("/data2");
         var source = directory.OpenLog(Orders, Settings);
         Append(source, 1, 20);
-        new LogCopy(source, other.OpenFuture(Orders, TopicId, Settings)).Step(Piece);
+        new LogCopy(source, other.OpenFuture(Orders, TopicId, Settings)).CopyNextBatches(BytesPerStep);
         var copied = other.Futures[Orders].LogEndOffset;
         Assert.InRange(copied, 1, 19);
         directory.Close();
@@ -146,7 +146,7 @@ public sealed class LogCopyTests : IDiskErrorSink
         Assert.Equal((20, copied), (directory.Logs[Orders].LogEndOffset, other.Futures[Orders].LogEndOffset));
         Assert.Equal(0, other.Futures[Orders].Recovery.SegmentsChecked);
         Assert.Empty(other.Logs);
-        Finish(directory.Logs[Orders], other.Futures[Orders]);
+        FinishCopyAndAssertEqual(directory.Logs[Orders], other.Futures[Orders]);
     }
 
     /// <summary>
@@ -156,7 +156,7 @@ public sealed class LogCopyTests : IDiskErrorSink
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Set", "Full")]
-    public void A_crash_leaves_one_whole_log_and_the_move_goes_on(int seed)
+    public void A_crash_leaves_one_complete_log_and_the_move_resumes(int seed)
     {
         var random = new Random(seed);
         var flushed = Array.Empty<byte>();
@@ -221,7 +221,7 @@ public sealed class LogCopyTests : IDiskErrorSink
                     flushed = LogFixture.ReadAll(log);
                     break;
                 case 2 when new LogCopy(log, target.OpenFuture(Orders, TopicId, Settings)).Lag < 3:
-                    new LogCopy(log, target.Futures[Orders]).Finish(Piece);
+                    new LogCopy(log, target.Futures[Orders]).Finish(BytesPerStep);
                     var allBatches = LogFixture.ReadAll(log);
                     var moved = target.PromoteFuture(log, Settings);
                     // The promoted log must already be complete and durable.
@@ -233,7 +233,7 @@ public sealed class LogCopyTests : IDiskErrorSink
                     (source, target) = (target, source);
                     break;
                 case 3 or 4:
-                    new LogCopy(log, target.OpenFuture(Orders, TopicId, Settings)).Step(Piece);
+                    new LogCopy(log, target.OpenFuture(Orders, TopicId, Settings)).CopyNextBatches(BytesPerStep);
                     break;
                 default:
                     epoch += random.Next(6) == 0 ? 1 : 0;
@@ -294,9 +294,9 @@ public sealed class LogCopyTests : IDiskErrorSink
         }
     }
 
-    private static void Finish(Log source, Log copy)
+    private static void FinishCopyAndAssertEqual(Log source, Log copy)
     {
-        new LogCopy(source, copy).Finish(Piece);
+        new LogCopy(source, copy).Finish(BytesPerStep);
         AssertEqual(source, copy);
     }
 

@@ -17,7 +17,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => _failures.Add(error);
 
     [Fact]
-    public void A_clean_shutdown_is_remembered_with_logs_checkpoints_and_identity()
+    public void A_clean_shutdown_preserves_logs_checkpoints_and_identity()
     {
         var first = Open();
         var identity = first.Identity;
@@ -48,7 +48,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_directory_that_was_released_writes_nothing_more()
+    public void A_closed_directory_writes_no_checkpoints()
     {
         var first = Open();
         first.LoadLogs(_ => new LogSettings(), 2);
@@ -129,7 +129,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     }
 
     [Fact]
-    public void After_a_crash_what_was_checkpointed_is_trusted_and_the_rest_is_checked()
+    public void Crash_recovery_checks_only_segments_from_the_checkpointed_recovery_point()
     {
         var random = new Random(4);
         var directory = Open();
@@ -158,7 +158,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     }
 
     [Fact]
-    public void After_a_truncation_the_checkpoint_vouches_no_more_for_what_it_took_away()
+    public void The_checkpointed_recovery_point_is_lowered_after_a_truncation()
     {
         var directory = Open();
         directory.LoadLogs(_ => new LogSettings(), 1);
@@ -180,7 +180,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     }
 
     [Fact]
-    public void Damaged_checkpoints_are_taken_as_empty()
+    public void Damaged_checkpoints_are_treated_as_empty()
     {
         Open().Close();
         _disk.SetContent(Path.Combine(Folder, OffsetCheckpoint.HighWatermarks), "0\n2\norders 0 1\n"u8.ToArray());
@@ -193,7 +193,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_failing_disk_is_a_problem_and_not_an_exception_when_a_directory_is_opened()
+    public void TryOpen_reports_a_disk_failure_without_throwing()
     {
         _disk.Fault = (_, _) => throw new IOException("Input/output error.");
         Assert.Contains("cannot be used", AssertOpenFails(Cluster, 1));
@@ -231,7 +231,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Many_logs_of_a_killed_process_become_durable_together(bool firstSyncFails)
+    public void Recovery_after_a_kill_makes_many_logs_durable_with_few_syncs(bool firstSyncFails)
     {
         _disk.ForgetsNames = true;
         var partitions = Enumerable.Range(0, LogDirectory.MinLogsForVolumeSync)

@@ -9,7 +9,7 @@ namespace Milena.Broker.Tests.Storage;
 public sealed class LogMemoryTests : IDiskErrorSink, IDisposable
 {
     private const int Appends = 300_000;
-    private const long Bound = 500_000;
+    private const long MaxHeapGrowthBytes = 500_000;
     private readonly string _directory = Directory.CreateTempSubdirectory("milena-memory-").FullName;
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
@@ -18,7 +18,7 @@ public sealed class LogMemoryTests : IDiskErrorSink, IDisposable
 
     [Fact]
     [Trait("Set", "Full")]
-    public void A_full_active_segment_takes_as_little_as_an_empty_one_when_it_is_written_and_when_it_is_recovered()
+    public void Memory_use_stays_bounded_when_a_large_active_segment_is_written_and_recovered()
     {
         var batch = Batches.Plain();
         var before = GC.GetTotalMemory(forceFullCollection: true);
@@ -31,11 +31,11 @@ public sealed class LogMemoryTests : IDiskErrorSink, IDisposable
             }
 
             Assert.Equal(1, log.SegmentCount);
-            Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, Bound);
+            Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, MaxHeapGrowthBytes);
         }
         using var recovered = Open(cleanShutdown: false);
         Assert.Equal(Appends, recovered.LogEndOffset);
-        Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, Bound);
+        Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, MaxHeapGrowthBytes);
     }
 
     [Fact]
@@ -53,13 +53,13 @@ public sealed class LogMemoryTests : IDiskErrorSink, IDisposable
                 log.Append(marker, leaderEpoch: 0, AppendOrigin.Coordinator);
                 log.OnHighWatermark(log.LogEndOffset);
             }
-            Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, Bound);
+            Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, MaxHeapGrowthBytes);
             Assert.Equal(
                 [new AbortedTransaction(1, 20_000, 20_001, 20_002)], log.AbortedTransactions(20_000, 20_002).ToList());
         }
         using var recovered = Open(cleanShutdown: false);
         recovered.OnHighWatermark(recovered.LogEndOffset);
-        Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, Bound);
+        Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, MaxHeapGrowthBytes);
         Assert.Equal(Transactions, recovered.AbortedTransactions(0, long.MaxValue).Length);
     }
 

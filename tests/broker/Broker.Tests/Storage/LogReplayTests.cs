@@ -10,7 +10,7 @@ public sealed class LogReplayTests
     [Theory]
     [InlineData(CompressionCodec.None)]
     [InlineData(CompressionCodec.Zstd)]
-    public void Every_record_comes_once_and_in_order_across_segments(CompressionCodec codec)
+    public void Every_record_is_replayed_once_and_in_order_across_segments(CompressionCodec codec)
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 4096 });
         var log = fixture.Log;
@@ -30,7 +30,7 @@ public sealed class LogReplayTests
     }
 
     [Fact]
-    public void A_log_that_is_closed_meanwhile_is_not_taken_for_one_that_ends()
+    public void Replay_throws_if_the_log_is_closed_during_the_replay()
     {
         var log = CreateLogWithTwoSegments();
         Assert.Throws<ObjectDisposedException>(
@@ -38,7 +38,7 @@ public sealed class LogReplayTests
     }
 
     [Fact]
-    public void Nor_is_one_that_is_closed_while_its_next_segment_is_looked_for()
+    public void Replay_throws_if_the_log_is_closed_while_searching_for_the_next_segment()
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 200 });
         fixture.Append(CreateBatch(0, CompressionCodec.None));
@@ -59,7 +59,7 @@ public sealed class LogReplayTests
     }
 
     [Fact]
-    public void A_log_whose_records_are_deleted_meanwhile_is_not_replayed_without_them()
+    public void Replay_throws_if_records_are_deleted_during_the_replay()
     {
         var log = CreateLogWithTwoSegments();
         Assert.Throws<InvalidDataException>(
@@ -70,7 +70,7 @@ public sealed class LogReplayTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void A_damaged_batch_is_not_passed_over_with_all_behind_it(int segment)
+    public void Replay_throws_at_a_damaged_batch_instead_of_skipping_it(int segment)
     {
         const int magicAt = 16;
         var fixture = new LogFixture();

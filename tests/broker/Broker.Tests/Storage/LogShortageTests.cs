@@ -17,7 +17,7 @@ public sealed class LogShortageTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void An_operation_that_is_repeated_after_a_shortage_has_its_effect_once(int seed)
+    public void An_operation_retried_after_a_shortage_takes_effect_exactly_once(int seed)
     {
         var run = new Run(seed);
         for (var step = 0; step < Steps; step++)
@@ -34,7 +34,7 @@ public sealed class LogShortageTests
     [InlineData("Descriptors")]
     [InlineData("Memory")]
     [InlineData("Files")]
-    public void A_compaction_that_meets_a_shortage_at_any_step_loses_no_key(string resource)
+    public void A_shortage_at_any_step_of_a_compaction_loses_no_key(string resource)
     {
         // Start the shortage one step later each time, until the compaction finishes without hitting it.
         for (var step = 0; ; step++)
@@ -50,9 +50,9 @@ public sealed class LogShortageTests
                 log.Fixture.Replace(log.Log.Reopen());
             }
 
-            log.AssertHoldsWhatWasWritten();
+            log.AssertMatchesHistory();
             log.Clean();
-            log.AssertHoldsWhatWasWritten();
+            log.AssertMatchesHistory();
             Assert.Empty(log.Fixture.Failures);
             if (shortages.Failures == 0)
             {
@@ -62,7 +62,7 @@ public sealed class LogShortageTests
     }
 
     [Fact]
-    public void A_reopened_log_recognizes_the_retry_of_a_producer_of_old_records()
+    public void A_reopened_log_deduplicates_a_retried_batch_with_an_old_timestamp()
     {
         var fixture = new LogFixture();
         var batch = Batches.Idempotent(producerId: 1, epoch: 0, sequence: 0, timestampMs: 1);
@@ -74,7 +74,7 @@ public sealed class LogShortageTests
     }
 
     [Fact]
-    public void A_reopened_log_recognizes_every_batch_in_flight_across_a_roll()
+    public void A_reopened_log_deduplicates_every_in_flight_batch_across_a_roll()
     {
         var fixture = new LogFixture();
         var batches = Enumerable.Range(0, 5)
@@ -156,10 +156,10 @@ public sealed class LogShortageTests
                     AbortTransaction();
                     break;
                 case 6:
-                    Apply(log => log.Roll());
+                    ApplyToBothLogs(log => log.Roll());
                     break;
                 case 7:
-                    Apply(log => log.Flush());
+                    ApplyToBothLogs(log => log.Flush());
                     RetryOnShortage(_directory.WriteCheckpoints);
                     break;
                 case 8:
@@ -167,16 +167,16 @@ public sealed class LogShortageTests
                     break;
                 case 9:
                     var start = _random.NextInt64(Log.LogStartOffset, Log.HighWatermark + 1);
-                    Apply(log => log.AdvanceLogStartOffset(start));
+                    ApplyToBothLogs(log => log.AdvanceLogStartOffset(start));
                     RetryOnShortage(() => _directory.PersistLogStart(Log));
-                    Apply(log => log.DeleteFilesDue());
+                    ApplyToBothLogs(log => log.DeleteFilesDue());
                     break;
                 case 10:
                     _epoch++;
-                    Apply(log => log.AssignLeaderEpoch(_epoch));
+                    ApplyToBothLogs(log => log.AssignLeaderEpoch(_epoch));
                     break;
                 case 11 or 12:
-                    Apply(log => log.OnHighWatermark(log.LogEndOffset));
+                    ApplyToBothLogs(log => log.OnHighWatermark(log.LogEndOffset));
                     break;
                 default:
                     CutPowerAfterFlush();
@@ -190,23 +190,23 @@ public sealed class LogShortageTests
             Assert.Equal((expected.LogStartOffset, expected.LogEndOffset), (Log.LogStartOffset, Log.LogEndOffset));
             Assert.Equal(expected.HighWatermark, Log.HighWatermark);
             Assert.Equal(LogFixture.ReadAll(expected), LogFixture.ReadAll(Log));
-            Assert.Equal(AbortMarkersOf(expected), AbortMarkersOf(Log));
+            Assert.Equal(GetAbortMarkerOffsets(expected), GetAbortMarkerOffsets(Log));
             Assert.False(Log.NeedsRepair);
             Assert.False(Log.MayBeIncomplete);
         }
 
-        private static IEnumerable<long> AbortMarkersOf(Log log) =>
+        private static IEnumerable<long> GetAbortMarkerOffsets(Log log) =>
             log.AbortedTransactions(log.LogStartOffset, log.LogEndOffset)
                 .Select(aborted => aborted.LastOffset)
                 .Where(at => at > log.LogStartOffset);
 
         private void Append(byte[] batch) =>
-            Apply(log => Assert.Equal(ErrorCode.None, log.Append(batch, _epoch).Error));
+            ApplyToBothLogs(log => Assert.Equal(ErrorCode.None, log.Append(batch, _epoch).Error));
 
         private void AbortTransaction()
         {
             var offset = Log.LogEndOffset;
-            Apply(log =>
+            ApplyToBothLogs(log =>
             {
                 // The log does not deduplicate markers, so a retry must not append the marker again.
                 if (log.LogEndOffset == offset)
@@ -221,7 +221,7 @@ public sealed class LogShortageTests
         {
             var offset = _random.NextInt64(Log.HighWatermark, Log.LogEndOffset + 3);
             var startsOver = offset > Log.LogEndOffset;
-            Apply(log =>
+            ApplyToBothLogs(log =>
             {
                 if (startsOver)
                 {
@@ -260,7 +260,7 @@ public sealed class LogShortageTests
             return directory;
         }
 
-        private void Apply(Action<Log> operation)
+        private void ApplyToBothLogs(Action<Log> operation)
         {
             operation(_model.Log);
             RetryOnShortage(() => operation(Log));

@@ -27,7 +27,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void A_power_cut_at_any_point_keeps_flushed_records_and_gives_no_record_to_another_topic(int seed)
+    public void A_power_cut_keeps_flushed_records_and_never_assigns_records_to_another_topic(int seed)
     {
         var random = new Random(seed);
         var expected = new Dictionary<TopicPartition, Written>();
@@ -80,7 +80,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
             using (var directory = Load())
             {
                 unsyncedFolders.Clear();
-                Check(directory, expected);
+                AssertRecoveredAndTrimExpected(directory, expected);
                 var operationsLeft = random.Next(250);
                 _disk.Fault = (operation, path) =>
                 {
@@ -135,10 +135,10 @@ public sealed class ManyLogsTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_truncation_that_reached_only_the_list_of_epochs_gives_no_batch_the_wrong_epoch()
+    public void Epochs_stay_correct_if_a_truncation_was_persisted_only_in_the_epoch_file()
     {
         var first = Load();
-        var log = Create(first, Orders, Guid.NewGuid());
+        var log = CreateLog(first, Orders, Guid.NewGuid());
         log.Append(Batches.Plain(1), 1);
         log.Append(Batches.Plain(1), 2);
         first.Close();
@@ -158,7 +158,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
     [Theory]
     [InlineData(DiskOperation.Write)]
     [InlineData(DiskOperation.Sync)]
-    public void A_log_whose_creation_was_killed_keeps_its_id_in_a_later_power_cut(DiskOperation killedAt)
+    public void A_log_whose_creation_was_interrupted_keeps_its_topic_id_after_a_later_power_cut(DiskOperation killedAt)
     {
         for (var seed = 0; seed < 20; seed++)
         {
@@ -167,7 +167,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
             var isRecreated = seed % 2 == 0;
             using (var killed = Load())
             {
-                killed.DeleteLog(Create(killed, isRecreated ? partition : Orders, Guid.NewGuid()).TopicPartition);
+                killed.DeleteLog(CreateLog(killed, isRecreated ? partition : Orders, Guid.NewGuid()).TopicPartition);
                 _disk.Fault = (operation, path) =>
                 {
                     if (operation == killedAt && (operation == DiskOperation.Sync || path.Contains(TopicIdFile.Name)))
@@ -175,7 +175,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
                         throw new IOException("Killed.");
                     }
                 };
-                Assert.Throws<LogIOException>(() => Create(killed, partition, id));
+                Assert.Throws<LogIOException>(() => CreateLog(killed, partition, id));
             }
 
             _disk.Fault = null;
@@ -197,7 +197,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
         for (var seed = 0; seed < 20; seed++)
         {
             var first = Load();
-            var log = Create(first, Orders, Guid.NewGuid());
+            var log = CreateLog(first, Orders, Guid.NewGuid());
             log.Append(Batches.Plain(1), 1);
             log.Flush();
             log.AssignLeaderEpoch(2);
@@ -216,10 +216,10 @@ public sealed class ManyLogsTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_topic_that_an_earlier_version_created_again_does_not_get_its_former_id()
+    public void A_topic_recreated_by_an_earlier_version_does_not_get_its_former_id()
     {
         var first = Load();
-        Create(first, Orders, Guid.NewGuid());
+        CreateLog(first, Orders, Guid.NewGuid());
         first.DeleteLog(Orders);
         // Earlier versions write the topic id only to the log's metadata file, not to the directory's topic id file.
         var log = first.OpenLog(Orders, Settings);
@@ -237,13 +237,13 @@ public sealed class ManyLogsTests : IDiskErrorSink
     public void The_logs_of_a_topic_share_one_sync_and_most_hold_no_descriptor()
     {
         using var directory = Load();
-        Create(directory, new TopicPartition("first", 0), Guid.NewGuid());
+        CreateLog(directory, new TopicPartition("first", 0), Guid.NewGuid());
         var syncs = 0;
         _disk.Fault = (operation, _) => syncs += operation == DiskOperation.Sync ? 1 : 0;
         var id = Guid.NewGuid();
         for (var index = 0; index < 300; index++)
         {
-            Create(directory, new TopicPartition("orders", index), id).AssignLeaderEpoch(0);
+            CreateLog(directory, new TopicPartition("orders", index), id).AssignLeaderEpoch(0);
         }
 
         Assert.Equal(1, syncs);
@@ -256,11 +256,11 @@ public sealed class ManyLogsTests : IDiskErrorSink
     public void The_ids_of_deleted_topics_do_not_pile_up()
     {
         using var directory = Load();
-        Create(directory, Orders, Guid.NewGuid());
+        CreateLog(directory, Orders, Guid.NewGuid());
         for (var index = 0; index < TopicIdFile.MaxExtraLines + 10; index++)
         {
             directory.DeleteLog(
-                Create(directory, new TopicPartition($"brief{index}", 0), Guid.NewGuid()).TopicPartition);
+                CreateLog(directory, new TopicPartition($"brief{index}", 0), Guid.NewGuid()).TopicPartition);
         }
 
         var content = System.Text.Encoding.UTF8.GetString(_disk.Content(Path.Combine(Folder, TopicIdFile.Name)));
@@ -276,7 +276,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
             var id = Guid.NewGuid();
             for (var index = 0; index < LogDirectory.MinLogsForVolumeSync; index++)
             {
-                var log = Create(killed, new TopicPartition("orders", index), id);
+                var log = CreateLog(killed, new TopicPartition("orders", index), id);
                 log.Append(Batches.Plain(1), 1);
                 log.AssignLeaderEpoch(2);
             }
@@ -304,10 +304,10 @@ public sealed class ManyLogsTests : IDiskErrorSink
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void After_a_crash_a_log_is_read_only_if_it_was_written_since_the_last_clean_shutdown(int appends)
+    public void Crash_recovery_scans_only_logs_written_since_the_last_clean_shutdown(int appends)
     {
         var first = Load();
-        Create(first, Orders, Guid.NewGuid()).Append(Batches.Plain(5), 0);
+        CreateLog(first, Orders, Guid.NewGuid()).Append(Batches.Plain(5), 0);
         first.Close();
         using (var killed = Load())
         {
@@ -328,7 +328,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
     public void The_checkpoint_of_high_watermarks_is_written_only_after_a_change()
     {
         using var directory = Load();
-        var log = Create(directory, Orders, Guid.NewGuid());
+        var log = CreateLog(directory, Orders, Guid.NewGuid());
         log.Append(Batches.Plain(5), 0);
         var writes = 0;
         _disk.Fault = (operation, path) =>
@@ -353,7 +353,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
     {
         var directory = Load();
         var logs = Enumerable.Range(0, 3)
-            .Select(index => Create(directory, new TopicPartition($"topic{index}", 0), Guid.NewGuid()))
+            .Select(index => CreateLog(directory, new TopicPartition($"topic{index}", 0), Guid.NewGuid()))
             .ToList();
         foreach (var log in logs)
         {
@@ -377,13 +377,13 @@ public sealed class ManyLogsTests : IDiskErrorSink
     [InlineData(true, 10)]
     [InlineData(false, 0)]
     [InlineData(false, 10)]
-    public void A_disk_that_fills_in_the_file_of_topic_ids_fails_the_creation_and_loses_no_id(
+    public void A_full_disk_while_writing_the_topic_id_file_fails_log_creation_and_loses_no_id(
         bool appends, int freeBytes)
     {
         var later = new TopicPartition("later", 0);
         var ids = new Dictionary<TopicPartition, Guid> { [Orders] = Guid.NewGuid(), [later] = Guid.NewGuid() };
         var directory = Load();
-        Create(directory, Orders, ids[Orders]).Append(Batches.Plain(1), 0);
+        CreateLog(directory, Orders, ids[Orders]).Append(Batches.Plain(1), 0);
         if (!appends)
         {
             // After a restart, the first write replaces the topic id file instead of appending to it.
@@ -398,13 +398,13 @@ public sealed class ManyLogsTests : IDiskErrorSink
                 _disk.CapacityBytes = _disk.UsedBytes + freeBytes;
             }
         };
-        Assert.Contains("No space", Assert.Throws<LogIOException>(() => Create(directory, later, ids[later])).Message);
+        Assert.Contains("No space", Assert.Throws<LogIOException>(() => CreateLog(directory, later, ids[later])).Message);
         Assert.Empty(_failures);
         Assert.Equal([Orders], directory.Logs.Keys);
 
         _disk.Fault = null;
         _disk.CapacityBytes = long.MaxValue;
-        Create(directory, later, ids[later]).Append(Batches.Plain(1), 0);
+        CreateLog(directory, later, ids[later]).Append(Batches.Plain(1), 0);
         directory.Dispose();
         foreach (var log in directory.Logs.Values)
         {
@@ -415,7 +415,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
         Assert.All(ids, id => Assert.Equal(id.Value, last.Logs[id.Key].TopicId));
     }
 
-    private static void Check(LogDirectory directory, Dictionary<TopicPartition, Written> expected)
+    private static void AssertRecoveredAndTrimExpected(LogDirectory directory, Dictionary<TopicPartition, Written> expected)
     {
         foreach (var (partition, written) in expected)
         {
@@ -437,7 +437,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
         }
     }
 
-    private static Log Create(LogDirectory directory, TopicPartition partition, Guid topicId)
+    private static Log CreateLog(LogDirectory directory, TopicPartition partition, Guid topicId)
     {
         var log = directory.OpenLog(partition, Settings, syncsName: false);
         directory.BindNewLog(log, topicId);

@@ -15,7 +15,7 @@ public sealed class MirroredAppendTests
     [InlineData("stopped")]
     [InlineData("crashed")]
     [InlineData("follower")]
-    public void A_producer_that_gets_the_id_of_a_foreign_one_is_neither_fenced_nor_taken_for_a_duplicate(string history)
+    public void A_local_producer_with_the_id_of_a_mirrored_producer_is_neither_fenced_nor_deduplicated(string history)
     {
         Mirror(
             Batches.Idempotent(Producer, epoch: 0, sequence: 0),
@@ -51,7 +51,7 @@ public sealed class MirroredAppendTests
     [InlineData(CompressionCodec.None, 10)]
     [InlineData(CompressionCodec.None, 900_000)]
     [InlineData(CompressionCodec.Zstd, 900_000)]
-    public void Of_two_producers_with_one_id_neither_gets_an_acknowledgement_for_the_records_of_the_other(
+    public void A_batch_with_the_same_producer_id_and_sequence_but_different_records_is_rejected(
         CompressionCodec codec, int valueBytes)
     {
         Mirror(Batches.Plain());
@@ -78,7 +78,7 @@ public sealed class MirroredAppendTests
     }
 
     [Fact]
-    public void An_open_foreign_transaction_outlasts_a_restart_and_is_aborted_by_its_marker()
+    public void An_open_mirrored_transaction_survives_a_restart_and_is_aborted_by_its_marker()
     {
         Mirror(Batches.Plain(), Batches.Idempotent(Producer, 3, 0, transactional: true));
         Assert.Equal(1, _fixture.Reopen().LastStableOffset(highWatermark: 2));

@@ -13,12 +13,12 @@ public sealed class MissedTombstoneTests
     private readonly CompactedLog _copy = new(new LogSettings { DeleteRetentionMs = Retention });
 
     [Fact]
-    public void A_copy_that_holds_a_deleted_key_restarts()
+    public void A_copy_that_missed_a_tombstone_starts_over()
     {
         _source.Put([("alice", "here"), ("bob", "here")]);
         Copy();
         _source.Put("alice", null);
-        Purge();
+        PurgeTombstonesAndMarkers();
         _source.Fixture.Reopen();
         Copy();
         Assert.Equal(["bob", "filler"], CompactedLog.StateOf(_copy.Read()).Keys);
@@ -26,14 +26,14 @@ public sealed class MissedTombstoneTests
     }
 
     [Fact]
-    public void A_copy_that_holds_records_of_an_aborted_transaction_restarts()
+    public void A_copy_that_missed_an_abort_marker_starts_over()
     {
         // The sequence wraps after int.MaxValue, so the producer's next transaction can start at sequence 0.
         _source.Fixture.Append(Batches.Idempotent(7, 0, int.MaxValue, transactional: true));
         Copy();
         _source.Fixture.Append(Batches.Marker(7, 0, commit: false), origin: AppendOrigin.Coordinator);
         _source.Transact(7, commit: true, ("bob", "here"));
-        Purge();
+        PurgeTombstonesAndMarkers();
         Copy();
         Assert.Equal(["bob", "filler"], CompactedLog.StateOf(_copy.Read(committedOnly: true)).Keys);
     }
@@ -43,50 +43,50 @@ public sealed class MissedTombstoneTests
     /// long after tombstones with higher offsets.
     /// </summary>
     [Fact]
-    public void A_copy_restarts_when_a_marker_goes_below_the_offset_that_it_has_adopted()
+    public void A_copy_starts_over_when_a_marker_below_its_purged_offset_is_removed()
     {
         _source.Transact(7, commit: true, ("alice", "old"));
         _source.Put("bob", null);
-        Purge();
+        PurgeTombstonesAndMarkers();
         while (_copy.Log.LogEndOffset == 0)
         {
-            new LogCopy(_source.Log, _copy.Log).Step(maxBytes: 1);
+            new LogCopy(_source.Log, _copy.Log).CopyNextBatches(maxBytes: 1);
         }
 
         Assert.Equal(0, _copy.Log.FirstUnstableOffset);
         _source.Put("alice", "new");
         _source.Fixture.Time.AdvanceMs(_source.Log.Settings.ProducerIdExpirationMs);
         _source.Log.ExpireProducers();
-        Purge();
+        PurgeTombstonesAndMarkers();
         Copy();
         _copy.Log.OnHighWatermark(_copy.Log.LogEndOffset);
         Assert.Null(_copy.Log.FirstUnstableOffset);
     }
 
     [Fact]
-    public void A_copy_that_has_the_tombstone_goes_on()
+    public void A_copy_that_already_has_the_tombstone_does_not_start_over()
     {
         _source.Put("alice", "here");
         _source.Put("alice", null);
         Copy();
-        Purge();
+        PurgeTombstonesAndMarkers();
         Copy();
         Assert.Contains(_copy.Read(), record => record.Key == "alice");
     }
 
     [Fact]
-    public void Tombstones_stay_that_a_follower_has_not_come_to()
+    public void Compaction_keeps_tombstones_that_a_follower_has_not_copied_yet()
     {
         _source.Put("alice", null);
         _source.Put("bob", null);
-        Purge(copiedOffset: 1);
+        PurgeTombstonesAndMarkers(copiedOffset: 1);
         Assert.Equal(["bob", "filler"], _source.Read().Select(record => record.Key));
         Assert.Equal(1, _source.Log.PurgedOffset);
     }
 
     private void Copy() => new LogCopy(_source.Log, _copy.Log).Finish(1 << 20);
 
-    private void Purge(long copiedOffset = long.MaxValue)
+    private void PurgeTombstonesAndMarkers(long copiedOffset = long.MaxValue)
     {
         for (var pass = 0; pass < 3; pass++)
         {

@@ -26,7 +26,7 @@ public sealed class OpenFileTests
     }
 
     [Fact]
-    public void Files_that_are_used_least_are_closed_and_those_that_a_reader_holds_stay_readable_when_they_are_deleted()
+    public void Least_used_files_are_closed_and_an_open_slice_stays_readable_after_deletion()
     {
         var fixture = CreateFixture(Segments);
         fixture.Reopen();
@@ -43,7 +43,7 @@ public sealed class OpenFileTests
     }
 
     [Fact]
-    public void More_slices_than_descriptors_can_wait_for_a_slow_consumer()
+    public void Open_slices_can_outnumber_the_file_descriptor_limit()
     {
         var fixture = CreateFixture(Segments);
         var expected = LogFixture.ReadAll(fixture.Log);
@@ -58,7 +58,7 @@ public sealed class OpenFileTests
     }
 
     [Fact]
-    public void Deleted_files_are_forgotten_far_below_the_limit()
+    public void Deleted_files_are_garbage_collected_even_far_below_the_open_file_limit()
     {
         var disk = new FaultyDisk { OpenFiles = new OpenFiles(max: 500_000) };
         disk.CreateFolder(LogFixture.Folder);
@@ -75,7 +75,7 @@ public sealed class OpenFileTests
     }
 
     [Fact]
-    public void Records_that_have_gone_while_their_file_was_closed_are_a_fault_and_no_empty_file()
+    public void A_segment_file_that_disappears_while_closed_is_reported_as_corrupt_and_not_recreated()
     {
         var fixture = CreateFixture(Segments);
         LogFixture.ReadAll(fixture.Log);
@@ -109,9 +109,9 @@ public sealed class OpenFileTests
 public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposable
 {
     // RLIMIT_NOFILE on Linux.
-    private const int DescriptorLimit = 7;
+    private const int OpenFilesResourceId = 7;
     private readonly string _directory = Directory.CreateTempSubdirectory("milena-descriptors-").FullName;
-    private readonly List<SafeHandle> _taken = [];
+    private readonly List<SafeHandle> _fillerHandles = [];
     private readonly List<Exception> _failures = [];
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
@@ -119,7 +119,7 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => _failures.Add(error);
 
     [SkippableFact]
-    public void Logs_and_checkpoints_go_on_with_the_descriptors_of_idle_logs_and_without_any_the_disk_is_still_no_broken_one()
+    public void Descriptor_exhaustion_closes_idle_files_and_is_never_reported_as_a_disk_failure()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "the number of this limit is Linux's");
         var environment = new LogEnvironment(PhysicalDisk.Instance, TestClock.Create(), new Random(1), this);
@@ -139,8 +139,8 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
         Assert.NotEmpty(LogFixture.ReadAll(logs[0]));
         directory!.WriteCheckpoints();
 
-        Assert.Equal(0, GetLimit(DescriptorLimit, out var before));
-        Assert.Equal(0, SetLimit(DescriptorLimit, before with { Current = 400 }));
+        Assert.Equal(0, GetLimit(OpenFilesResourceId, out var before));
+        Assert.Equal(0, SetLimit(OpenFilesResourceId, before with { Current = 400 }));
         try
         {
             // Appends and checkpoints succeed while there are idle files to close.
@@ -164,12 +164,12 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
         }
         finally
         {
-            foreach (var handle in _taken)
+            foreach (var handle in _fillerHandles)
             {
                 handle.Dispose();
             }
 
-            Assert.Equal(0, SetLimit(DescriptorLimit, before));
+            Assert.Equal(0, SetLimit(OpenFilesResourceId, before));
         }
 
         Assert.Empty(_failures);
@@ -185,7 +185,7 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
         {
             while (true)
             {
-                _taken.Add(
+                _fillerHandles.Add(
                     File.OpenHandle(
                         Path.Combine(_directory, "taken"),
                         FileMode.OpenOrCreate,

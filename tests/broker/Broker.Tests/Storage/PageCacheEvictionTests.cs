@@ -11,21 +11,21 @@ public sealed class PageCacheEvictionTests
 
     // The evicted byte ranges, as positions from the start of the log.
     private readonly List<(long From, long To)> _evicted = [];
-    private long _cached = long.MaxValue;
+    private long _minCachedBytes = long.MaxValue;
 
     [Fact]
-    public void Only_the_newest_records_of_a_follower_stay_in_memory_over_all_segments()
+    public void A_follower_keeps_only_its_newest_records_in_the_page_cache()
     {
         var log = OpenFollowerLog(cachedBytes: 10 * MiB, new LogSettings { SegmentBytes = 15 * MiB });
         var appended = Append(log, batches: 60);
         Assert.True(log.SegmentCount > 3);
-        Assert.True(_cached >= 10 * MiB, $"Only {_cached} bytes stayed.");
+        Assert.True(_minCachedBytes >= 10 * MiB, $"Only {_minCachedBytes} bytes stayed.");
         // Eviction runs in steps, so the cache can exceed its target by the size of one step.
         Assert.InRange(appended - GetEvictedPrefixLength(), 10 * MiB, 19 * MiB);
     }
 
     [Fact]
-    public void Who_reads_from_a_follower_finds_in_memory_what_came_meanwhile()
+    public void Nothing_is_evicted_while_the_follower_is_being_read()
     {
         var log = OpenFollowerLog(cachedBytes: 0, new LogSettings());
         for (var i = 0; i < 50; i++)
@@ -42,7 +42,7 @@ public sealed class PageCacheEvictionTests
     [InlineData(LogSettings.Unlimited, CleanupPolicies.Delete)]
     [InlineData(0, CleanupPolicies.Compact)]
     [InlineData(0, CleanupPolicies.Compact | CleanupPolicies.Delete)]
-    public void Nothing_goes_of_a_compacted_topic_or_where_the_system_is_to_decide(
+    public void Nothing_is_evicted_for_a_compacted_topic_or_without_a_cache_limit(
         long cachedBytes, CleanupPolicies policy)
     {
         Append(OpenFollowerLog(cachedBytes, new LogSettings { CleanupPolicy = policy }), batches: 50);
@@ -50,7 +50,7 @@ public sealed class PageCacheEvictionTests
     }
 
     [Fact]
-    public void A_real_file_is_the_same_afterwards()
+    public void Eviction_does_not_change_the_content_of_a_real_file()
     {
         var path = Path.GetTempFileName();
         var bytes = new byte[3 * MiB];
@@ -79,7 +79,7 @@ public sealed class PageCacheEvictionTests
             // All batches are of one size, with one record each.
             var start = long.Parse(Path.GetFileNameWithoutExtension(path)) * (log.SizeInBytes / log.LogEndOffset);
             _evicted.Add((start + position, start + position + length));
-            _cached = Math.Min(_cached, log.SizeInBytes - _evicted[^1].To);
+            _minCachedBytes = Math.Min(_minCachedBytes, log.SizeInBytes - _evicted[^1].To);
         };
         return log;
     }
@@ -95,7 +95,7 @@ public sealed class PageCacheEvictionTests
             var batch = Batches.Plain(valueBytes: MiB);
             RecordBatchHeader.SetBaseOffset(batch, log.LogEndOffset);
             Assert.Equal(ErrorCode.None, log.AppendAsFollower(batch).Error);
-            log.EvictFollowed(batch.Length);
+            log.EvictReplicatedBytes(batch.Length);
         }
         return log.SizeInBytes;
     }

@@ -9,7 +9,7 @@ public sealed class ProducerStateTests
     private readonly LogFixture _fixture = new();
 
     [Fact]
-    public void A_batch_sent_again_is_acknowledged_with_its_first_offset_and_not_written()
+    public void A_retried_batch_is_acknowledged_with_its_original_offset_and_not_written()
     {
         Append(sequence: 0, records: 3);
         Append(sequence: 3, records: 2);
@@ -57,7 +57,7 @@ public sealed class ProducerStateTests
     [InlineData(1 << 20)]
     // So small that each batch gets its own segment and producer snapshot.
     [InlineData(100)]
-    public void They_are_remembered_by_a_log_that_is_opened_again(int segmentBytes)
+    public void The_last_five_batches_are_deduplicated_after_reopening(int segmentBytes)
     {
         _fixture.Settings = new LogSettings { SegmentBytes = segmentBytes };
         _fixture.Reopen();
@@ -81,7 +81,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void They_are_remembered_by_a_log_that_was_cut()
+    public void The_last_five_batches_are_deduplicated_after_a_truncation()
     {
         for (var i = 0; i < 8; i++)
         {
@@ -102,7 +102,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void Those_of_an_earlier_epoch_are_forgotten_by_a_log_that_is_opened_again_too()
+    public void An_earlier_producer_epoch_stays_fenced_after_reopening()
     {
         Append(sequence: 0, epoch: 3);
         Append(sequence: 1, epoch: 3);
@@ -114,7 +114,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void Of_a_producer_that_was_silent_for_long_the_last_batch_is_remembered()
+    public void Only_the_last_batch_of_a_long_idle_producer_is_deduplicated_after_reopening()
     {
         Append(sequence: 0);
         Append(sequence: 1);
@@ -128,7 +128,7 @@ public sealed class ProducerStateTests
     [InlineData(2, 0)]
     [InlineData(0, 0)]
     [InlineData(1, 1)]
-    public void Only_the_next_sequence_follows(int sequence, short epoch)
+    public void An_unexpected_sequence_is_either_a_duplicate_or_out_of_order(int sequence, short epoch)
     {
         Append(sequence: 0, records: 1);
         Assert.Equal(sequence == 0 && epoch == 0, Append(sequence, epoch).IsDuplicate);
@@ -147,7 +147,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void An_unknown_producer_may_begin_anywhere() => Assert.Equal(ErrorCode.None, Append(sequence: 77).Error);
+    public void An_unknown_producer_may_start_at_any_sequence() => Assert.Equal(ErrorCode.None, Append(sequence: 77).Error);
 
     [Fact]
     public void Sequences_wrap_to_zero()
@@ -161,7 +161,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void A_silent_producer_is_forgotten_after_its_time_unless_its_transaction_is_open()
+    public void An_idle_producer_expires_unless_its_transaction_is_open()
     {
         Append(sequence: 0);
         _fixture.Append(Batches.Idempotent(2, 0, 0, transactional: true));
@@ -172,7 +172,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void A_producer_of_old_records_is_fenced_and_deduplicated_until_it_stops_writing()
+    public void A_producer_with_old_timestamps_expires_only_after_it_stops_writing()
     {
         static byte[] CreateOldBatch(short epoch, int sequence) =>
             Batches.Idempotent(1, epoch, sequence, timestampMs: 1000);
@@ -191,7 +191,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void An_open_transaction_holds_the_last_stable_offset_until_its_end_is_committed()
+    public void A_transaction_holds_back_the_last_stable_offset_until_the_high_watermark_passes_its_marker()
     {
         _fixture.Append(Batches.Plain(4));
         _fixture.Append(Batches.Idempotent(1, 0, 0, records: 2, transactional: true));
@@ -210,7 +210,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void A_marker_that_comes_twice_does_not_end_the_next_transaction()
+    public void A_duplicate_marker_does_not_end_the_next_transaction()
     {
         _fixture.Append(Batches.Idempotent(1, 0, 0, transactional: true));
         Assert.Equal(ErrorCode.None, AppendCommitMarker(epoch: 1));
@@ -267,7 +267,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void A_transaction_whose_end_was_committed_before_a_crash_keeps_no_reader_waiting_after_it()
+    public void A_completed_transaction_does_not_hold_back_the_last_stable_offset_after_a_crash()
     {
         AppendTransactional(1, 0);
         _fixture.Append(Batches.Marker(1, 0, commit: true), origin: AppendOrigin.Coordinator);
@@ -282,7 +282,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void A_transaction_whose_end_was_committed_keeps_no_reader_waiting_when_later_records_are_truncated()
+    public void A_completed_transaction_does_not_hold_back_the_last_stable_offset_after_a_truncation()
     {
         AppendTransactional(1, 0);
         _fixture.Append(Batches.Marker(1, 0, commit: true), origin: AppendOrigin.Coordinator);
@@ -293,7 +293,7 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void A_truncated_transaction_is_open_no_more()
+    public void A_truncated_transaction_is_no_longer_open()
     {
         _fixture.Append(Batches.Plain());
         AppendTransactional(1, 0);

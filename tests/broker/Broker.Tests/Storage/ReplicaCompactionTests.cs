@@ -18,7 +18,7 @@ public sealed class ReplicaCompactionTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Both_give_readers_of_committed_records_the_state_that_was_written(int seed)
+    public void Both_replicas_show_the_written_state_to_read_committed_consumers(int seed)
     {
         var run = new Run(seed);
         // A transaction that stays open for long can keep the cleaners idle.
@@ -28,7 +28,7 @@ public sealed class ReplicaCompactionTests
         }
 
         run.CatchUp();
-        run.AssertBothHoldWhatWasWritten();
+        run.AssertReplicasMatchWrittenState();
         Assert.InRange(run.Passes, 1, Steps);
     }
 
@@ -42,12 +42,12 @@ public sealed class ReplicaCompactionTests
 
         private readonly Random _random;
         private readonly CleanerSettings _settings;
-        private readonly HashSet<long> _open = [];
+        private readonly HashSet<long> _producersInTransaction = [];
         private LogFixture _leader;
         private LogFixture _follower;
         private List<Written> _written = [];
         private int _epoch;
-        private int _values;
+        private int _nextValueNumber;
 
         public Run(int seed)
         {
@@ -83,7 +83,7 @@ public sealed class ReplicaCompactionTests
                     break;
                 case 18:
                     CatchUp();
-                    AssertBothHoldWhatWasWritten();
+                    AssertReplicasMatchWrittenState();
                     break;
                 case 19 when _random.Next(2) == 0:
                     // Let delete.retention.ms expire, even if the follower is far behind.
@@ -101,15 +101,15 @@ public sealed class ReplicaCompactionTests
             while (_follower.Log.LogEndOffset != _leader.Log.LogEndOffset);
         }
 
-        public void AssertBothHoldWhatWasWritten()
+        public void AssertReplicasMatchWrittenState()
         {
             foreach (var replica in (LogFixture[])[_leader, _follower])
             {
                 var log = replica.Log;
                 var stable = log.LastStableOffset(log.HighWatermark);
                 Assert.Equal(
-                    StateOf(SelectCommitted(_written).Where(record => record.Offset < stable)),
-                    StateOf(Read(log, stable)));
+                    GetLatestValues(SelectCommitted(_written).Where(record => record.Offset < stable)),
+                    GetLatestValues(Read(log, stable)));
             }
         }
 
@@ -151,7 +151,7 @@ public sealed class ReplicaCompactionTests
                     (record, i) => new Written(first + i, producerId, Commits: null, record.Key, record.Value)));
             if (producerId >= 0)
             {
-                _open.Add(producerId);
+                _producersInTransaction.Add(producerId);
             }
         }
 
@@ -163,20 +163,20 @@ public sealed class ReplicaCompactionTests
                 return (key, null);
             }
 
-            var number = _values++;
+            var number = _nextValueNumber++;
             return (key, $"value {number}");
         }
 
         private void EndOneTransaction()
         {
-            if (_open.Count == 0)
+            if (_producersInTransaction.Count == 0)
             {
                 return;
             }
 
-            var producerId = _open.Order().First();
+            var producerId = _producersInTransaction.Order().First();
             var commits = _random.Next(2) == 0;
-            _open.Remove(producerId);
+            _producersInTransaction.Remove(producerId);
             var offset = Append(Batches.Marker(producerId, 0, commits, timestampMs: _leader.Environment.NowMs));
             _written.Add(new Written(offset, producerId, commits, "", null));
         }
@@ -191,7 +191,7 @@ public sealed class ReplicaCompactionTests
 
         private void Copy(int maxBytes)
         {
-            new LogCopy(_leader.Log, _follower.Log).Step(maxBytes);
+            new LogCopy(_leader.Log, _follower.Log).CopyNextBatches(maxBytes);
             var committed = Math.Max(
                 _leader.Log.HighWatermark, Math.Min(_leader.Log.LogEndOffset, _follower.Log.LogEndOffset));
             _leader.Log.OnHighWatermark(committed);
@@ -225,16 +225,16 @@ public sealed class ReplicaCompactionTests
             (_leader, _follower) = (_follower, _leader);
             _leader.Log.AssignLeaderEpoch(++_epoch);
             _written = _written.FindAll(record => record.Offset < _leader.Log.LogEndOffset);
-            _open.Clear();
+            _producersInTransaction.Clear();
             foreach (var record in _written.Where(record => record.ProducerId >= 0))
             {
                 if (record.Commits is null)
                 {
-                    _open.Add(record.ProducerId);
+                    _producersInTransaction.Add(record.ProducerId);
                 }
                 else
                 {
-                    _open.Remove(record.ProducerId);
+                    _producersInTransaction.Remove(record.ProducerId);
                 }
             }
         }
@@ -280,7 +280,7 @@ public sealed class ReplicaCompactionTests
             return records;
         }
 
-        private static SortedDictionary<string, string> StateOf(IEnumerable<Written> records)
+        private static SortedDictionary<string, string> GetLatestValues(IEnumerable<Written> records)
         {
             var state = new SortedDictionary<string, string>(StringComparer.Ordinal);
             foreach (var record in records)

@@ -14,7 +14,7 @@ public sealed class RetentionAndTruncationTests
     };
 
     [Fact]
-    public void A_truncation_at_the_end_forgets_an_epoch_that_wrote_nothing()
+    public void Truncating_to_the_log_end_removes_an_epoch_without_records()
     {
         var fixture = new LogFixture();
         fixture.Append(Batches.Plain(5), leaderEpoch: 1);
@@ -26,7 +26,7 @@ public sealed class RetentionAndTruncationTests
     }
 
     [Fact]
-    public void A_follower_takes_no_batch_of_a_later_epoch_than_its_leaders_nor_of_an_earlier_one_than_its_last()
+    public void A_follower_rejects_batches_newer_than_the_leader_epoch_or_older_than_its_latest_epoch()
     {
         var leader = new LogFixture();
         leader.Append(Batches.Plain(2), leaderEpoch: 1);
@@ -51,7 +51,7 @@ public sealed class RetentionAndTruncationTests
     }
 
     [Fact]
-    public void Segments_older_than_the_retention_time_go_but_not_beyond_the_high_watermark()
+    public void Expired_segments_are_deleted_only_below_the_high_watermark()
     {
         var fixture = CreateFilledLog(Small with { RetentionMs = 1000 }, batches: 20);
         Assert.Equal(0, fixture.Log.DeleteExpiredSegments(highWatermark: 20));
@@ -66,7 +66,7 @@ public sealed class RetentionAndTruncationTests
     }
 
     [Fact]
-    public void The_oldest_segments_go_while_the_log_is_larger_than_its_retention_size()
+    public void The_oldest_segments_are_deleted_while_the_log_exceeds_its_retention_size()
     {
         var fixture = CreateFilledLog(Small with { RetentionBytes = 700 }, batches: 20);
         fixture.Log.DeleteExpiredSegments(highWatermark: 20);
@@ -87,7 +87,7 @@ public sealed class RetentionAndTruncationTests
     }
 
     [Fact]
-    public void A_deleted_segment_stays_readable_for_who_holds_it_and_its_file_goes_with_the_last_one()
+    public void A_deleted_segment_stays_readable_until_its_last_slice_is_disposed()
     {
         var fixture = CreateFilledLog(Small, batches: 20);
         var slice = fixture.Log.Read(0, long.MaxValue, 1 << 20, true, out _)!;
@@ -106,7 +106,7 @@ public sealed class RetentionAndTruncationTests
     }
 
     [Fact]
-    public void Deleting_records_moves_the_start_and_outlives_a_restart()
+    public void Deleting_records_advances_the_log_start_offset_and_survives_a_restart()
     {
         var fixture = CreateFilledLog(Small, batches: 20);
         Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.Log.AdvanceLogStartOffset(21));
@@ -160,7 +160,7 @@ public sealed class RetentionAndTruncationTests
     }
 
     [Fact]
-    public void A_log_starts_over_anywhere()
+    public void A_fully_truncated_log_can_start_at_any_offset()
     {
         var fixture = CreateFilledLog(Small, batches: 20);
         fixture.Log.TruncateFullyAndStartAt(5_000_000_000);
@@ -173,7 +173,7 @@ public sealed class RetentionAndTruncationTests
     }
 
     [Fact]
-    public void Epochs_respond_where_they_end()
+    public void EndOffsetForEpoch_returns_the_end_of_the_latest_epoch_at_or_below_the_requested_one()
     {
         var fixture = new LogFixture();
         foreach (var epoch in (int[])[2, 2, 5, 5, 5, 9])
@@ -191,7 +191,7 @@ public sealed class RetentionAndTruncationTests
     }
 
     [Fact]
-    public void A_leader_names_its_epoch_before_it_appends_and_an_epoch_that_wrote_nothing_is_forgotten()
+    public void An_epoch_can_be_assigned_before_any_append_and_is_replaced_if_it_stays_empty()
     {
         var fixture = new LogFixture();
         fixture.Append(Batches.Plain(10), leaderEpoch: 1);

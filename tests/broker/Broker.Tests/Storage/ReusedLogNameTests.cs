@@ -16,15 +16,15 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
     private readonly FaultyDisk _disk = new(DiskRules.Of("linux"));
 
     [Fact]
-    public void A_log_that_follows_a_deleted_one_is_whole_after_a_crash()
+    public void A_recreated_log_ignores_the_checkpoints_of_the_deleted_log_after_a_crash()
     {
         var directory = Load();
-        var old = Fill(directory, 10);
+        var old = OpenLogAndAppend(directory, 10);
         old.AdvanceLogStartOffset(7);
         old.OnHighWatermark(10);
         directory.WriteCheckpoints();
         directory.DeleteLog(Orders);
-        Fill(directory, 3).Flush();
+        OpenLogAndAppend(directory, 3).Flush();
         using var next = LoadAfterCrash(directory);
         Assert.Equal(
             (0, 3, 0),
@@ -32,10 +32,10 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_log_that_follows_one_whose_process_died_starts_at_its_beginning()
+    public void A_log_recreated_after_a_crash_starts_at_offset_zero()
     {
         var directory = Load();
-        Fill(directory, 10).AdvanceLogStartOffset(7);
+        OpenLogAndAppend(directory, 10).AdvanceLogStartOffset(7);
         directory.WriteCheckpoints();
         directory.DeleteLog(Orders);
         using var next = LoadAfterCrash(directory);
@@ -44,11 +44,11 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_copy_that_a_deleted_topic_has_left_is_not_gone_on_with_for_the_next_topic()
+    public void The_future_log_of_a_deleted_topic_is_not_reused_for_the_recreated_topic()
     {
         using var directory = Load();
         using var target = Load("/data2");
-        new LogCopy(Fill(directory, 5), target.OpenFuture(Orders, Guid.NewGuid(), new LogSettings())).Finish(1000);
+        new LogCopy(OpenLogAndAppend(directory, 5), target.OpenFuture(Orders, Guid.NewGuid(), new LogSettings())).Finish(1000);
         directory.DeleteLog(Orders);
         var log = directory.OpenLog(Orders, new LogSettings());
         for (var i = 0; i < 8; i++)
@@ -61,15 +61,15 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_flush_that_outlasts_its_deleted_log_leaves_the_epochs_of_the_next_one()
+    public void A_late_flush_of_a_deleted_log_does_not_change_the_epochs_of_the_recreated_log()
     {
         var directory = Load();
-        var deleted = Fill(directory, 1);
+        var deleted = OpenLogAndAppend(directory, 1);
         deleted.Append(Batches.Plain(), 7);
         WhileFlushing(deleted, () =>
         {
             directory.DeleteLog(Orders);
-            Fill(directory, 3).Flush();
+            OpenLogAndAppend(directory, 3).Flush();
         });
         directory.Close();
         using var next = Load();
@@ -77,7 +77,7 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_flush_that_outlasts_its_deleted_log_hides_no_record_of_the_next_one()
+    public void A_late_flush_of_a_deleted_log_hides_no_record_of_the_recreated_log()
     {
         const int records = 20;
         using var directory = Load();
@@ -109,16 +109,16 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_log_that_starts_over_earlier_is_whole_after_a_crash()
+    public void A_log_restarted_at_a_lower_offset_keeps_all_records_after_a_crash()
     {
         var directory = Load();
-        var log = Fill(directory, 10);
+        var log = OpenLogAndAppend(directory, 10);
         log.AdvanceLogStartOffset(7);
         directory.WriteCheckpoints();
         log.TruncateFullyAndStartAt(0);
         log.Flush();
         directory.LowerCheckpoints(log);
-        Fill(directory, 5).Flush();
+        OpenLogAndAppend(directory, 5).Flush();
         using var next = LoadAfterCrash(directory);
         Assert.Equal((0, 5), (next.Logs[Orders].LogStartOffset, next.Logs[Orders].LogEndOffset));
     }
@@ -129,7 +129,7 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
         var directory = Load();
         for (var i = 0; i < 10; i++)
         {
-            Fill(directory, 1).OnHighWatermark(i + 1);
+            OpenLogAndAppend(directory, 1).OnHighWatermark(i + 1);
         }
 
         directory.WriteCheckpoints();
@@ -137,34 +137,34 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
         log.TruncateTo(4);
         log.Flush();
         directory.LowerCheckpoints(log);
-        Fill(directory, 10).Flush();
+        OpenLogAndAppend(directory, 10).Flush();
         using var next = LoadAfterCrash(directory);
         Assert.Equal((14, 4), (next.Logs[Orders].LogEndOffset, next.Logs[Orders].HighWatermark));
     }
 
     [Fact]
-    public void What_is_committed_outlives_an_orderly_stop()
+    public void The_high_watermark_survives_a_clean_shutdown()
     {
         var directory = Load();
-        Fill(directory, 10).OnHighWatermark(8);
+        OpenLogAndAppend(directory, 10).OnHighWatermark(8);
         directory.Close();
         using var next = Load();
         Assert.Equal(8, next.Logs[Orders].HighWatermark);
     }
 
     [Fact]
-    public void A_process_that_ends_before_it_has_loaded_its_logs_leaves_them_as_clean_as_it_found_them()
+    public void A_process_that_exits_before_loading_logs_preserves_the_clean_shutdown_marker()
     {
         Load().Close(brokerEpoch: 42);
         var waiting = Open();
         waiting.Dispose();
         var registered = Open();
         Assert.Equal((true, 42), (registered.WasCleanShutdown, registered.PreviousBrokerEpoch));
-        registered.Registered(brokerEpoch: 43);
+        registered.RecordBrokerEpoch(brokerEpoch: 43);
         registered.Dispose();
         using var loaded = Load();
         Assert.Equal((true, 43), (loaded.WasCleanShutdown, loaded.PreviousBrokerEpoch));
-        loaded.Registered(brokerEpoch: 44);
+        loaded.RecordBrokerEpoch(brokerEpoch: 44);
         loaded.Dispose();
         using var killed = Open();
         Assert.False(killed.WasCleanShutdown);
@@ -189,7 +189,7 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
         Assert.Null(_disk.Fault);
     }
 
-    private static Log Fill(LogDirectory directory, int records)
+    private static Log OpenLogAndAppend(LogDirectory directory, int records)
     {
         var log = directory.OpenLog(Orders, new LogSettings());
         log.Append(Batches.Plain(records), 0);

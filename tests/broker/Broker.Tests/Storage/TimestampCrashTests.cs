@@ -16,7 +16,7 @@ public sealed class TimestampCrashTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Lookups_find_what_a_search_of_all_records_finds(int seed)
+    public void Timestamp_lookups_match_a_full_scan(int seed)
     {
         var random = new Random(seed);
         var settings = new LogSettings { SegmentBytes = random.Next(400, 1500), IndexIntervalBytes = random.Next(300) };
@@ -54,7 +54,7 @@ public sealed class TimestampCrashTests
 
     /// <summary>The last index entry is written when the segment is sealed, but only a later flush syncs it.</summary>
     [Fact]
-    public void A_sealed_segment_whose_last_time_index_entry_a_crash_took_is_still_searched()
+    public void A_sealed_segment_is_still_searched_after_a_crash_lost_its_last_time_index_entry()
     {
         var fixture = new LogFixture();
         fixture.Append(Batches.Plain(timestampMs: 500));
@@ -85,7 +85,7 @@ public sealed class TimestampCrashTests
     }
 
     [Fact]
-    public void A_time_index_that_kept_what_a_truncation_took_is_rebuilt()
+    public void A_time_index_with_entries_for_truncated_records_is_rebuilt()
     {
         var fixture = new LogFixture(new LogSettings { IndexIntervalBytes = 0 });
         for (var i = 0; i < 5; i++)

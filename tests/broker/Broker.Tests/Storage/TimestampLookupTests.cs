@@ -10,7 +10,7 @@ public sealed class TimestampLookupTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void The_first_record_at_or_after_a_time_is_the_one_that_a_search_of_all_records_finds(int seed)
+    public void FindByTimestamp_matches_a_full_scan(int seed)
     {
         var random = new Random(seed);
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 900, IndexIntervalBytes = random.Next(300) });
@@ -50,7 +50,7 @@ public sealed class TimestampLookupTests
     [Theory]
     [InlineData(CompressionCodec.None)]
     [InlineData(CompressionCodec.Lz4)]
-    public void The_latest_record_is_one_that_the_log_still_has(CompressionCodec codec)
+    public void FindMaxTimestamp_ignores_records_below_the_log_start_offset(CompressionCodec codec)
     {
         var fixture = new LogFixture(new LogSettings { IndexIntervalBytes = 0 });
         AppendBatch(fixture, codec, 900, 100);
@@ -74,7 +74,7 @@ public sealed class TimestampLookupTests
     }
 
     [Fact]
-    public void The_latest_record_is_found_in_another_segment_when_the_log_starts_behind_that_of_the_latest_one()
+    public void FindMaxTimestamp_searches_other_segments_when_the_maximum_is_below_the_log_start_offset()
     {
         var fixture = new LogFixture();
         AppendBatch(fixture, CompressionCodec.None, 900);
@@ -89,7 +89,7 @@ public sealed class TimestampLookupTests
     }
 
     [Fact]
-    public void The_latest_record_takes_a_few_reads_though_the_log_starts_within_a_segment()
+    public void FindMaxTimestamp_needs_few_reads_when_the_log_starts_within_a_segment()
     {
         var fixture = new LogFixture(new LogSettings { IndexIntervalBytes = 500 });
         for (var i = 0; i < 500; i++)
@@ -105,7 +105,7 @@ public sealed class TimestampLookupTests
     }
 
     [Fact]
-    public void Of_log_append_times_the_latest_is_that_of_the_first_record_at_the_logs_start()
+    public void With_log_append_time_FindMaxTimestamp_returns_the_first_undeleted_record_of_the_batch()
     {
         var fixture = new LogFixture();
         foreach (var time in (long[])[700, 500])
@@ -129,7 +129,7 @@ public sealed class TimestampLookupTests
     }
 
     [Fact]
-    public void Log_append_time_holds_for_every_record_of_its_batch()
+    public void Log_append_time_applies_to_every_record_of_its_batch()
     {
         var fixture = new LogFixture();
         var batch = Batches.Plain(5, timestampMs: 10);

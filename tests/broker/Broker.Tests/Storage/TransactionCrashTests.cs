@@ -46,12 +46,12 @@ public sealed class TransactionCrashTests
                     epoch++;
                     break;
             }
-            AssertFollowsFromRecords(fixture.Log);
+            AssertTransactionStateMatchesRecords(fixture.Log);
         }
     }
 
     [Fact]
-    public void A_transaction_index_that_kept_what_a_truncation_took_is_rebuilt()
+    public void A_transaction_index_with_entries_for_truncated_records_is_rebuilt()
     {
         var fixture = new LogFixture();
         fixture.Append(Batches.Idempotent(1, 0, sequence: 0, transactional: true));
@@ -76,7 +76,7 @@ public sealed class TransactionCrashTests
     // An index entry has 34 bytes: test a partial entry and a complete but invalid one.
     [InlineData(33)]
     [InlineData(34)]
-    public void A_damaged_transaction_index_is_rebuilt_from_the_records_after_an_orderly_stop_too(int bytes)
+    public void A_damaged_transaction_index_is_rebuilt_even_after_a_clean_shutdown(int bytes)
     {
         var fixture = new LogFixture();
         fixture.Append(Batches.Idempotent(1, 0, sequence: 0, transactional: true));
@@ -120,7 +120,7 @@ public sealed class TransactionCrashTests
         Assert.True(fixture.Log.TruncateTo(from.BaseOffset));
     }
 
-    private static void AssertFollowsFromRecords(Log log)
+    private static void AssertTransactionStateMatchesRecords(Log log)
     {
         var bytes = LogFixture.ReadAll(log, maxBytes: 1 << 20);
         log.OnHighWatermark(log.LogEndOffset);

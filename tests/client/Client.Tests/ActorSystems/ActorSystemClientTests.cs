@@ -29,7 +29,7 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
     }
 
     [Fact]
-    public async Task A_client_among_the_services_is_that_of_the_actor_system()
+    public async Task An_actor_system_uses_the_client_registered_in_dependency_injection()
     {
         var builder = new HostApplicationBuilder();
         builder.Services.AddSingleton(Client);
@@ -46,7 +46,7 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
             "WithMilenaClient", Assert.Throws<InvalidOperationException>(() => System.GetMilenaClient()).Message);
 
     [Fact]
-    public async Task The_configuration_on_the_page_gives_a_client_and_settings()
+    public async Task The_documented_configuration_creates_a_client_and_its_settings()
     {
         var page = await File.ReadAllTextAsync(Checkout.PathOf("docs/develop/akka.md"), Deadline);
         // The test's address overrides the documented one, as when a configuration is merged from several files.
@@ -80,7 +80,7 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
     [InlineData("mine.kafka-clients.max.poll.records = many", "mine.kafka-clients.max.poll.records")]
     [InlineData("milena.client.kafka-clients.security.protocol = TLS", "security.protocol")]
     [InlineData("mine = 3", "no section mine")]
-    public void A_wrong_setting_is_named(string setting, string named)
+    public void The_error_for_an_invalid_setting_names_the_setting(string setting, string named)
     {
         using var system = ActorSystem.Create("wrong", ConfigurationFactory.ParseString(setting)
             .WithFallback($"milena.client.kafka-clients.bootstrap.servers = \"{Address}\""));

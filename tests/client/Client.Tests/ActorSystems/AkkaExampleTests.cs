@@ -11,11 +11,11 @@ namespace Milena.Client.Tests.ActorSystems;
 [Trait("Set", "Full")]
 public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
 {
-    private readonly TaskCompletionSource _billed = new();
-    private int _orders;
+    private readonly TaskCompletionSource _allOrdersBilled = new();
+    private int _billedOrderCount;
 
     [Fact]
-    public void Each_example_of_the_page_is_code_of_this_file() =>
+    public void Every_example_in_the_guide_appears_in_this_file() =>
         Assert.Empty(PageExamples.MissingHere("develop/akka"));
 
     [Fact]
@@ -35,15 +35,15 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(Committer.Sink(), DrainingControl.Create)
             .Run(system.Materializer());
 
-        await _billed.Task.WaitAsync(Deadline);
+        await _allOrdersBilled.Task.WaitAsync(Deadline);
 
         await stream.DrainAndShutdownAsync();
 
-        Assert.Equal([3L], await CommittedAsync("billing"));
+        Assert.Equal([3L], await GetCommittedOffsetsAsync("billing"));
     }
 
     [Fact]
-    public async Task Offsets_travel_as_the_context()
+    public async Task Offsets_passed_as_stream_context_are_committed()
     {
         var system = System;
         var sending = new ProducerSettings<string, string>(Client);
@@ -66,7 +66,7 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
         await reader.NextAsync(Deadline);
         await reader.NextAsync(Deadline);
         await stream.DrainAndShutdownAsync();
-        Assert.Equal([3L], await CommittedAsync("receipting"));
+        Assert.Equal([3L], await GetCommittedOffsetsAsync("receipting"));
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
     }
 
     [Fact]
-    public async Task Partitions_are_processed_side_by_side()
+    public async Task Partitions_are_processed_in_parallel()
     {
         var system = System;
         await SendOrdersAsync("orders-3");
@@ -134,13 +134,13 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(Committer.Sink(), DrainingControl.Create)
             .Run(system.Materializer());
 
-        await _billed.Task.WaitAsync(Deadline);
+        await _allOrdersBilled.Task.WaitAsync(Deadline);
         await stream.DrainAndShutdownAsync();
-        Assert.Equal([3L], await CommittedAsync("billing-3"));
+        Assert.Equal([3L], await GetCommittedOffsetsAsync("billing-3"));
     }
 
     [Fact]
-    public async Task A_stream_that_fails_begins_again()
+    public async Task A_stream_wrapped_in_RestartSource_processes_and_commits()
     {
         var system = System;
         await SendOrdersAsync("orders-4");
@@ -165,9 +165,9 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
                     minBackoff: TimeSpan.FromSeconds(1), maxBackoff: TimeSpan.FromMinutes(1), randomFactor: 0.2))
             .RunWith(Sink.Ignore<Done>(), system.Materializer());
 
-        await _billed.Task.WaitAsync(Deadline);
+        await _allOrdersBilled.Task.WaitAsync(Deadline);
         await running!.DrainAndShutdownAsync(completion);
-        Assert.Equal([3L], await CommittedAsync("billing-4"));
+        Assert.Equal([3L], await GetCommittedOffsetsAsync("billing-4"));
     }
 
     [Fact]
@@ -177,7 +177,7 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
         await SendOrdersAsync("orders-5");
         var settings = new ConsumerSettings<string, string>(Client, Group: "billing-5");
         var orders = Subscriptions.Topics("orders-5");
-        var actor = System.ActorOf(Props.Create(() => new Clerk(_billed)));
+        var actor = System.ActorOf(Props.Create(() => new Clerk(_allOrdersBilled)));
 
         var stream = MilenaConsumer.CommittableSource(settings, orders)
             .GroupedWithin(500, TimeSpan.FromMilliseconds(100))
@@ -189,9 +189,9 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(Committer.Sink(), DrainingControl.Create)
             .Run(system.Materializer());
 
-        await _billed.Task.WaitAsync(Deadline);
+        await _allOrdersBilled.Task.WaitAsync(Deadline);
         await stream.DrainAndShutdownAsync();
-        Assert.Equal([3L], await CommittedAsync("billing-5"));
+        Assert.Equal([3L], await GetCommittedOffsetsAsync("billing-5"));
     }
 
     private async Task SendOrdersAsync(string topic)
@@ -205,9 +205,9 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
     private Task BillAsync(ConsumedRecord<string, string> order)
     {
         Assert.EndsWith("apples", order.Value, StringComparison.Ordinal);
-        if (Interlocked.Increment(ref _orders) == 3)
+        if (Interlocked.Increment(ref _billedOrderCount) == 3)
         {
-            _billed.SetResult();
+            _allOrdersBilled.SetResult();
         }
 
         return Task.CompletedTask;

@@ -19,7 +19,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await FillAsync("drain", 2, 1000);
         var processed = new ConcurrentQueue<int>();
         var partlyProcessed = new TaskCompletionSource();
-        var control = MilenaConsumer.CommittableSource(Reading("drainers"), Subscriptions.Topics("drain"))
+        var control = MilenaConsumer.CommittableSource(CreateConsumerSettings("drainers"), Subscriptions.Topics("drain"))
             .SelectAsync(4, async message =>
             {
                 await Task.Yield();
@@ -38,18 +38,18 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(Committer.Sink(), DrainingControl.Create).Run(Materializer);
         await partlyProcessed.Task.WaitAsync(Deadline);
         await control.DrainAndShutdownAsync().WaitAsync(Deadline);
-        Assert.Equal(processed.Count, (await CommittedAsync("drainers")).Sum());
-        Assert.Equal(0, await MembersAsync("drainers"));
+        Assert.Equal(processed.Count, (await GetCommittedOffsetsAsync("drainers")).Sum());
+        Assert.Equal(0, await CountMembersAsync("drainers"));
     }
 
     [Fact]
-    public async Task A_stream_that_fails_begins_again_at_the_record_that_it_failed_at()
+    public async Task A_failed_stream_restarts_at_the_failed_record()
     {
         await FillAsync("fail", 1, 10);
         var processed = new ConcurrentQueue<int>();
         var hasFailed = false;
         var source = RestartSource.OnFailuresWithBackoff(
-            () => MilenaConsumer.CommittableSource(Reading("failers"), Subscriptions.Topics("fail"))
+            () => MilenaConsumer.CommittableSource(CreateConsumerSettings("failers"), Subscriptions.Topics("fail"))
                 .MapMaterializedValue(_ => NotUsed.Instance)
                 .Select(message =>
                 {
@@ -71,7 +71,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     }
 
     [Fact]
-    public async Task Each_partition_has_a_source_that_ends_when_another_member_gets_it()
+    public async Task A_partition_source_completes_when_its_partition_moves_to_another_member()
     {
         await FillAsync("parts", 4, 100);
         var first = new Share();
@@ -91,19 +91,19 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await drainFirst.DrainAndShutdownAsync().WaitAsync(Deadline);
         await second.WhenAsync(() => second.Sources == 4);
         await drainSecond.DrainAndShutdownAsync().WaitAsync(Deadline);
-        Assert.Equal([101L, 101, 101, 101], await CommittedAsync("sharers"));
+        Assert.Equal([101L, 101, 101, 101], await GetCommittedOffsetsAsync("sharers"));
         await first.WhenAsync(() => first.Sources == 0);
         await second.WhenAsync(() => second.Sources == 0);
     }
 
     [Fact]
-    public async Task A_source_begins_where_the_application_has_kept_its_offsets()
+    public async Task A_manual_offset_source_starts_at_the_offsets_stored_by_the_application()
     {
         await FillAsync("kept", 2, 10);
         var offsets = new ConcurrentDictionary<TopicPartition, long> { [new("kept", 0)] = 7, [new("kept", 1)] = 9 };
         var revoked = new TaskCompletionSource<int>();
         var source = MilenaConsumer.PlainPartitionedManualOffsetSource(
-            Reading("keepers"),
+            CreateConsumerSettings("keepers"),
             Subscriptions.Topics("kept"),
             partitions => Task.FromResult<IReadOnlyDictionary<TopicPartition, long>>(
                 partitions.ToDictionary(partition => partition, partition => offsets[partition])),
@@ -116,18 +116,18 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             .RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
         Assert.Equal([7, 8, 9, 9], values.Order());
         Assert.Equal(2, await revoked.Task.WaitAsync(Deadline));
-        Assert.Empty(await CommittedAsync("keepers"));
+        Assert.Empty(await GetCommittedOffsetsAsync("keepers"));
     }
 
     [Fact]
-    public async Task A_stream_that_stands_still_takes_part_in_its_group_and_loses_nothing()
+    public async Task A_backpressured_stream_takes_part_in_rebalances_and_loses_no_record()
     {
         await FillAsync("still", 2, 3000);
-        var slow = MilenaConsumer.CommittableSource(Reading("standers"), Subscriptions.Topics("still"))
+        var slow = MilenaConsumer.CommittableSource(CreateConsumerSettings("standers"), Subscriptions.Topics("still"))
             .ToMaterialized(Sink.Queue<CommittableMessage<string, int>>(), Keep.Both).Run(Materializer);
         var first = (await slow.Item2.PullAsync().WaitAsync(Deadline)).Value;
         // The slow stream signals no more demand, but must still give up one partition to a new member.
-        await using var other = Client.CreateConsumer<string, int>(["still"], "standers", Reading("standers").Options);
+        await using var other = Client.CreateConsumer<string, int>(["still"], "standers", CreateConsumerSettings("standers").Options);
         var record = await other.NextAsync(Deadline);
         Assert.Single(other.Assignment);
         Assert.Equal(0, record.Value);
@@ -149,14 +149,14 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     [Theory]
     [InlineData(Directive.Resume)]
     [InlineData(Directive.Stop)]
-    public async Task The_supervision_strategy_decides_about_a_record_that_cannot_be_read(Directive directive)
+    public async Task The_supervision_strategy_handles_deserialization_errors(Directive directive)
     {
         var topic = $"odd-{directive}";
         await Client.Admin.CreateTopicAsync(topic, 1, cancellation: Deadline);
         await Client.SendAsync(topic, "key", 1, Deadline);
         await Client.SendAsync(topic, "key", "no number", Deadline);
         await Client.SendAsync(topic, "key", 3, Deadline);
-        var values = MilenaConsumer.PlainSource(Reading("odds"), Subscriptions.Assignment(new TopicPartition(topic, 0)))
+        var values = MilenaConsumer.PlainSource(CreateConsumerSettings("odds"), Subscriptions.Assignment(new TopicPartition(topic, 0)))
             .WithAttributes(ActorAttributes.CreateSupervisionStrategy(_ => directive))
             .Select(record => record.Value).Take(2).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
         if (directive == Directive.Resume)
@@ -170,10 +170,10 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     }
 
     [Fact]
-    public async Task A_stream_that_has_had_enough_commits_that_and_no_more()
+    public async Task A_stream_ended_by_Take_commits_exactly_the_taken_records()
     {
         await FillAsync("enough", 1, 100);
-        var (control, done) = MilenaConsumer.CommittableSource(Reading("modest"), Subscriptions.Topics("enough"))
+        var (control, done) = MilenaConsumer.CommittableSource(CreateConsumerSettings("modest"), Subscriptions.Topics("enough"))
             .Take(30)
             .Select(message => message.CommittableOffset)
             .ToMaterialized(Committer.Sink(), Keep.Both)
@@ -181,16 +181,16 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await done.WaitAsync(Deadline);
         // No record is in flight, so the source shuts down without waiting for its timeout.
         await control.IsShutdown.WaitAsync(Deadline);
-        Assert.Equal([30L], await CommittedAsync("modest"));
+        Assert.Equal([30L], await GetCommittedOffsetsAsync("modest"));
     }
 
     [Fact]
-    public async Task An_actor_system_that_ends_takes_its_sources_out_of_their_groups()
+    public async Task Sources_leave_their_groups_when_the_actor_system_terminates()
     {
         await FillAsync("end", 1, 5);
         var system = ActorSystem.Create("ending", SlowShutdown);
         var allProcessed = new TaskCompletionSource();
-        _ = MilenaConsumer.CommittableSource(Reading("enders"), Subscriptions.Topics("end"))
+        _ = MilenaConsumer.CommittableSource(CreateConsumerSettings("enders"), Subscriptions.Topics("end"))
             .Select(message =>
             {
                 if (message.Record.Value == 4)
@@ -203,12 +203,12 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             .RunWith(Committer.Sink(), system.Materializer());
         await allProcessed.Task.WaitAsync(Deadline);
         await system.Terminate().WaitAsync(Deadline);
-        Assert.Equal([5L], await CommittedAsync("enders"));
-        Assert.Equal(0, await MembersAsync("enders"));
+        Assert.Equal([5L], await GetCommittedOffsetsAsync("enders"));
+        Assert.Equal(0, await CountMembersAsync("enders"));
     }
 
     [Fact]
-    public async Task Each_record_is_processed_once_while_streams_come_and_go()
+    public async Task Each_record_is_processed_once_while_streams_join_and_leave_the_group()
     {
         await Client.Admin.CreateTopicAsync("traffic", 5, cancellation: Deadline);
         var stopProducing = false;
@@ -255,7 +255,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await last.WhenAsync(() => before + last.Values.Count >= count);
         await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, count), shares.Append(last).SelectMany(share => share.Values).Order());
-        Assert.Equal(count, (await CommittedAsync("travellers")).Sum());
+        Assert.Equal(count, (await GetCommittedOffsetsAsync("travellers")).Sum());
     }
 
     [Fact]
@@ -280,7 +280,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
 
     /// <summary>Lets a revocation wait for all in-flight records, even on a busy machine.</summary>
     private ConsumerSettings<string, int> WithLongRevoke(string group) =>
-        Reading(group) with { RevokeTimeout = TimeSpan.FromMinutes(2) };
+        CreateConsumerSettings(group) with { RevokeTimeout = TimeSpan.FromMinutes(2) };
 
     private DrainingControl<Done> RunEachPartition(string group, string topic, Share share) =>
         MilenaConsumer.CommittablePartitionedSource(WithLongRevoke(group), Subscriptions.Topics(topic))

@@ -10,7 +10,7 @@ namespace Milena.Client.Tests.ActorSystems;
 [Trait("Set", "Full")]
 public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
 {
-    private ProducerSettings<string, int> Writing => new(Client);
+    private ProducerSettings<string, int> SinkSettings => new(Client);
 
     [Fact]
     public async Task Records_are_written_in_the_order_of_the_stream()
@@ -18,7 +18,7 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
         await Client.Admin.CreateTopicAsync("order", 1, cancellation: Deadline);
         await Source.From(Enumerable.Range(0, 5000))
             .Select(number => new ProducerRecord<string, int>("order", "key", number))
-            .RunWith(MilenaProducer.PlainSink(Writing), Materializer).WaitAsync(Deadline);
+            .RunWith(MilenaProducer.PlainSink(SinkSettings), Materializer).WaitAsync(Deadline);
         var values = await MilenaConsumer.PlainSource(
             new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("order"))
             .Select(record => record.Value).Take(5000).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
@@ -26,7 +26,7 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
     }
 
     [Fact]
-    public async Task What_came_with_records_goes_on_behind_them()
+    public async Task Pass_through_values_are_emitted_in_order_with_the_record_positions()
     {
         await Client.Admin.CreateTopicAsync("pass", 2, cancellation: Deadline);
         ProducerRecord<string, int> CreateRecord(int partition, int value) => new("pass", "key", value) { Partition = partition };
@@ -35,7 +35,7 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
                 ProducerMessage.Multi([CreateRecord(0, 2), CreateRecord(1, 3)], "two"),
                 ProducerMessage.PassThrough<string, int, string>("none"),
             ])
-            .Via(MilenaProducer.FlexiFlow<string, int, string>(Writing))
+            .Via(MilenaProducer.FlexiFlow<string, int, string>(SinkSettings))
             .RunWith(Sink.Seq<ProducerResult<string, int, string>>(), Materializer)
             .WaitAsync(Deadline);
         Assert.Equal(["one", "two", "none"], results.Select(result => result.PassThrough));
@@ -45,17 +45,17 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
     }
 
     [Fact]
-    public async Task Records_go_from_topic_to_topic_and_are_committed_when_they_have_arrived()
+    public async Task CommittableSink_commits_offsets_after_the_records_are_written()
     {
         await FillAsync("from", 2, 200);
         await Client.Admin.CreateTopicAsync("to", 1, cancellation: Deadline);
-        var control = MilenaConsumer.CommittableSource(Reading("movers"), Subscriptions.Topics("from"))
+        var control = MilenaConsumer.CommittableSource(CreateConsumerSettings("movers"), Subscriptions.Topics("from"))
             .Select(
                 message => ProducerMessage.Single(
                     new ProducerRecord<string, int>("to", message.Record.Key, message.Record.Value),
                     message.CommittableOffset))
             .ToMaterialized(
-                MilenaProducer.CommittableSink(Writing, new CommitterSettings { MaxBatch = 50 }),
+                MilenaProducer.CommittableSink(SinkSettings, new CommitterSettings { MaxBatch = 50 }),
                 DrainingControl.Create)
             .Run(Materializer);
         var arrived = await MilenaConsumer.PlainSource(
@@ -63,13 +63,13 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
             .Select(record => record.Value).Take(400).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
         await control.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, 200).SelectMany(number => new[] { number, number }), arrived.Order());
-        Assert.Equal([200L, 200], await CommittedAsync("movers"));
+        Assert.Equal([200L, 200], await GetCommittedOffsetsAsync("movers"));
     }
 
     [Theory]
     [InlineData(Directive.Resume)]
     [InlineData(Directive.Stop)]
-    public async Task The_supervision_strategy_decides_about_a_record_that_the_cluster_refuses(Directive directive)
+    public async Task The_supervision_strategy_handles_rejected_records(Directive directive)
     {
         var topic = $"refuse-{directive}";
         await Client.Admin.CreateTopicAsync(topic, 1, cancellation: Deadline);

@@ -35,7 +35,7 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
         await Client.DisposeAsync();
     }
 
-    protected ConsumerSettings<string, int> Reading(string group) =>
+    protected ConsumerSettings<string, int> CreateConsumerSettings(string group) =>
         new(Client, group) { Options = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) } };
 
     /// <summary>Creates a topic and writes the numbers 0 to <paramref name="count"/> - 1 to each partition.</summary>
@@ -55,7 +55,7 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
                     number =>
                         Client.SendAsync(topic, "key", number, partition: partition, cancellation: Deadline).AsTask()));
 
-    protected async Task<IEnumerable<long>> CommittedAsync(string group) =>
+    protected async Task<IEnumerable<long>> GetCommittedOffsetsAsync(string group) =>
         (await Client.Admin.ListGroupOffsetsAsync(group, Deadline))
             .OrderBy(pair => pair.Key.Partition)
             .Select(pair => pair.Value.Offset);
@@ -66,8 +66,8 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
     /// </summary>
     protected Task<long> WhenCommittedAsync(string group, long atLeast) =>
         Wait.WhenAsync(
-            node.Broker.NextChangeAsync, async () => (await CommittedAsync(group)).Sum(), sum => sum >= atLeast);
+            node.Broker.NextChangeAsync, async () => (await GetCommittedOffsetsAsync(group)).Sum(), sum => sum >= atLeast);
 
-    protected async Task<int> MembersAsync(string group) =>
+    protected async Task<int> CountMembersAsync(string group) =>
         (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count;
 }

@@ -10,7 +10,7 @@ namespace Milena.Client.Tests.ActorSystems;
 
 public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node)
 {
-    private const int Count = 100;
+    private const int RecordsPerPartition = 100;
 
     private readonly string _name = $"t{Guid.NewGuid():N}";
 
@@ -19,10 +19,10 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Records_that_are_under_way_when_their_partition_moves_are_written_once(bool isCooperative)
+    public async Task Records_in_flight_during_a_rebalance_are_written_once(bool isCooperative)
     {
-        await FillAsync(_name, partitions: 4, Count);
-        var settings = Reading(_name) with { RevokeTimeout = TimeSpan.FromMilliseconds(20) };
+        await FillAsync(_name, partitions: 4, RecordsPerPartition);
+        var settings = CreateConsumerSettings(_name) with { RevokeTimeout = TimeSpan.FromMilliseconds(20) };
         settings = settings with
         {
             Options = settings.Options with
@@ -40,13 +40,13 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             .Select(message =>
             {
                 taken++;
-                return SignalAndForward(message, taken == 4 * Count ? allRead : null);
+                return SignalAndForward(message, taken == 4 * RecordsPerPartition ? allRead : null);
             })
-            .Buffer(4 * Count, OverflowStrategy.Backpressure)
+            .Buffer(4 * RecordsPerPartition, OverflowStrategy.Backpressure)
             .SelectAsync(1, async message =>
             {
                 passed++;
-                if (passed > Count / 2)
+                if (passed > RecordsPerPartition / 2)
                 {
                     await moved.Task;
                 }
@@ -58,11 +58,11 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name))
                 .Select(message => SignalAndForward(message, moved)));
 
-        await WhenCopiedAsync(4 * Count, first, second);
+        await WhenCopiedAsync(4 * RecordsPerPartition, first, second);
         await Task.WhenAll(first.DrainAndShutdownAsync(), second.DrainAndShutdownAsync()).WaitAsync(Deadline);
         var written = await ReadCommittedOutputAsync();
         Assert.Equal(4, written.Count);
-        Assert.All(written, ofPartition => Assert.Equal(Enumerable.Range(0, Count), ofPartition));
+        Assert.All(written, ofPartition => Assert.Equal(Enumerable.Range(0, RecordsPerPartition), ofPartition));
 
         static TransactionalMessage<string, int> SignalAndForward(
             TransactionalMessage<string, int> message, TaskCompletionSource? signal)
@@ -75,12 +75,12 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_refused_record_takes_its_transaction_with_it_and_is_never_skipped(bool restartsFlow)
+    public async Task A_rejected_record_aborts_its_transaction_and_is_never_skipped(bool restartsFlow)
     {
-        await FillAsync(_name, partitions: 1, Count);
+        await FillAsync(_name, partitions: 1, RecordsPerPartition);
         var flow = MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client) { Parallelism = 10 });
         var backoff = TimeSpan.FromMilliseconds(10);
-        var source = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name));
+        var source = MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name));
         var messages = source.Select(message =>
         {
             // Record 25 gets a 2 MiB key, which is too large to send.
@@ -99,21 +99,21 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         Assert.InRange(await WhenCommittedAsync(_name, atLeast: 16), 16, 25);
 
         var restarted = Run(source);
-        await WhenCopiedAsync(Count, restarted);
+        await WhenCopiedAsync(RecordsPerPartition, restarted);
         await restarted.DrainAndShutdownAsync().WaitAsync(Deadline);
-        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await ReadCommittedOutputAsync()));
+        Assert.Equal(Enumerable.Range(0, RecordsPerPartition), Assert.Single(await ReadCommittedOutputAsync()));
     }
 
     [Theory]
     [InlineData("reorders")]
     [InlineData("restarts")]
     [InlineData("filters")]
-    public async Task No_commit_passes_a_record_that_has_not_reached_the_sink(string fault)
+    public async Task No_offset_is_committed_past_a_record_that_has_not_reached_the_sink(string fault)
     {
-        await FillAsync(_name, partitions: 1, Count);
+        await FillAsync(_name, partitions: 1, RecordsPerPartition);
         var flow = MilenaProducer.TransactionalFlow(
             new ProducerSettings<string, int>(Client) { Parallelism = fault == "reorders" ? 1 : 10 });
-        var source = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name));
+        var source = MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name));
         var backoff = TimeSpan.FromMilliseconds(10);
         var copying = Flow.Create<TransactionalMessage<string, int>>()
             .Select(message =>
@@ -133,23 +133,23 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             _ => source.Where(message => message.Record.Value != 25).Select(Copy).Via(flow),
         }).ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create).Run(
             Materializer);
-        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => WhenCopiedAsync(Count, failing));
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => WhenCopiedAsync(RecordsPerPartition, failing));
         await failing.Control.IsShutdown.WaitAsync(Deadline);
 
         var restarted = Run(source);
-        await WhenCopiedAsync(Count, restarted);
+        await WhenCopiedAsync(RecordsPerPartition, restarted);
         await restarted.DrainAndShutdownAsync().WaitAsync(Deadline);
-        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await ReadCommittedOutputAsync()));
+        Assert.Equal(Enumerable.Range(0, RecordsPerPartition), Assert.Single(await ReadCommittedOutputAsync()));
         Assert.Contains("ProducerMessage.PassThrough", error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_member_that_has_lost_its_place_commits_nothing(bool notices)
+    public async Task A_member_removed_from_its_group_commits_nothing(bool notices)
     {
-        await FillAsync(_name, partitions: 1, Count);
-        var options = Reading(_name).Options with { InstanceId = "first" };
+        await FillAsync(_name, partitions: 1, RecordsPerPartition);
+        var options = CreateConsumerSettings(_name).Options with { InstanceId = "first" };
         // With rare heartbeats, the member does not notice its removal before it tries to commit.
         options = notices
             ? options
@@ -159,7 +159,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var resume = CreateSignal();
         var subscription = Subscriptions.Topics(_name) with { OnRevoke = _ => Task.FromResult(lost.TrySetResult()) };
         var first = Run(
-            MilenaConsumer.TransactionalSource(Reading(_name) with { Options = options }, subscription).SelectAsync(
+            MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name) with { Options = options }, subscription).SelectAsync(
                 1, async message =>
                 {
                     read.TrySetResult();
@@ -168,13 +168,13 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
                 }));
         await read.Task.WaitAsync(Deadline);
         Assert.Empty((await Client.Admin.RemoveMembersAsync(_name, ["first"], cancellation: Deadline)).Errors);
-        var second = Run(MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name)));
-        await (notices ? lost.Task.WaitAsync(Deadline) : WhenCopiedAsync(Count, second));
+        var second = Run(MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name)));
+        await (notices ? lost.Task.WaitAsync(Deadline) : WhenCopiedAsync(RecordsPerPartition, second));
         resume.SetResult();
 
         if (notices)
         {
-            await WhenCopiedAsync(Count, first, second);
+            await WhenCopiedAsync(RecordsPerPartition, first, second);
             await first.DrainAndShutdownAsync().WaitAsync(Deadline);
         }
         else
@@ -183,11 +183,11 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         }
 
         await second.DrainAndShutdownAsync().WaitAsync(Deadline);
-        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await ReadCommittedOutputAsync()));
+        Assert.Equal(Enumerable.Range(0, RecordsPerPartition), Assert.Single(await ReadCommittedOutputAsync()));
     }
 
     [Fact]
-    public async Task The_flow_emits_what_is_committed_and_reads_no_aborted_record()
+    public async Task The_flow_emits_committed_results_and_skips_aborted_input()
     {
         await Client.Admin.CreateTopicAsync(_name, 1, cancellation: Deadline);
         await using (var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = _name }))
@@ -197,7 +197,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         }
 
         await SendAsync(_name, 0, 7, 1);
-        var result = await MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name)).Select(Copy)
+        var result = await MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name)).Select(Copy)
             .Via(MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client), $"{_name}-copier"))
             .RunWith(Sink.First<ProducerResult<string, int, PartitionOffset>>(), Materializer).WaitAsync(Deadline);
         Assert.Equal((7, new RecordPosition(Output, 0, 0)), (result.Message.Records[0].Value, result.Positions[0]));
@@ -210,7 +210,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     public async Task Two_messages_for_one_record_fail_the_stream(int ofTransaction)
     {
         await FillAsync(_name, partitions: 1, 1);
-        var stream = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name))
+        var stream = MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name))
             .SelectMany(message => new[] { Copy(message), Copy(message) })
             .RunWith(
                 MilenaProducer.TransactionalSink(
@@ -221,13 +221,13 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     }
 
     [Fact]
-    public void Settings_that_cannot_keep_the_promise_are_refused()
+    public void Settings_that_cannot_guarantee_exactly_once_are_rejected()
     {
         Assert.Throws<ArgumentException>(
-            () => MilenaConsumer.TransactionalSource(Reading("g") with { Group = null }, Subscriptions.Topics("t")));
+            () => MilenaConsumer.TransactionalSource(CreateConsumerSettings("g") with { Group = null }, Subscriptions.Topics("t")));
         Assert.Throws<ArgumentException>(
             () => MilenaConsumer.TransactionalSource(
-                Reading("g"), Subscriptions.Assignment(new TopicPartition("t", 0))));
+                CreateConsumerSettings("g"), Subscriptions.Assignment(new TopicPartition("t", 0))));
         Assert.Throws<ArgumentException>(
             () => MilenaProducer.TransactionalSink(
                 new ProducerSettings<string, int>(Client) { Producer = Client.Producer }));
@@ -254,7 +254,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var ended = Task.WhenAny(streams.Select(stream => stream.StreamCompletion));
         await Wait.WhenAsync(
             () => Task.WhenAny(Node.Broker.NextChangeAsync(), ended),
-            async () => ended.IsCompleted || (await CommittedAsync(_name)).Sum() >= count);
+            async () => ended.IsCompleted || (await GetCommittedOffsetsAsync(_name)).Sum() >= count);
         await (ended.IsCompleted ? await ended : Task.CompletedTask);
     }
 

@@ -11,7 +11,7 @@ public sealed class AdminRetryTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_topic_that_exists_after_a_lost_response_may_be_this_calls_own_and_the_error_says_so(bool isLost)
+    public async Task TopicAlreadyExists_mentions_the_earlier_attempt_only_after_a_lost_response(bool isLost)
     {
         var cluster = new ScriptedCluster
         {
@@ -46,7 +46,7 @@ public sealed class AdminRetryTests
     }
 
     [Fact]
-    public async Task A_broker_that_did_not_respond_is_not_asked_what_another_can_respond()
+    public async Task Requests_for_any_broker_avoid_a_broker_that_failed_to_respond()
     {
         var cluster = new ScriptedCluster
         {
@@ -66,7 +66,7 @@ public sealed class AdminRetryTests
             await admin.DescribeClusterAsync();
         }
 
-        Assert.InRange(cluster.Asked.Count(entry => entry.Broker == 1), 0, 1);
+        Assert.InRange(cluster.Requests.Count(entry => entry.Broker == 1), 0, 1);
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class AdminRetryTests
     {
         var cluster = new ScriptedCluster
         {
-            Waits = request => request is CreateTopicsRequest,
+            ShouldHang = request => request is CreateTopicsRequest,
             Script = (_, _) => new DescribeClusterResponse(),
         };
         var admin = cluster.Connect();
@@ -91,7 +91,7 @@ public sealed class AdminRetryTests
     }
 
     [Fact]
-    public async Task A_call_follows_the_controller()
+    public async Task A_call_is_retried_at_the_new_controller()
     {
         ScriptedCluster cluster = null!;
         cluster = new ScriptedCluster
@@ -109,11 +109,11 @@ public sealed class AdminRetryTests
             },
         };
         await cluster.Connect().CreateTopicAsync("orders");
-        Assert.Equal([1, 2], cluster.Asked.Select(entry => entry.Broker));
+        Assert.Equal([1, 2], cluster.Requests.Select(entry => entry.Broker));
     }
 
     [Fact]
-    public async Task A_call_about_a_group_follows_its_coordinator()
+    public async Task A_group_call_is_retried_at_the_new_coordinator()
     {
         var coordinator = 1;
         var cluster = new ScriptedCluster
@@ -137,7 +137,7 @@ public sealed class AdminRetryTests
         };
         await cluster.Connect().DeleteGroupAsync("readers");
         Assert.Equal(
-            [1, 2], cluster.Asked.Where(entry => entry.Request is DeleteGroupsRequest).Select(entry => entry.Broker));
+            [1, 2], cluster.Requests.Where(entry => entry.Request is DeleteGroupsRequest).Select(entry => entry.Broker));
 
         static ErrorCode MoveCoordinator(ref int coordinator)
         {
@@ -147,7 +147,7 @@ public sealed class AdminRetryTests
     }
 
     [Fact]
-    public async Task Only_partitions_without_a_final_response_are_asked_for_again_each_at_its_leader()
+    public async Task Only_partitions_with_a_retriable_error_are_retried_at_their_current_leader()
     {
         var isFirst = true;
         var cluster = new ScriptedCluster
@@ -183,13 +183,13 @@ public sealed class AdminRetryTests
         Assert.Equal((5, 6), (deleted[new("orders", 0)], deleted[new("orders", 1)]));
         Assert.Equal(
             ["1: 0 1", "2: 1"],
-            cluster.Asked.Where(entry => entry.Request is DeleteRecordsRequest)
+            cluster.Requests.Where(entry => entry.Request is DeleteRecordsRequest)
                 .Select(
                     entry => $"{entry.Broker}: {string.Join(' ', ((DeleteRecordsRequest)entry.Request).Topics[0].Partitions.Select(partition => partition.PartitionIndex))}"));
     }
 
     [Fact]
-    public async Task A_call_ends_with_the_last_reason_when_its_time_is_over()
+    public async Task A_call_that_times_out_reports_the_last_error()
     {
         var cluster = new ScriptedCluster
         {
@@ -212,11 +212,11 @@ public sealed class AdminRetryTests
         Assert.Equal(
             (ErrorCode.CoordinatorNotAvailable, true, "Cannot delete the group 'readers': It starts."),
             (error.Code, error.IsRetriable, error.Message));
-        Assert.Equal(2, cluster.Asked.Count);
+        Assert.Equal(2, cluster.Requests.Count);
     }
 
     [Fact]
-    public async Task Unknown_is_not_yet_known_for_a_topic_that_this_client_has_just_created()
+    public async Task UnknownTopic_is_retried_only_for_a_topic_that_this_client_has_just_created()
     {
         var describeCount = 0;
         var cluster = new ScriptedCluster
@@ -246,7 +246,7 @@ public sealed class AdminRetryTests
     }
 
     [Fact]
-    public async Task A_description_that_comes_in_pieces_is_put_together()
+    public async Task Paginated_topic_descriptions_are_merged()
     {
         var cluster = new ScriptedCluster
         {
@@ -266,7 +266,7 @@ public sealed class AdminRetryTests
     }
 
     [Fact]
-    public async Task What_a_response_does_not_mention_has_failed()
+    public async Task A_topic_missing_from_the_response_is_reported_as_failed()
     {
         var cluster = new ScriptedCluster
         {
@@ -278,7 +278,7 @@ public sealed class AdminRetryTests
     }
 
     [Fact]
-    public async Task A_cancelled_call_stops_asking()
+    public async Task A_cancelled_call_stops_retrying()
     {
         using var cancelling = new CancellationTokenSource();
         var cluster = new ScriptedCluster
@@ -294,6 +294,6 @@ public sealed class AdminRetryTests
         };
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             () => cluster.Connect().CreateTopicAsync("orders", cancellation: cancelling.Token));
-        Assert.Single(cluster.Asked);
+        Assert.Single(cluster.Requests);
     }
 }

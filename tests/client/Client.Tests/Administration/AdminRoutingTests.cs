@@ -11,7 +11,7 @@ namespace Milena.Client.Tests.Administration;
 public sealed class AdminRoutingTests
 {
     [Fact]
-    public async Task Calls_reach_the_leaders_coordinators_and_brokers_that_they_are_about()
+    public async Task Calls_are_routed_to_the_responsible_leaders_coordinators_and_brokers()
     {
         await using var cluster = await InProcessCluster.StartedAsync(
             3,

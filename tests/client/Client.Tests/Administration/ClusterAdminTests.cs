@@ -6,7 +6,7 @@ namespace Milena.Client.Tests.Administration;
 public sealed class ClusterAdminOnMilenaTests(MilenaServer server) : ClusterAdminTests(server)
 {
     [SkippableFact]
-    public async Task What_a_cluster_does_not_serve_has_an_error_of_its_own()
+    public async Task An_unsupported_API_fails_with_a_non_retriable_UnsupportedVersion()
     {
         var unsupported = await Assert.ThrowsAsync<ClientException>(() => Admin.DescribeDelegationTokensAsync());
         Assert.Equal((ErrorCode.UnsupportedVersion, false), (unsupported.Code, unsupported.IsRetriable));
@@ -20,7 +20,7 @@ public sealed class ClusterAdminOnKafkaTests(KafkaServer server) : ClusterAdminT
 public abstract class ClusterAdminTests(IAdminServer server) : AdministrationTest(server)
 {
     [SkippableFact]
-    public async Task The_cluster_tells_its_brokers_voters_and_features()
+    public async Task Brokers_voters_and_features_are_described()
     {
         var cluster = await Admin.DescribeClusterAsync(includeFenced: true);
         var broker = Assert.Single(cluster.Brokers);
@@ -42,7 +42,7 @@ public abstract class ClusterAdminTests(IAdminServer server) : AdministrationTes
     }
 
     [SkippableFact]
-    public async Task A_level_that_no_broker_knows_is_refused()
+    public async Task An_unsupported_feature_level_is_rejected()
     {
         var rejected = await Assert.ThrowsAsync<ClientException>(
             () => Admin.UpdateFeaturesAsync(

@@ -10,7 +10,7 @@ public sealed class ConfigAdminOnMilenaTests(MilenaServer server) : ConfigAdminT
 public sealed class ConfigAdminOnKafkaTests(KafkaServer server) : ConfigAdminTests(server)
 {
     [SkippableFact]
-    public async Task Groups_have_settings_and_are_listed_with_them()
+    public async Task A_group_config_can_be_altered_and_the_group_is_listed_as_a_config_resource()
     {
         var group = ConfigResource.Group("patient");
         await Admin.AlterConfigAsync(group, "consumer.session.timeout.ms", "50000");
@@ -24,7 +24,7 @@ public sealed class ConfigAdminOnKafkaTests(KafkaServer server) : ConfigAdminTes
 public abstract class ConfigAdminTests(IAdminServer server) : AdministrationTest(server)
 {
     [SkippableFact]
-    public async Task One_setting_changes_and_the_others_stay()
+    public async Task Altering_one_config_leaves_the_others_unchanged()
     {
         var topic = ConfigResource.Topic("set");
         await Admin.CreateTopicAsync(
@@ -53,7 +53,7 @@ public abstract class ConfigAdminTests(IAdminServer server) : AdministrationTest
     }
 
     [SkippableFact]
-    public async Task A_wrong_value_is_refused_beside_a_right_one()
+    public async Task An_invalid_value_fails_only_its_own_resource()
     {
         await Admin.CreateTopicAsync("right", partitions: 1);
         await Admin.CreateTopicAsync("wrong", partitions: 1);
@@ -73,7 +73,7 @@ public abstract class ConfigAdminTests(IAdminServer server) : AdministrationTest
     }
 
     [SkippableFact]
-    public async Task A_broker_responds_for_its_own_settings_and_says_where_they_come_from()
+    public async Task Broker_configs_are_described_with_their_source_and_synonyms()
     {
         const string name = "log.cleaner.backoff.ms";
         var broker = ConfigResource.Broker((await Admin.DescribeClusterAsync()).Brokers.Single().Id);

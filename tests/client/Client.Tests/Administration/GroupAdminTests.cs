@@ -68,7 +68,7 @@ public abstract class GroupAdminTests(IAdminServer server) : AdministrationTest(
     }
 
     [SkippableFact]
-    public async Task A_group_with_members_keeps_its_offsets_until_these_are_removed()
+    public async Task Offsets_of_an_active_group_cannot_be_altered_but_its_members_can_be_removed()
     {
         await Admin.CreateTopicAsync("busy", partitions: 1);
         await Client.SendAsync("busy", "key", "value");
@@ -91,7 +91,7 @@ public abstract class GroupAdminTests(IAdminServer server) : AdministrationTest(
     }
 
     [SkippableFact]
-    public async Task Groups_that_do_not_exist_are_reported_beside_those_that_do()
+    public async Task A_missing_group_or_topic_fails_only_its_own_result()
     {
         await Admin.CreateTopicAsync("some", partitions: 1);
         (await Admin.AlterGroupOffsetsAsync("existing", new Dictionary<TopicPartition, long> { [new("some", 0)] = 0 }))

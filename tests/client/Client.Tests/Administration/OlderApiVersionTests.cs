@@ -16,7 +16,7 @@ public sealed class OlderApiVersionOnKafkaTests(KafkaServer server) : OlderApiVe
 public abstract class OlderApiVersionTests(IAdminServer server) : AdministrationTest(server)
 {
     /// <summary>The API versions of Kafka 2.4, the oldest release that this client can connect to.</summary>
-    private static readonly Dictionary<ApiKey, short> Oldest = new()
+    private static readonly Dictionary<ApiKey, short> OldestVersions = new()
     {
         [ApiKey.ListOffsets] = 5,
         [ApiKey.Metadata] = 9,
@@ -48,7 +48,7 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(int.MaxValue)]
-    public async Task Each_call_works_in_versions_that_are_so_much_older(int age)
+    public async Task Each_admin_call_works_with_older_API_versions(int age)
     {
         await using var cluster = new ClusterLink(
             new OlderTransport(age), [new BrokerView(-1, "127.0.0.1", Server.Port)], new ClientOptions());
@@ -92,7 +92,7 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
     }
 
     [SkippableFact]
-    public async Task A_cluster_that_does_not_serve_newer_groups_is_named_as_the_reason()
+    public async Task The_error_names_KIP_848_if_the_cluster_lacks_the_consumer_group_protocol()
     {
         await using var client = MilenaClient.Connect(
             new OlderTransport(age: 0, absent: ApiKey.ConsumerGroupHeartbeat), Address);
@@ -135,13 +135,13 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
 
         public short VersionOf(ApiKey key)
         {
-            var isTooNew = _age == int.MaxValue && !Oldest.ContainsKey(key);
+            var isTooNew = _age == int.MaxValue && !OldestVersions.ContainsKey(key);
             if (!_versions.TryFind(key, out var newest) || key == _absent || isTooNew)
             {
                 throw new NotSupportedException($"{key} is not served.");
             }
 
-            return (short)Math.Max(Oldest.GetValueOrDefault(key), newest - (long)_age);
+            return (short)Math.Max(OldestVersions.GetValueOrDefault(key), newest - (long)_age);
         }
 
         public Task<Answer<T>> AskAsync<T>(

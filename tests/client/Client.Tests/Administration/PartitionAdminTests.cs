@@ -14,7 +14,7 @@ public sealed class PartitionAdminOnKafkaTests(KafkaServer server) : PartitionAd
 public abstract class PartitionAdminTests(IAdminServer server) : AdministrationTest(server)
 {
     [SkippableFact]
-    public async Task Offsets_are_found_by_time_and_at_both_ends()
+    public async Task ListOffsets_finds_offsets_by_timestamp_earliest_and_latest()
     {
         await Admin.CreateTopicAsync("timed", partitions: 2);
         var start = DateTimeOffset.FromUnixTimeMilliseconds(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
@@ -45,7 +45,7 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
     }
 
     [SkippableFact]
-    public async Task Records_are_deleted_up_to_an_offset_or_all_of_them()
+    public async Task DeleteRecords_deletes_up_to_an_offset_or_all_records()
     {
         await Admin.CreateTopicAsync("shrinking", partitions: 1);
         for (var number = 0; number < 4; number++)
@@ -62,7 +62,7 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
     }
 
     [SkippableFact]
-    public async Task A_partition_that_does_not_exist_is_reported_beside_those_that_do()
+    public async Task A_missing_partition_fails_only_its_own_result()
     {
         await Admin.CreateTopicAsync("short", partitions: 1);
         await Admin.DescribeTopicAsync("short");
@@ -77,7 +77,7 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
     }
 
     [SkippableFact]
-    public async Task An_election_that_is_not_needed_is_a_success_and_one_of_nothing_is_not()
+    public async Task An_unneeded_election_succeeds_and_an_election_for_an_unknown_partition_fails()
     {
         // Create the topic with another client. The creating client assumes that an unknown partition means stale
         // metadata, and would retry for seconds.
@@ -96,7 +96,7 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
     }
 
     [SkippableFact]
-    public async Task A_partition_moves_to_brokers_that_exist_alone()
+    public async Task A_partition_can_be_reassigned_only_to_existing_brokers()
     {
         var broker = (await Admin.DescribeClusterAsync()).Brokers.Single().Id;
         await Admin.CreateTopicAsync("settled", partitions: 1);

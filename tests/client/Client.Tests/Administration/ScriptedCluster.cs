@@ -8,7 +8,7 @@ namespace Milena.Client.Tests.Administration;
 internal sealed class ScriptedCluster : ITransport
 {
     /// <summary>Every request passed to the script, with the id of the target broker.</summary>
-    public List<(int Broker, IRequestMessage Request)> Asked { get; } = [];
+    public List<(int Broker, IRequestMessage Request)> Requests { get; } = [];
 
     public int Controller { get; set; } = 1;
 
@@ -22,7 +22,7 @@ internal sealed class ScriptedCluster : ITransport
     public required Func<int, IRequestMessage, IResponseMessage> Script { get; init; }
 
     /// <summary>Selects requests that never get a response. As on a TCP connection, they block later ones.</summary>
-    public Func<IRequestMessage, bool> Waits { get; init; } = _ => false;
+    public Func<IRequestMessage, bool> ShouldHang { get; init; } = _ => false;
 
     public bool RespondsInOrder => true;
 
@@ -58,9 +58,9 @@ internal sealed class ScriptedCluster : ITransport
             };
         }
 
-        lock (Asked)
+        lock (Requests)
         {
-            Asked.Add((broker, request));
+            Requests.Add((broker, request));
             Time.Advance(ResponseTime);
             return Script(broker, request);
         }
@@ -68,7 +68,7 @@ internal sealed class ScriptedCluster : ITransport
 
     private sealed class Connection(ScriptedCluster cluster, int broker) : IBrokerConnection
     {
-        private bool _isHeldUp;
+        private bool _isBlocked;
 
         public bool IsClosed => false;
 
@@ -78,8 +78,8 @@ internal sealed class ScriptedCluster : ITransport
             ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
-            _isHeldUp |= cluster.Waits(request);
-            if (_isHeldUp)
+            _isBlocked |= cluster.ShouldHang(request);
+            if (_isBlocked)
             {
                 await new TaskCompletionSource().Task.WaitAsync(cancellation);
             }

@@ -9,7 +9,7 @@ namespace Milena.Client.Tests.Administration;
 public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : AdministrationTest(server)
 {
     [SkippableFact]
-    public async Task Rules_are_created_listed_and_deleted()
+    public async Task ACLs_are_created_listed_and_deleted()
     {
         var read = new AclRule(AclResourceType.Topic, "secret", "User:alice", AclOperation.Read);
         var write =
@@ -28,7 +28,7 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     }
 
     [SkippableFact]
-    public async Task Users_get_passwords_and_lose_them()
+    public async Task SCRAM_credentials_are_set_described_and_deleted()
     {
         await Admin.SetScramPasswordAsync("carol", "a long secret", ScramMechanism.Sha256, iterations: 5000);
         await Wait.UntilAsync(
@@ -44,7 +44,7 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     }
 
     [SkippableFact]
-    public async Task Quotas_are_set_for_a_user_a_client_and_everybody_else()
+    public async Task Quotas_are_set_for_a_user_and_client_pair_and_for_the_default_user()
     {
         var alice = new QuotaEntity(User: "alice", ClientId: "importer");
         var defaultUser = new QuotaEntity(User: QuotaEntity.Default);
@@ -81,7 +81,7 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     }
 
     [SkippableFact]
-    public async Task Leaders_tell_which_producers_they_remember()
+    public async Task DescribeProducers_returns_the_active_producers_of_a_partition()
     {
         await Admin.CreateTopicAsync("written", partitions: 1);
         await Client.SendAsync("written", "key", "value");
@@ -91,7 +91,7 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     }
 
     [SkippableFact]
-    public async Task A_cluster_without_tokens_says_so()
+    public async Task Creating_a_delegation_token_fails_if_tokens_are_disabled()
     {
         var rejected =
             await Assert.ThrowsAsync<ClientException>(() => Admin.CreateDelegationTokenAsync(["User:alice"]));

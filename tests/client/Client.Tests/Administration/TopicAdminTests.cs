@@ -38,7 +38,7 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
     }
 
     [SkippableFact]
-    public async Task A_topic_that_is_deleted_by_its_id_leaves_a_later_one_of_its_name_alone()
+    public async Task Deleting_by_a_stale_topic_id_does_not_delete_the_recreated_topic()
     {
         var first = await Admin.CreateTopicAsync("again", partitions: 1);
         await Admin.DeleteTopicAsync(first.Id);
@@ -53,7 +53,7 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
     }
 
     [SkippableFact]
-    public async Task A_topic_that_fails_does_not_hide_the_others()
+    public async Task A_failing_topic_does_not_affect_other_topics_in_the_same_call()
     {
         await Admin.CreateTopicAsync("there-already", partitions: 1);
         var created = await Admin.CreateTopicsAsync(
@@ -86,7 +86,7 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
     }
 
     [SkippableFact]
-    public async Task What_is_only_validated_is_not_created()
+    public async Task ValidateOnly_creates_no_topic_or_partition()
     {
         var validated = await Admin.CreateTopicsAsync([new NewTopic("perhaps", 2)], validateOnly: true);
         validated.ThrowIfFailed();
@@ -97,7 +97,7 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
     }
 
     [SkippableFact]
-    public async Task Partitions_are_added_on_brokers_of_choice_and_never_taken_away()
+    public async Task Partitions_can_be_added_with_explicit_replicas_but_not_removed()
     {
         var broker = (await Admin.DescribeClusterAsync()).Brokers.Single().Id;
         await Admin.CreateTopicsAsync([new NewTopic("placed") { Replicas = [[broker], [broker]] }]);
@@ -111,7 +111,7 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
     }
 
     [SkippableFact]
-    public async Task What_this_client_may_do_is_reported_on_request()
+    public async Task Authorized_operations_are_reported_only_on_request()
     {
         await Admin.CreateTopicAsync("allowed", partitions: 1);
         var operations =
@@ -133,7 +133,7 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
     }
 
     [SkippableFact]
-    public async Task A_topic_that_is_named_twice_is_a_mistake_of_the_caller() =>
+    public async Task A_duplicate_topic_name_in_one_call_throws_ArgumentException() =>
         await Assert.ThrowsAsync<ArgumentException>(
             () => Admin.CreateTopicsAsync([new NewTopic("twice", 1), new NewTopic("twice", 2)]));
 }

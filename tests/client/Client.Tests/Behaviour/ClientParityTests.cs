@@ -60,7 +60,7 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
 
     [SkippableTheory]
     [MemberData(nameof(Ways))]
-    public async Task A_record_comes_as_it_was_sent(string way)
+    public async Task A_record_is_received_exactly_as_it_was_sent(string way)
     {
         await using var client = await clusters.ConnectAsync(way, Topic("whole", way));
         var noon = new DateTimeOffset(2026, 1, 1, 12, 0, 0, 123, TimeSpan.Zero);
@@ -85,7 +85,7 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
 
     [SkippableTheory]
     [MemberData(nameof(Ways))]
-    public async Task A_key_has_one_partition_in_which_its_records_keep_their_order(string way)
+    public async Task Records_with_the_same_key_go_to_one_partition_in_order(string way)
     {
         await using var client = await clusters.ConnectAsync(way, Topic("keys", way));
         var sent = await Task.WhenAll(
@@ -105,7 +105,7 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
 
     [SkippableTheory]
     [MemberData(nameof(Ways))]
-    public async Task A_group_goes_on_where_it_committed(string way)
+    public async Task A_group_resumes_at_its_committed_offset(string way)
     {
         var topic = Topic("committed", way);
         await using var client = await clusters.ConnectAsync(way, topic);
@@ -153,7 +153,7 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
 
     [SkippableTheory]
     [MemberData(nameof(Ways))]
-    public async Task What_is_too_large_is_refused_and_what_follows_is_written(string way)
+    public async Task An_oversized_record_is_rejected_and_the_next_record_is_written(string way)
     {
         var topic = Topic("large", way);
         await using var client = await clusters.ConnectAsync(way, topic);

@@ -57,7 +57,7 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
     private sealed class Reader : IReaderUnderTest
     {
         private readonly IConsumer<string?, string?> _consumer;
-        private readonly CancellationTokenSource _ending = new();
+        private readonly CancellationTokenSource _disposeCancellation = new();
         private Task _reading = Task.CompletedTask;
         private bool _isClosed;
 
@@ -92,7 +92,7 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
 
         public async Task<TestRecord> NextAsync(CancellationToken cancellation)
         {
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _disposeCancellation.Token);
             // Consume blocks, so run it on the thread pool.
             var reading = Task.Run(() => _consumer.Consume(linked.Token), CancellationToken.None);
             _reading = reading;
@@ -119,11 +119,11 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
             }
 
             _isClosed = true;
-            await _ending.CancelAsync();
+            await _disposeCancellation.CancelAsync();
             await _reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.Run(_consumer.Close);
             _consumer.Dispose();
-            _ending.Dispose();
+            _disposeCancellation.Dispose();
         }
     }
 

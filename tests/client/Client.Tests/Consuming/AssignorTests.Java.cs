@@ -31,7 +31,7 @@ public sealed partial class AssignorTests
     [Theory]
     [InlineData("range")]
     [InlineData("roundrobin")]
-    public void Without_racks_members_get_what_the_Java_client_gives_them(string assignor)
+    public void Without_racks_the_assignment_equals_that_of_the_Java_client(string assignor)
     {
         var cases = Cases.Where(recorded => recorded.Assignor == assignor && recorded.Racks is null).ToList();
         Assert.True(cases.Count > 10, $"the file has {cases.Count} groups for {assignor}");
@@ -47,7 +47,7 @@ public sealed partial class AssignorTests
     [InlineData("range")]
     [InlineData("sticky")]
     [InlineData("cooperative-sticky")]
-    public void No_result_of_the_Java_client_is_more_even_or_more_local_or_moves_less(string assignor)
+    public void Balance_rack_locality_and_stickiness_are_at_least_as_good_as_in_the_Java_client(string assignor)
     {
         var compared = 0;
         foreach (var recorded in Cases.Where(recorded => recorded.Assignor == assignor))
@@ -85,7 +85,7 @@ public sealed partial class AssignorTests
     [Theory]
     [InlineData("sticky")]
     [InlineData("cooperative-sticky")]
-    public void Members_tell_their_leader_what_the_Java_client_tells(string assignor)
+    public void Subscription_user_data_equals_that_of_the_Java_client(string assignor)
     {
         foreach (var member in Cases.Where(item => item.Assignor == assignor).SelectMany(item => item.Members))
         {
@@ -96,7 +96,7 @@ public sealed partial class AssignorTests
     }
 
     [Fact]
-    public void A_share_that_cannot_be_read_counts_as_none()
+    public void Malformed_user_data_is_treated_as_no_previous_assignment()
     {
         MemberSubscription[] members = [new("a", ["t"]) { UserData = new byte[] { 0, 0, 0, 9, 1 } }, new("b", ["t"])];
         var shares = Assignor.Sticky.Assign(members, new Dictionary<string, AssignableTopic> { ["t"] = new(2) });

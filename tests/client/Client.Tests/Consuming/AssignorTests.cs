@@ -14,7 +14,7 @@ public sealed partial class AssignorTests
     [Theory]
     [InlineData("sticky")]
     [InlineData("cooperative-sticky")]
-    public void No_assignment_is_more_even_or_more_local_or_moves_less(string assignor)
+    public void Sticky_assignments_are_optimal_in_balance_rack_locality_and_stickiness(string assignor)
     {
         for (var seed = 0; seed < Seeds; seed++)
         {
@@ -76,7 +76,7 @@ public sealed partial class AssignorTests
     [InlineData("same")]
     [InlineData("random")]
     [InlineData("chain")]
-    public void A_thousand_members_share_50000_partitions_evenly_and_a_new_one_moves_only_its_own_part(
+    public void A_thousand_members_share_50000_partitions_evenly_and_a_join_moves_the_minimum(
         string subscriptions)
     {
         var assignor = Assignor.CooperativeSticky;
@@ -101,7 +101,7 @@ public sealed partial class AssignorTests
     }
 
     [Fact]
-    public void Each_topic_is_spread_over_the_members_also_after_one_has_joined()
+    public void Each_topic_stays_evenly_spread_after_a_member_joins()
     {
         var topics = new Dictionary<string, AssignableTopic> { ["busy"] = new(12), ["quiet"] = new(12) };
         var group = new Group([new("a", [.. topics.Keys]), new("b", [.. topics.Keys])], topics);

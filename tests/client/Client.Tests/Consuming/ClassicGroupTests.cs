@@ -15,44 +15,44 @@ public sealed class ClassicGroupOnKafkaTests(KafkaFixture kafka) : ClassicGroupT
 
 public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
 {
-    private static readonly ConsumerOptions Quick = new() { HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
-    private static readonly ConsumerOptions Cooperative = Quick with { Assignors = [Assignor.CooperativeSticky] };
+    private static readonly ConsumerOptions FastHeartbeats = new() { HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
+    private static readonly ConsumerOptions Cooperative = FastHeartbeats with { Assignors = [Assignor.CooperativeSticky] };
 
     private readonly Recorded<string> _events = [];
 
     [SkippableFact]
-    public async Task Partitions_that_stay_are_not_revoked_when_all_members_are_cooperative()
+    public async Task A_cooperative_rebalance_revokes_only_the_partitions_that_move()
     {
         CreateTopic("stay", 4);
         await using var first = Client.CreateConsumer<string, int>("stayers", Cooperative);
         first.Subscribe(["stay"], CreateRecordingCallbacks("first"));
-        await ReadToAsync(first, () => first.Assignment.Count == 4, "all partitions");
+        await ReadUntilAsync(first, () => first.Assignment.Count == 4, "all partitions");
         await using var second = Client.CreateConsumer<string, int>("stayers", Cooperative);
         second.Subscribe(["stay"], CreateRecordingCallbacks("second"));
-        var reading = ReadToAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
+        var reading = ReadUntilAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
         await ReadDuringAsync(first, reading, "the second member");
         Assert.Equal(4, first.Assignment.Concat(second.Assignment).Distinct().Count());
         Assert.Equal(["first assigned 4", "first revoked 2", "second assigned 2"], await _events.WhenCountAsync(3));
     }
 
     [SkippableFact]
-    public async Task Members_share_out_again_when_one_leaves_and_each_record_is_processed_once()
+    public async Task The_group_rebalances_when_a_member_leaves_and_each_record_is_processed_once()
     {
         CreateTopic("once", 6);
-        var first = Client.CreateConsumer<string, int>(["once"], "oncers", Quick);
-        await using var second = Client.CreateConsumer<string, int>(["once"], "oncers", Quick);
+        var first = Client.CreateConsumer<string, int>(["once"], "oncers", FastHeartbeats);
+        await using var second = Client.CreateConsumer<string, int>(["once"], "oncers", FastHeartbeats);
         for (var partition = 0; partition < 6; partition++)
         {
             await SendAsync("once", partition, partition * 100, 100);
         }
 
-        var secondMemberRecords = ReadToAsync(second, () => second.Assignment.Count == 3, "three partitions");
-        var values = (await ReadToAsync(first, () => first.Assignment.Count == 3, "both members", after: secondMemberRecords))
+        var secondMemberRecords = ReadUntilAsync(second, () => second.Assignment.Count == 3, "three partitions");
+        var values = (await ReadUntilAsync(first, () => first.Assignment.Count == 3, "both members", after: secondMemberRecords))
             .Select(record => record.Value).ToList();
         values.AddRange((await secondMemberRecords).Select(record => record.Value));
         await first.CommitAsync(Deadline);
         await first.DisposeAsync();
-        var remainingRecords = await ReadToAsync(
+        var remainingRecords = await ReadUntilAsync(
             second,
             () => second.Assignment is { Count: 6 } all && all.All(partition => second.Position(partition) == 100),
             "the rest");
@@ -61,7 +61,7 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     }
 
     [SkippableFact]
-    public async Task Members_hear_that_the_group_has_shared_out_also_when_nothing_has_changed_for_them()
+    public async Task The_Shared_callback_runs_after_every_rebalance_even_if_the_assignment_is_unchanged()
     {
         CreateTopic("single", 1);
         var rebalanceCounts = new ConcurrentDictionary<string, int>();
@@ -75,17 +75,17 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         };
         await using var first = Client.CreateConsumer<string, int>("sharers", Cooperative);
         first.Subscribe(["single"], CreateCountingCallbacks("first"));
-        await ReadToAsync(first, () => rebalanceCounts.ContainsKey("first"), "the first share");
+        await ReadUntilAsync(first, () => rebalanceCounts.ContainsKey("first"), "the first share");
         await using var second = Client.CreateConsumer<string, int>("sharers", Cooperative);
         second.Subscribe(["single"], CreateCountingCallbacks("second"));
-        var reading = ReadToAsync(second, () => rebalanceCounts.ContainsKey("second"), "an empty share");
-        await ReadToAsync(first, () => rebalanceCounts["first"] > 1, "the second member", after: reading);
+        var reading = ReadUntilAsync(second, () => rebalanceCounts.ContainsKey("second"), "an empty share");
+        await ReadUntilAsync(first, () => rebalanceCounts["first"] > 1, "the second member", after: reading);
         Assert.Equal((1, 0), (first.Assignment.Count, second.Assignment.Count));
 
         // A rejoin by the group leader triggers a rebalance, although nothing has changed.
         var before = rebalanceCounts["second"];
         first.Rejoin();
-        reading = ReadToAsync(second, () => rebalanceCounts["second"] > before, "another share");
+        reading = ReadUntilAsync(second, () => rebalanceCounts["second"] > before, "another share");
         await ReadDuringAsync(first, reading, "the second member");
     }
 
@@ -94,20 +94,20 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     {
         CreateTopic("closing", 1);
         await SendAsync("closing", 0, 0, 1);
-        var consumer = Client.CreateConsumer<string, int>("closers", Quick);
+        var consumer = Client.CreateConsumer<string, int>("closers", FastHeartbeats);
         consumer.Subscribe(["closing"], new RebalanceCallbacks { Assigned = _ => consumer.DisposeAsync().AsTask() });
         await Assert.ThrowsAnyAsync<ObjectDisposedException>(async () => await ReadAsync(consumer, 1));
-        await using var next = Client.CreateConsumer<string, int>(["closing"], "closers", Quick);
+        await using var next = Client.CreateConsumer<string, int>(["closing"], "closers", FastHeartbeats);
         Assert.Equal([0], await ReadAsync(next, 1));
     }
 
     [SkippableFact]
-    public async Task A_consumer_that_its_callback_has_closed_returns_none_of_its_fetched_records()
+    public async Task A_consumer_closed_by_its_callback_returns_no_buffered_records()
     {
         CreateTopic("closed", 1);
         await SendAsync("closed", 0, 0, 3);
         var time = new HeldTimers();
-        var consumer = Connect(new ClientOptions { Time = time }).CreateConsumer<string, int>("closed", Quick);
+        var consumer = Connect(new ClientOptions { Time = time }).CreateConsumer<string, int>("closed", FastHeartbeats);
         consumer.Subscribe(["closed"], new RebalanceCallbacks
         {
             Assigned = async partitions =>
@@ -123,38 +123,38 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         }
 
         time.Release();
-        await using var next = Client.CreateConsumer<string, int>(["closed"], "closed", Quick);
+        await using var next = Client.CreateConsumer<string, int>(["closed"], "closed", FastHeartbeats);
         Assert.Equal([0, 1, 2], await ReadAsync(next, 3));
     }
 
     [SkippableFact]
-    public async Task Offsets_are_committed_inside_the_callback_for_partitions_that_go()
+    public async Task Offsets_can_be_committed_inside_the_Revoked_callback()
     {
         CreateTopic("leave", 1);
         await SendAsync("leave", 0, 0, 10);
-        var consumer = Client.CreateConsumer<string, int>("leavers", Quick with { AutoCommitInterval = TimeSpan.Zero });
+        var consumer = Client.CreateConsumer<string, int>("leavers", FastHeartbeats with { AutoCommitInterval = TimeSpan.Zero });
         consumer.Subscribe(["leave"], new RebalanceCallbacks { Revoked = _ => consumer.CommitAsync(Deadline) });
         Assert.Equal([0, 1, 2, 3], await ReadAsync(consumer, 4));
         await consumer.DisposeAsync();
         // The last record still counted as being processed, so it was not committed and is delivered again.
-        await using var next = Client.CreateConsumer<string, int>(["leave"], "leavers", Quick);
+        await using var next = Client.CreateConsumer<string, int>(["leave"], "leavers", FastHeartbeats);
         Assert.Equal([3, 4], await ReadAsync(next, 2));
     }
 
     [SkippableFact]
-    public async Task A_member_that_works_too_long_loses_its_partitions_and_hears_of_it()
+    public async Task A_member_that_exceeds_MaxPollInterval_loses_its_partitions_and_gets_the_Lost_callback()
     {
         CreateTopic("slow", 1);
         await SendAsync("slow", 0, 0, 3);
         await using var slow = Client.CreateConsumer<string, int>(
             "sloths",
-            Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(400), AutoCommitInterval = TimeSpan.Zero });
+            FastHeartbeats with { MaxPollInterval = TimeSpan.FromMilliseconds(400), AutoCommitInterval = TimeSpan.Zero });
         slow.Subscribe(["slow"], CreateRecordingCallbacks("slow"));
         var record = await slow.NextAsync(Deadline);
         // Ignore earlier events: on a slow machine, the member may already have been removed once.
         var before = _events.Count;
         // The slow member does not poll again until another member has taken over its partition.
-        await using (var other = Client.CreateConsumer<string, int>(["slow"], "sloths", Quick))
+        await using (var other = Client.CreateConsumer<string, int>(["slow"], "sloths", FastHeartbeats))
         {
             Assert.Equal([0, 1], await ReadAsync(other, 2));
             var failure = await Assert.ThrowsAsync<CommitFailedException>(() => slow.CommitAsync(record, Deadline));
@@ -168,64 +168,64 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     }
 
     [SkippableFact]
-    public async Task A_static_member_that_comes_back_has_its_partitions_at_once()
+    public async Task A_restarted_static_member_gets_its_partitions_back_without_a_rebalance()
     {
         CreateTopic("names", 2);
-        var options = Quick with { SessionTimeout = TimeSpan.FromMinutes(5) };
+        var options = FastHeartbeats with { SessionTimeout = TimeSpan.FromMinutes(5) };
         await using var other = Client.CreateConsumer<string, int>("named", options);
         other.Subscribe(["names"], CreateRecordingCallbacks("other"));
         var member = Client.CreateConsumer<string, int>(["names"], "named", options with { InstanceId = "one" });
-        var joining = ReadToAsync(member, () => member.Assignment.Count == 1, "one partition");
-        await ReadToAsync(
+        var joining = ReadUntilAsync(member, () => member.Assignment.Count == 1, "one partition");
+        await ReadUntilAsync(
             other, () => _events.LastOrDefault() == "other assigned 1", "the other partition", after: joining);
         var before = member.Assignment;
         var events = _events.Count;
         await member.DisposeAsync();
         await using var restarted = Client.CreateConsumer<string, int>(
             ["names"], "named", options with { InstanceId = "one" });
-        await ReadToAsync(restarted, () => restarted.Assignment.Count == 1, "its partition");
+        await ReadUntilAsync(restarted, () => restarted.Assignment.Count == 1, "its partition");
         Assert.Equal(before, restarted.Assignment);
         Assert.Equal(events, _events.Count);
     }
 
     [SkippableFact]
-    public async Task Two_consumers_of_one_name_do_not_share_it()
+    public async Task A_second_consumer_with_the_same_instance_id_fences_the_first()
     {
         CreateTopic("fence", 1);
         await using var old = Client.CreateConsumer<string, int>(
-            ["fence"], "fenced", Quick with { InstanceId = "one" });
-        await ReadToAsync(old, () => old.Assignment.Count == 1, "its partition");
+            ["fence"], "fenced", FastHeartbeats with { InstanceId = "one" });
+        await ReadUntilAsync(old, () => old.Assignment.Count == 1, "its partition");
         await using var replacement = Client.CreateConsumer<string, int>(
-            ["fence"], "fenced", Quick with { InstanceId = "one" });
-        await ReadToAsync(replacement, () => replacement.Assignment.Count == 1, "its partition");
+            ["fence"], "fenced", FastHeartbeats with { InstanceId = "one" });
+        await ReadUntilAsync(replacement, () => replacement.Assignment.Count == 1, "its partition");
         var failure = await Assert.ThrowsAsync<ClientException>(async () => await old.NextAsync(Deadline));
         Assert.Equal(ErrorCode.FencedInstanceId, failure.Code);
     }
 
     [SkippableFact]
-    public async Task Topics_and_partitions_that_come_later_are_read()
+    public async Task A_pattern_subscription_picks_up_new_topics_and_partitions()
     {
         CreateTopic("later-1", 1);
-        await using var consumer = Client.CreateConsumer<string, int>("latecomers", Quick);
+        await using var consumer = Client.CreateConsumer<string, int>("latecomers", FastHeartbeats);
         consumer.Subscribe(new Regex("^later-"));
-        await ReadToAsync(consumer, () => consumer.Assignment.Count == 1, "the first topic");
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 1, "the first topic");
         CreateTopic("later-2", 1);
-        await ReadToAsync(consumer, () => consumer.Assignment.Count == 2, "the second topic");
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "the second topic");
         AddPartitions("later-2", 3);
-        await ReadToAsync(consumer, () => consumer.Assignment.Count == 4, "the new partitions");
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 4, "the new partitions");
         await SendAsync("later-2", 2, 7, 1);
         Assert.Equal([7], await ReadAsync(consumer, 1));
     }
 
     [SkippableFact]
-    public async Task Offsets_are_committed_by_hand_with_a_note_and_can_be_asked_for()
+    public async Task Manually_committed_offsets_and_metadata_can_be_read_back()
     {
         CreateTopic("notes", 2);
         await SendAsync("notes", 0, 0, 5);
         var partition = new TopicPartition("notes", 0);
         var other = new TopicPartition("notes", 1);
         await using var consumer = Client.CreateConsumer<string, int>(
-            "noters", Quick with { AutoCommitInterval = TimeSpan.Zero });
+            "noters", FastHeartbeats with { AutoCommitInterval = TimeSpan.Zero });
         consumer.Assign(partition);
         await consumer.NextAsync(Deadline);
         var second = await consumer.NextAsync(Deadline);
@@ -237,18 +237,18 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         await consumer.CommitAsync(
             new Dictionary<TopicPartition, CommittedOffset> { [other] = new(0, "begun") }, Deadline);
         Assert.Equal(new CommittedOffset(0, "begun"), (await consumer.CommittedAsync([other], Deadline))[other]);
-        await using var next = Client.CreateConsumer<string, int>("noters", Quick);
+        await using var next = Client.CreateConsumer<string, int>("noters", FastHeartbeats);
         next.Assign(partition);
         Assert.Equal([2], await ReadAsync(next, 1));
     }
 
     [SkippableFact]
-    public async Task Positions_are_committed_by_themselves_while_records_are_read()
+    public async Task Positions_are_auto_committed_while_records_are_read()
     {
         CreateTopic("auto", 1);
         await SendAsync("auto", 0, 0, 3);
         await using var consumer = Client.CreateConsumer<string, int>(
-            ["auto"], "autos", Quick with { AutoCommitInterval = TimeSpan.FromMilliseconds(50) });
+            ["auto"], "autos", FastHeartbeats with { AutoCommitInterval = TimeSpan.FromMilliseconds(50) });
         Assert.Equal([0, 1, 2], await ReadAsync(consumer, 3));
         var partition = new TopicPartition("auto", 0);
         await using var observer = Client.CreateConsumer<string, int>("autos");
@@ -259,24 +259,24 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     }
 
     [SkippableFact]
-    public async Task A_group_with_a_consumer_of_another_assignor_says_why_it_cannot_be_joined()
+    public async Task Joining_without_a_common_assignor_fails_with_InconsistentGroupProtocol()
     {
         CreateTopic("odd", 1);
         await using var first = Client.CreateConsumer<string, int>(
-            ["odd"], "odds", Quick with { Assignors = [Assignor.RoundRobin] });
-        await ReadToAsync(first, () => first.Assignment.Count == 1, "its partition");
+            ["odd"], "odds", FastHeartbeats with { Assignors = [Assignor.RoundRobin] });
+        await ReadUntilAsync(first, () => first.Assignment.Count == 1, "its partition");
         await using var second = Client.CreateConsumer<string, int>(
-            ["odd"], "odds", Quick with { Assignors = [Assignor.Sticky] });
+            ["odd"], "odds", FastHeartbeats with { Assignors = [Assignor.Sticky] });
         var failure = await Assert.ThrowsAsync<ClientException>(async () => await second.NextAsync(Deadline));
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, failure.Code);
     }
 
     [SkippableFact]
-    public async Task A_consumer_that_is_disposed_ends_the_wait_for_its_next_record()
+    public async Task Disposing_a_consumer_fails_a_pending_NextAsync()
     {
         CreateTopic("end", 1);
-        var consumer = Client.CreateConsumer<string, int>(["end"], "enders", Quick);
-        await ReadToAsync(consumer, () => consumer.Assignment.Count == 1, "its partition");
+        var consumer = Client.CreateConsumer<string, int>(["end"], "enders", FastHeartbeats);
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 1, "its partition");
         var waiting = consumer.NextAsync(Deadline).AsTask();
         await consumer.DisposeAsync();
         await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting);
@@ -296,7 +296,7 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
             [kept, dropped],
             group,
             Cooperative with { GroupProtocol = protocol, MaxPollInterval = TimeSpan.FromSeconds(2) });
-        await ReadToAsync(consumer, () => consumer.Assignment.Count == 2, "both partitions");
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "both partitions");
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
         consumer.Subscribe([kept], new RebalanceCallbacks
         {

@@ -20,49 +20,49 @@ public sealed class CommitDuringRebalanceTests
     };
 
     private readonly CancellationToken _deadline = Wait.Token();
-    private readonly TaskCompletionSource _reads = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _joinsAgain = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _commits = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _partitionAssigned = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _rejoinSent = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _commitSent = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // These two release the held responses. Their continuations run synchronously, so the client processes the
     // responses in the order in which the test completes them.
-    private readonly TaskCompletionSource _error = new();
-    private readonly TaskCompletionSource _newGeneration = new();
+    private readonly TaskCompletionSource _releaseCommitError = new();
+    private readonly TaskCompletionSource _releaseJoinResponse = new();
     private int _joins;
     private volatile bool _isRebalancing;
-    private volatile int _committedIn;
+    private volatile int _lastCommitGeneration;
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task They_are_made_again_for_the_partitions_that_the_member_keeps(bool inTransaction)
+    public async Task A_rejected_commit_is_retried_in_the_new_generation_for_retained_partitions(bool inTransaction)
     {
         await using var client = MilenaClient.Connect(
-            new ModelBrokers(partitions: 1) { Other = Respond, Pause = Pause }, "model:1");
+            new ModelBrokers(partitions: 1) { OnNonProduceRequest = Respond, DelayResponse = HoldResponse }, "model:1");
         await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id" });
         await using var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group", Options);
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
         var next = consumer.NextBatchAsync(reading.Token).AsTask();
-        await _reads.Task.WaitAsync(_deadline);
+        await _partitionAssigned.Task.WaitAsync(_deadline);
 
         var offsets = new Dictionary<TopicPartition, CommittedOffset> { [Partition] = new(5) };
         await using var transaction = await producer.BeginTransactionAsync(_deadline);
         var committing = inTransaction
             ? transaction.AddPositionsAsync(consumer, offsets, _deadline)
             : consumer.CommitAsync(offsets, _deadline);
-        await _joinsAgain.Task.WaitAsync(_deadline);
+        await _rejoinSent.Task.WaitAsync(_deadline);
         await RespondToBothAsync();
         await committing;
-        Assert.Equal(2, _committedIn);
+        Assert.Equal(2, _lastCommitGeneration);
         await reading.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
     }
 
     [Fact]
-    public async Task So_is_the_last_commit_of_a_member_that_closes()
+    public async Task The_final_commit_of_a_closing_member_is_retried_in_the_new_generation()
     {
         await using var client = MilenaClient.Connect(
-            new ModelBrokers(partitions: 1) { Other = Respond, Pause = Pause }, "model:1");
+            new ModelBrokers(partitions: 1) { OnNonProduceRequest = Respond, DelayResponse = HoldResponse }, "model:1");
         await using var consumer = client.CreateConsumer<string, int>("group", Options);
         consumer.Subscribe([ModelBrokers.Topic], new RebalanceCallbacks
         {
@@ -71,40 +71,40 @@ public sealed class CommitDuringRebalanceTests
         });
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
         var next = consumer.NextBatchAsync(reading.Token).AsTask();
-        await _reads.Task.WaitAsync(_deadline);
+        await _partitionAssigned.Task.WaitAsync(_deadline);
         _isRebalancing = true;
-        await _joinsAgain.Task.WaitAsync(_deadline);
+        await _rejoinSent.Task.WaitAsync(_deadline);
         await reading.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
 
         var closing = consumer.DisposeAsync();
-        await _commits.Task.WaitAsync(_deadline);
+        await _commitSent.Task.WaitAsync(_deadline);
         await RespondToBothAsync();
         await closing;
-        Assert.Equal(2, _committedIn);
+        Assert.Equal(2, _lastCommitGeneration);
     }
 
     private Task RespondToBothAsync() => Task.Run(() =>
     {
-        _error.SetResult();
-        _newGeneration.SetResult();
+        _releaseCommitError.SetResult();
+        _releaseJoinResponse.SetResult();
     });
 
-    private Task Pause(IRequestMessage request)
+    private Task HoldResponse(IRequestMessage request)
     {
         switch (request)
         {
             case OffsetFetchRequest:
                 // The member has its partition. Never return the start offset, so that the member sends no fetch.
-                _reads.TrySetResult();
+                _partitionAssigned.TrySetResult();
                 return new TaskCompletionSource().Task;
             case JoinGroupRequest when Volatile.Read(ref _joins) == 2:
-                _joinsAgain.TrySetResult();
-                return _newGeneration.Task;
+                _rejoinSent.TrySetResult();
+                return _releaseJoinResponse.Task;
             case OffsetCommitRequest { GenerationIdOrMemberEpoch: 1 } or TxnOffsetCommitRequest { GenerationId: 1 }:
                 _isRebalancing = true;
-                _commits.TrySetResult();
-                return _error.Task;
+                _commitSent.TrySetResult();
+                return _releaseCommitError.Task;
             default:
                 return Task.CompletedTask;
         }
@@ -153,7 +153,7 @@ public sealed class CommitDuringRebalanceTests
 
     private ErrorCode Commit(int generation)
     {
-        _committedIn = generation;
+        _lastCommitGeneration = generation;
         return generation == 2 ? ErrorCode.None : ErrorCode.IllegalGeneration;
     }
 }

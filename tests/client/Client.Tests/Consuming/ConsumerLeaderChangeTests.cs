@@ -16,7 +16,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     private const int Follower = 2;
 
     private static readonly TopicPartition Partition = new("t", 0);
-    private static readonly Guid Id = Guid.NewGuid();
+    private static readonly Guid TopicId = Guid.NewGuid();
 
     private readonly TwoBrokers _brokers = new();
     private readonly ClusterLink _cluster;
@@ -31,7 +31,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
-    public async Task A_replica_in_the_clients_rack_is_read_from_until_it_lacks_the_offset()
+    public async Task The_consumer_fetches_from_a_replica_in_its_rack_until_that_replica_lacks_the_offset()
     {
         _brokers.OnFetch = (broker, offset, rack) => (broker, offset) switch
         {
@@ -49,14 +49,14 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task After_a_leader_without_the_last_records_reading_goes_on_where_its_log_was_cut()
+    public async Task After_an_unclean_leader_change_reading_resumes_at_the_truncation_offset()
     {
         var epoch = 1;
         _brokers.Epoch = () => epoch;
         _brokers.OnFetch = (_, offset, _) => offset < 3 || epoch == 2
             ? new() { Records = CreateBatch(offset, epoch), HighWatermark = 9 }
             : new() { ErrorCode = ErrorCode.NotLeaderOrFollower };
-        _brokers.EndOf = asked => asked == 1 ? 2 : -1;
+        _brokers.EndOffsetForEpoch = asked => asked == 1 ? 2 : -1;
         await using var consumer = CreateConsumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         for (var offset = 0; offset < 3; offset++)
@@ -70,12 +70,12 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Records_before_a_cut_are_read_though_more_was_fetched()
+    public async Task Buffered_records_below_the_truncation_offset_are_still_delivered()
     {
         var epoch = 1;
         var fetchedAfterTruncation = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _brokers.Epoch = () => Volatile.Read(ref epoch);
-        _brokers.EndOf = _ => 3;
+        _brokers.EndOffsetForEpoch = _ => 3;
         _brokers.OnFetch = (_, offset, _) =>
         {
             if (Volatile.Read(ref epoch) == 2)
@@ -100,13 +100,13 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_seek_counts_though_the_log_is_found_to_be_cut_meanwhile()
+    public async Task A_seek_takes_precedence_over_a_concurrently_detected_truncation()
     {
         await using var consumer = CreateConsumer(new ConsumerOptions());
         _brokers.Epoch = () => 2;
         _brokers.OnFetch = (_, offset, _) => new() { Records = CreateBatch(offset, epoch: 2), HighWatermark = 9 };
         var hasMoved = false;
-        _brokers.EndOf = _ =>
+        _brokers.EndOffsetForEpoch = _ =>
         {
             if (!hasMoved)
             {
@@ -123,7 +123,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task No_record_comes_while_a_callback_goes_on_that_a_cancelled_call_has_begun()
+    public async Task No_record_is_returned_while_a_callback_started_by_a_cancelled_call_is_running()
     {
         var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var end = new TaskCompletionSource();
@@ -140,7 +140,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         using var abort = new CancellationTokenSource();
         var first = consumer.NextAsync(abort.Token).AsTask();
         await called.Task.WaitAsync(_deadline);
-        await _brokers.Asked(offset: 1).WaitAsync(_deadline);
+        await _brokers.WhenFetchedFrom(offset: 1).WaitAsync(_deadline);
         await abort.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
         var second = consumer.NextAsync(_deadline).AsTask();
@@ -150,7 +150,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_record_that_cannot_be_read_is_not_committed_before_the_application_hears_of_it()
+    public async Task An_unreadable_record_is_not_committed_before_its_error_is_thrown()
     {
         _brokers.OnFetch = (_, offset, _) =>
             offset == 0 ? new() { Records = CreateBatches(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
@@ -170,7 +170,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Records_that_lie_ready_are_given_before_the_error_that_ends_reading(bool isLeft)
+    public async Task Buffered_records_are_returned_before_a_fatal_fetch_error_is_thrown(bool isLeft)
     {
         var rejectFetches = false;
         var isRejected = false;
@@ -228,7 +228,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     /// error must not wait for an empty buffer.
     /// </summary>
     [Fact]
-    public async Task A_partition_that_cannot_be_read_is_notified_of_though_records_of_others_always_lie_ready()
+    public async Task A_partition_error_is_thrown_even_if_other_partitions_always_have_buffered_records()
     {
         await using var fetcher =
             new Fetcher(_cluster, new ConsumerOptions(), lane: 0, committed: null, news: () => { });
@@ -247,7 +247,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_record_that_cannot_be_read_is_not_notified_of_when_the_application_has_gone_elsewhere()
+    public async Task A_seek_discards_the_pending_error_of_an_unreadable_record()
     {
         _brokers.OnFetch = (_, offset, _) =>
             offset == 0 ? new() { Records = CreateBatches(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
@@ -259,7 +259,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Records_in_hand_are_not_committed_because_the_next_batch_is_damaged()
+    public async Task A_damaged_next_batch_does_not_cause_unprocessed_records_to_be_committed()
     {
         _brokers.OnFetch = (_, offset, _) => offset switch
         {
@@ -275,10 +275,10 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_a_reset_a_log_that_was_cut_is_an_error_that_says_where()
+    public async Task Without_an_offset_reset_policy_a_truncation_throws_with_the_new_end_offset()
     {
         _brokers.Epoch = () => 2;
-        _brokers.EndOf = _ => 5;
+        _brokers.EndOffsetForEpoch = _ => 5;
         await using var consumer = CreateConsumer(new ConsumerOptions { OffsetReset = OffsetReset.None });
         await _cluster.GetTopicAsync(Partition.Topic, _deadline);
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 7 });
@@ -288,7 +288,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_damaged_batch_is_asked_for_again_until_the_application_leaves_it_out()
+    public async Task A_damaged_batch_is_fetched_again_until_the_application_seeks_past_it()
     {
         _brokers.OnFetch = (_, offset, _) =>
             new() { Records = CreateBatch(offset, epoch: 1, isDamaged: offset == 0), HighWatermark = 2 };
@@ -346,7 +346,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
 
     private sealed class TwoBrokers : ITransport
     {
-        private readonly ConcurrentDictionary<long, TaskCompletionSource> _asked = new();
+        private readonly ConcurrentDictionary<long, TaskCompletionSource> _fetchSignals = new();
 
         public ConcurrentQueue<string> Fetches { get; } = new();
 
@@ -357,7 +357,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         /// <summary>Maps the broker id, the fetch offset and the client's rack to a response.</summary>
         public Func<int, long, string, FetchResponse.PartitionData> OnFetch { get; set; } = (_, _, _) => new();
 
-        public Func<int, long> EndOf { get; set; } = _ => -1;
+        public Func<int, long> EndOffsetForEpoch { get; set; } = _ => -1;
 
         public bool RespondsInOrder => true;
 
@@ -381,7 +381,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
                     new()
                     {
                         Name = "t",
-                        TopicId = Id,
+                        TopicId = TopicId,
                         Partitions = [new() { LeaderId = Leader, LeaderEpoch = Epoch() }],
                     },
                 ],
@@ -395,7 +395,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
                         Topic = "t",
                         Partitions =
                         [
-                            new() { EndOffset = EndOf(ends.Topics[0].Partitions[0].LeaderEpoch), LeaderEpoch = 1 },
+                            new() { EndOffset = EndOffsetForEpoch(ends.Topics[0].Partitions[0].LeaderEpoch), LeaderEpoch = 1 },
                         ],
                     }
                 ],
@@ -411,8 +411,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         /// <summary>
         /// Completes when the consumer fetches from this offset, which shows that it has received the earlier records.
         /// </summary>
-        public Task Asked(long offset) =>
-            _asked.GetOrAdd(offset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        public Task WhenFetchedFrom(long offset) =>
+            _fetchSignals.GetOrAdd(offset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
         private OffsetCommitResponse Commit(OffsetCommitRequest commit)
         {
@@ -425,12 +425,12 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         {
             var wanted = fetch.Topics[0].Partitions[0];
             Fetches.Enqueue($"broker {broker} from {wanted.FetchOffset}");
-            _asked.GetOrAdd(wanted.FetchOffset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously))
+            _fetchSignals.GetOrAdd(wanted.FetchOffset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously))
                 .TrySetResult();
             var response = wanted.CurrentLeaderEpoch < Epoch()
                 ? new() { ErrorCode = ErrorCode.FencedLeaderEpoch }
                 : OnFetch(broker, wanted.FetchOffset, fetch.RackId);
-            return new FetchResponse { Responses = [new() { TopicId = Id, Partitions = [response] }] };
+            return new FetchResponse { Responses = [new() { TopicId = TopicId, Partitions = [response] }] };
         }
 
         private sealed class Connection(TwoBrokers brokers, int broker) : IBrokerConnection

@@ -9,7 +9,7 @@ public sealed class ConsumerOutOfMemoryTests(MilenaFixture milena) : IClassFixtu
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_record_that_finds_no_memory_is_read_again(int unlucky)
+    public async Task A_record_is_redelivered_after_its_deserialization_runs_out_of_memory(int unlucky)
     {
         var deadline = Wait.Token();
         var client = milena.Broker.Client;

@@ -7,7 +7,7 @@ namespace Milena.Client.Tests.Consuming;
 public sealed class ConsumerOutageTests
 {
     [Fact]
-    public async Task A_group_goes_on_when_its_cluster_comes_back()
+    public async Task A_group_resumes_after_a_broker_restart()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
         var deadline = Wait.Token();

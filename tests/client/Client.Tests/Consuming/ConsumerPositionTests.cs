@@ -18,7 +18,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     private static readonly DateTimeOffset Noon = new(2026, 1, 1, 12, 0, 0, TimeSpan.Zero);
 
     [SkippableFact]
-    public async Task Reading_goes_on_where_the_application_seeks()
+    public async Task Reading_resumes_at_the_seek_position()
     {
         var partition = new TopicPartition("seek", 0);
         CreateTopic("seek", 1, ("retention.ms", "-1"));
@@ -39,14 +39,14 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
         Assert.Equal([0], await ReadAsync(consumer, 1));
         Assert.Equal((1L, 4L), (consumer.Position(partition), consumer.Lag(partition)));
         consumer.SeekToEnd(partition);
-        await ReadToAsync(consumer, () => consumer.Position(partition) == 5, "the end");
+        await ReadUntilAsync(consumer, () => consumer.Position(partition) == 5, "the end");
         await SendAsync("seek", 0, 9, 1);
         Assert.Equal([9], await ReadAsync(consumer, 1));
         Assert.Throws<InvalidOperationException>(() => consumer.Seek(new TopicPartition("seek", 1), 0));
     }
 
     [SkippableFact]
-    public async Task The_lag_of_a_partition_is_known_again_where_it_restarts_and_nothing_comes()
+    public async Task Lag_is_reported_after_a_seek_or_reassignment_even_without_new_records()
     {
         var partition = new TopicPartition("anew", 0);
         CreateTopic("anew", 1);
@@ -56,16 +56,16 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
         Assert.Equal([7], await ReadAsync(consumer, 1));
         Assert.Equal(0, consumer.Lag(partition));
         consumer.Seek(partition, 1);
-        await ReadToAsync(consumer, () => consumer.Lag(partition) == 0, "the lag after a seek");
+        await ReadUntilAsync(consumer, () => consumer.Lag(partition) == 0, "the lag after a seek");
         consumer.Unassign(partition);
         consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = 1 });
-        await ReadToAsync(consumer, () => consumer.Lag(partition) == 0, "the lag after an assignment");
+        await ReadUntilAsync(consumer, () => consumer.Lag(partition) == 0, "the lag after an assignment");
     }
 
     [SkippableTheory]
     [InlineData(null)]
     [InlineData("early")]
-    public async Task A_seek_before_the_first_record_says_where_reading_begins(string? group)
+    public async Task A_seek_before_the_first_read_sets_the_start_position(string? group)
     {
         var topic = $"early-{group}";
         CreateTopic(topic, 1, ("retention.ms", "-1"));
@@ -87,7 +87,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     }
 
     [SkippableFact]
-    public async Task Beginnings_ends_and_times_are_asked_for_without_reading()
+    public async Task Beginning_end_and_timestamp_offsets_can_be_queried_without_an_assignment()
     {
         var partitions = new[] { new TopicPartition("ask", 0), new TopicPartition("ask", 1) };
         CreateTopic("ask", 2, ("retention.ms", "-1"));
@@ -114,7 +114,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     }
 
     [SkippableFact]
-    public async Task Without_a_valid_offset_reading_begins_where_the_options_say()
+    public async Task Without_a_valid_offset_the_OffsetReset_option_chooses_the_start()
     {
         CreateTopic("reset", 1, ("retention.ms", "-1"));
         var partition = new TopicPartition("reset", 0);
@@ -133,7 +133,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
         await using var latest = Client.CreateConsumer<string, int>(
             options: new ConsumerOptions { OffsetReset = OffsetReset.Latest });
         latest.Assign(partition);
-        await ReadToAsync(latest, () => latest.Position(partition) == 3, "the end");
+        await ReadUntilAsync(latest, () => latest.Position(partition) == 3, "the end");
         await SendAsync("reset", 0, 0, 1);
         Assert.Equal([0], await ReadAsync(latest, 1));
 
@@ -154,12 +154,12 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
         await SendAsync(Topic, 0, 0, 1);
         var options = new ConsumerOptions { OffsetReset = OffsetReset.Latest };
         await using var consumer = Client.CreateConsumer<string, int>([Topic], group: null, options);
-        await ReadToAsync(consumer, () => HasReached(partition: 0, offset: 1), "the end of the first partition");
+        await ReadUntilAsync(consumer, () => HasReached(partition: 0, offset: 1), "the end of the first partition");
 
         AddPartitions(Topic, 2);
         await SendAsync(Topic, 1, 10, 3);
         var records =
-            await ReadToAsync(consumer, () => HasReached(partition: 1, offset: 3), "the end of the added partition");
+            await ReadUntilAsync(consumer, () => HasReached(partition: 1, offset: 3), "the end of the added partition");
         Assert.Equal([10, 11, 12], records.Select(record => record.Value));
 
         bool HasReached(int partition, long offset) =>
@@ -167,7 +167,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     }
 
     [SkippableFact]
-    public async Task Paused_partitions_keep_what_was_fetched_and_others_go_on()
+    public async Task A_paused_partition_keeps_its_buffered_records_while_others_are_read()
     {
         CreateTopic("pause", 2);
         var first = new TopicPartition("pause", 0);
@@ -185,7 +185,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     }
 
     [SkippableFact]
-    public async Task Partitions_are_added_and_taken_away_while_others_are_read()
+    public async Task Partitions_can_be_assigned_and_unassigned_incrementally()
     {
         CreateTopic("more", 2);
         var first = new TopicPartition("more", 0);
@@ -209,7 +209,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     }
 
     [SkippableFact]
-    public async Task A_record_that_is_no_number_is_named_and_reading_goes_on_behind_it()
+    public async Task A_deserialization_error_identifies_the_record_and_reading_continues_after_it()
     {
         CreateTopic("text", 1, ("retention.ms", "-1"));
         await SendAsync("text", 0, 1, 1);
@@ -234,7 +234,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     }
 
     [SkippableFact]
-    public async Task Records_larger_than_the_limits_arrive_and_batches_have_a_size()
+    public async Task Records_above_the_byte_limits_are_delivered_and_batches_honor_MaxBatchRecords()
     {
         CreateTopic("large", 2);
         for (var i = 0; i < 4; i++)
@@ -263,7 +263,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     }
 
     [SkippableFact]
-    public async Task Records_of_aborted_transactions_are_left_out_for_readers_of_committed_ones()
+    public async Task Read_committed_consumers_skip_aborted_transactions()
     {
         CreateTopic("money", 1);
         WriteTransaction("money", "aborted", commit: false);

@@ -12,23 +12,23 @@ public sealed class ConsumerProtocolOnKafkaTests(KafkaFixture kafka) : ConsumerP
 /// <summary>The consumer group protocol of KIP-848, in which the coordinator assigns the partitions.</summary>
 public abstract class ConsumerProtocolTests(IServer server) : ConsumerTest(server)
 {
-    private static readonly ConsumerOptions Newer = new() { GroupProtocol = GroupProtocol.Consumer };
+    private static readonly ConsumerOptions ConsumerProtocolOptions = new() { GroupProtocol = GroupProtocol.Consumer };
 
     [SkippableFact]
     public async Task Members_share_the_partitions_and_take_over_from_one_that_leaves()
     {
         CreateTopic("newer", 4);
         var events = new List<string>();
-        var first = Client.CreateConsumer<string, int>("newcomers", Newer);
+        var first = Client.CreateConsumer<string, int>("newcomers", ConsumerProtocolOptions);
         first.Subscribe(
             ["newer"],
             new RebalanceCallbacks
             {
                 Revoked = partitions => Task.Run(() => events.Add($"revoked {partitions.Count}")),
             });
-        await ReadToAsync(first, () => first.Assignment.Count == 4, "all partitions");
-        await using var second = Client.CreateConsumer<string, int>(["newer"], "newcomers", Newer);
-        var reading = ReadToAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
+        await ReadUntilAsync(first, () => first.Assignment.Count == 4, "all partitions");
+        await using var second = Client.CreateConsumer<string, int>(["newer"], "newcomers", ConsumerProtocolOptions);
+        var reading = ReadUntilAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
         await ReadDuringAsync(first, reading, "the second member");
         Assert.Equal(4, first.Assignment.Concat(second.Assignment).Distinct().Count());
         Assert.Equal(["revoked 2"], events);
@@ -45,11 +45,11 @@ public abstract class ConsumerProtocolTests(IServer server) : ConsumerTest(serve
     }
 
     [SkippableFact]
-    public async Task Others_get_the_partitions_that_go_also_when_a_callback_fails()
+    public async Task Partitions_move_to_another_member_even_if_the_Revoked_callback_throws()
     {
         CreateTopic("failing", 2);
         var calls = 0;
-        await using var first = Client.CreateConsumer<string, int>("failers", Newer);
+        await using var first = Client.CreateConsumer<string, int>("failers", ConsumerProtocolOptions);
         first.Subscribe(
             ["failing"],
             new RebalanceCallbacks
@@ -64,11 +64,11 @@ public abstract class ConsumerProtocolTests(IServer server) : ConsumerTest(serve
                     return Task.CompletedTask;
                 },
             });
-        await ReadToAsync(first, () => first.Assignment.Count == 2, "all partitions");
-        await using var second = Client.CreateConsumer<string, int>(["failing"], "failers", Newer);
-        var reading = ReadToAsync(second, () => second.Assignment.Count == 1, "the partition that goes");
+        await ReadUntilAsync(first, () => first.Assignment.Count == 2, "all partitions");
+        await using var second = Client.CreateConsumer<string, int>(["failing"], "failers", ConsumerProtocolOptions);
+        var reading = ReadUntilAsync(second, () => second.Assignment.Count == 1, "the partition that goes");
         await Assert.ThrowsAsync<InvalidOperationException>(
-            () => ReadToAsync(first, () => false, "the callback's failure"));
+            () => ReadUntilAsync(first, () => false, "the callback's failure"));
         await ReadDuringAsync(first, reading, "the second member");
     }
 }

@@ -129,7 +129,7 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
     /// </param>
     /// <param name="what">Describes the condition in the failure message.</param>
     /// <param name="after">A task that must also complete, such as the read loop of another member.</param>
-    protected async Task<List<ConsumedRecord<string, int>>> ReadToAsync(
+    protected async Task<List<ConsumedRecord<string, int>>> ReadUntilAsync(
         Consumer<string, int> consumer, Func<bool> condition, string what, Task? after = null)
     {
         var records = new List<ConsumedRecord<string, int>>();
@@ -159,7 +159,7 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
 
     /// <summary>Reads until the task completes. Reading lets the consumer take part in rebalances.</summary>
     protected Task ReadDuringAsync(Consumer<string, int> consumer, Task task, string what) =>
-        ReadToAsync(consumer, () => true, what, task);
+        ReadUntilAsync(consumer, () => true, what, task);
 
     protected async Task<List<int>> ReadAsync(Consumer<string, int> consumer, int count)
     {

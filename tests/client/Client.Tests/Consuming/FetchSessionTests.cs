@@ -7,23 +7,23 @@ public sealed class FetchSessionTests
 {
     private const int MaxBytes = 1000;
 
-    private static readonly PartitionPosition First = At("t", 0, 5);
-    private static readonly PartitionPosition Second = At("t", 1, 7);
+    private static readonly PartitionPosition First = PositionAt("t", 0, 5);
+    private static readonly PartitionPosition Second = PositionAt("t", 1, 7);
 
     private readonly FetchSession _session = new();
 
     [Fact]
-    public void The_first_request_names_all_partitions_and_later_ones_what_has_changed()
+    public void The_first_request_lists_all_partitions_and_later_requests_only_the_changes()
     {
-        Assert.Equal("session 0 epoch 0: t-0@5 t-1@7", Fill([First, Second]));
+        Assert.Equal("session 0 epoch 0: t-0@5 t-1@7", DescribeNextRequest([First, Second]));
         _session.OnResponse(ErrorCode.None, 42);
-        Assert.Equal("session 42 epoch 1:", Fill([First, Second]));
+        Assert.Equal("session 42 epoch 1:", DescribeNextRequest([First, Second]));
         _session.OnResponse(ErrorCode.None, 42);
-        Assert.Equal("session 42 epoch 2: t-1@9", Fill([First, At("t", 1, 9)]));
+        Assert.Equal("session 42 epoch 2: t-1@9", DescribeNextRequest([First, PositionAt("t", 1, 9)]));
         _session.OnResponse(ErrorCode.None, 42);
-        Assert.Equal("session 42 epoch 3: without t-0", Fill([At("t", 1, 9)]));
+        Assert.Equal("session 42 epoch 3: without t-0", DescribeNextRequest([PositionAt("t", 1, 9)]));
         _session.OnResponse(ErrorCode.None, 42);
-        Assert.Equal("session 42 epoch 4: t-0@5", Fill([First, At("t", 1, 9)]));
+        Assert.Equal("session 42 epoch 4: t-0@5", DescribeNextRequest([First, PositionAt("t", 1, 9)]));
     }
 
     [Theory]
@@ -31,47 +31,47 @@ public sealed class FetchSessionTests
     [InlineData(ErrorCode.InvalidFetchSessionEpoch, "session 42 epoch 0: t-0@5")]
     public void A_session_that_the_broker_does_not_know_restarts(ErrorCode error, string next)
     {
-        Fill([First]);
+        DescribeNextRequest([First]);
         _session.OnResponse(ErrorCode.None, 42);
-        Fill([First]);
+        DescribeNextRequest([First]);
         _session.OnResponse(error, 0);
-        Assert.Equal(next, Fill([First]));
+        Assert.Equal(next, DescribeNextRequest([First]));
     }
 
     [Fact]
     public void A_request_without_a_response_ends_the_session()
     {
-        Fill([First]);
+        DescribeNextRequest([First]);
         _session.OnResponse(ErrorCode.None, 42);
-        Fill([First]);
+        DescribeNextRequest([First]);
         _session.Restart();
-        Assert.Equal("session 42 epoch 0: t-0@5", Fill([First]));
+        Assert.Equal("session 42 epoch 0: t-0@5", DescribeNextRequest([First]));
     }
 
     [Fact]
-    public void A_broker_without_space_for_sessions_is_notified_of_everything_each_time()
+    public void Every_request_is_a_full_fetch_if_the_broker_creates_no_session()
     {
-        Fill([First]);
+        DescribeNextRequest([First]);
         _session.OnResponse(ErrorCode.None, 0);
-        Assert.Equal("session 0 epoch 0: t-0@5", Fill([First]));
+        Assert.Equal("session 0 epoch 0: t-0@5", DescribeNextRequest([First]));
     }
 
     [Fact]
-    public void A_topic_that_was_made_again_is_asked_for_in_a_new_session()
+    public void A_recreated_topic_starts_a_new_session()
     {
-        Fill([First]);
+        DescribeNextRequest([First]);
         _session.OnResponse(ErrorCode.None, 42);
-        Assert.Equal("session 42 epoch 0: t-0@5", Fill([First], Guid.NewGuid()));
+        Assert.Equal("session 42 epoch 0: t-0@5", DescribeNextRequest([First], Guid.NewGuid()));
     }
 
     [Fact]
     public void Partitions_of_several_topics_keep_their_order() =>
-        Assert.Equal("session 0 epoch 0: t-0@5 u-0@3 t-1@7", Fill([First, At("u", 0, 3), Second]));
+        Assert.Equal("session 0 epoch 0: t-0@5 u-0@3 t-1@7", DescribeNextRequest([First, PositionAt("u", 0, 3), Second]));
 
-    private static PartitionPosition At(string topic, int partition, long offset) =>
+    private static PartitionPosition PositionAt(string topic, int partition, long offset) =>
         PartitionPosition.At(new TopicPartition(topic, partition), new CommittedOffset(offset));
 
-    private string Fill(IReadOnlyList<PartitionPosition> wanted, Guid id = default)
+    private string DescribeNextRequest(IReadOnlyList<PartitionPosition> wanted, Guid id = default)
     {
         var view = ClusterView.FromResponse(new MetadataResponse
         {

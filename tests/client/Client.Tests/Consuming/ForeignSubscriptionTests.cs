@@ -17,14 +17,14 @@ public sealed class ForeignSubscriptionTests
     private static readonly byte[] Damaged = [0, 1, 0, 0, 0, 9];
 
     [Fact]
-    public async Task A_leader_gives_partitions_to_a_member_that_leaves_fields_out_and_none_to_one_that_it_cannot_read()
+    public async Task The_group_leader_accepts_an_incomplete_subscription_and_ignores_a_malformed_one()
     {
         using var stopping = new CancellationTokenSource(Wait.Timeout);
         var syncRequest = new TaskCompletionSource<SyncGroupRequest>(TaskCreationOptions.RunContinuationsAsynchronously);
         var joinCount = 0;
         var brokers = new ModelBrokers(partitions: 2)
         {
-            Other = request =>
+            OnNonProduceRequest = request =>
             {
                 switch (request)
                 {

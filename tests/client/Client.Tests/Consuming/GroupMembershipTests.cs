@@ -12,11 +12,11 @@ public sealed class GroupMembershipTests
     private readonly CancellationToken _deadline = Wait.Token();
     private readonly TestSignal _heartbeat = new();
     private int _heartbeats;
-    private int _goodbyes;
-    private bool _isForgotten;
+    private int _leaveRequests;
+    private bool _isMemberUnknown;
 
     [Fact]
-    public async Task Heartbeats_go_on_while_the_application_works()
+    public async Task Heartbeats_continue_while_the_application_does_not_poll()
     {
         await using var client = Connect();
         await using var consumer = await JoinAsync(client);
@@ -27,18 +27,18 @@ public sealed class GroupMembershipTests
     }
 
     [Fact]
-    public async Task A_consumer_whose_group_goes_on_without_it_is_not_taken_for_one_without_a_group()
+    public async Task A_removed_member_does_not_report_the_negative_generation_of_a_standalone_consumer()
     {
         await using var client = Connect();
         await using var consumer = await JoinAsync(client);
         Assert.Equal(3, consumer.GroupMetadata!.Generation);
-        Volatile.Write(ref _isForgotten, true);
+        Volatile.Write(ref _isMemberUnknown, true);
         await Wait.WhenAsync(consumer.NextChange, () => consumer.GroupMetadata?.MemberId == "");
         Assert.InRange(consumer.GroupMetadata!.Generation, 0, int.MaxValue);
     }
 
     [Fact]
-    public async Task A_member_that_is_put_out_before_it_has_a_share_joins_again()
+    public async Task A_member_fenced_before_its_first_assignment_rejoins()
     {
         await using var client = Connect();
         await using var consumer = await JoinAsync(client, GroupProtocol.Consumer);
@@ -79,12 +79,12 @@ public sealed class GroupMembershipTests
         await Assert.ThrowsAnyAsync<Exception>(() => next);
         // If the machine stalled for the whole response timeout, the consumer may close without a leave request.
         Assert.True(
-            Volatile.Read(ref _goodbyes) == 1 || stopwatch.Elapsed >= CoordinatorConnection.ResponseTimeout,
-            $"{_goodbyes} goodbyes");
+            Volatile.Read(ref _leaveRequests) == 1 || stopwatch.Elapsed >= CoordinatorConnection.ResponseTimeout,
+            $"{_leaveRequests} goodbyes");
     }
 
     [Fact]
-    public async Task A_consumer_of_a_share_group_can_be_closed_where_the_cluster_has_no_such_groups()
+    public async Task A_share_consumer_can_be_closed_if_the_cluster_does_not_support_share_groups()
     {
         await using var client = Connect();
         var consumer = client.CreateShareConsumer<string, int>([ModelBrokers.Topic], "group");
@@ -109,7 +109,7 @@ public sealed class GroupMembershipTests
 
     private MilenaClient Connect(Func<IRequestMessage, Task>? pause = null)
     {
-        var brokers = new ModelBrokers(partitions: 1) { Other = Respond, Pause = pause ?? (_ => Task.CompletedTask) };
+        var brokers = new ModelBrokers(partitions: 1) { OnNonProduceRequest = Respond, DelayResponse = pause ?? (_ => Task.CompletedTask) };
         return MilenaClient.Connect(
             brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1) });
     }
@@ -138,10 +138,10 @@ public sealed class GroupMembershipTests
                 _heartbeat.Notify();
                 return new HeartbeatResponse
                 {
-                    ErrorCode = Volatile.Read(ref _isForgotten) ? ErrorCode.UnknownMemberId : ErrorCode.None,
+                    ErrorCode = Volatile.Read(ref _isMemberUnknown) ? ErrorCode.UnknownMemberId : ErrorCode.None,
                 };
             case ConsumerGroupHeartbeatRequest { MemberEpoch: < 0 }:
-                Interlocked.Increment(ref _goodbyes);
+                Interlocked.Increment(ref _leaveRequests);
                 return new ConsumerGroupHeartbeatResponse();
             case ConsumerGroupHeartbeatRequest { MemberEpoch: 0 } when Interlocked.Increment(ref _heartbeats) == 1:
                 return new ConsumerGroupHeartbeatResponse { ErrorCode = ErrorCode.FencedMemberEpoch };
@@ -154,7 +154,7 @@ public sealed class GroupMembershipTests
                     Assignment = new(),
                 };
             case LeaveGroupRequest:
-                Interlocked.Increment(ref _goodbyes);
+                Interlocked.Increment(ref _leaveRequests);
                 return new LeaveGroupResponse();
             default:
                 return null;

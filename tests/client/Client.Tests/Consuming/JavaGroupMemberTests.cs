@@ -12,7 +12,7 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node)
     [InlineData("range")]
     [InlineData("sticky")]
     [InlineData("cooperative-sticky")]
-    public async Task A_Java_consumer_gets_its_part_and_gives_it_back(string assignor)
+    public async Task A_Java_consumer_in_the_same_group_gets_half_the_partitions_until_it_leaves(string assignor)
     {
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
         var topic = $"java-{assignor}";
@@ -21,11 +21,11 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node)
             candidate => candidate.Name == assignor);
         var options = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100), Assignors = [offered] };
         await using var consumer = Client.CreateConsumer<string, int>([topic], $"mixed-{assignor}", options);
-        await ReadToAsync(consumer, () => consumer.Assignment.Count == 4, "all partitions");
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 4, "all partitions");
         using var java = StartJava(topic, assignor);
         try
         {
-            await ReadToAsync(consumer, () => consumer.Assignment.Count == 2, "the Java consumer");
+            await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "the Java consumer");
             for (var partition = 0; partition < 4; partition++)
             {
                 await Client.Producer.SendAsync(
@@ -41,7 +41,7 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node)
                 ]);
             // On SIGTERM the Java consumer leaves the group. SIGKILL would mean waiting for its session timeout.
             using var ending = Process.Start("kill", ["-TERM", $"{java.Id}"]);
-            await ReadToAsync(consumer, () => consumer.Assignment.Count == 4, "the partitions of the Java consumer");
+            await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 4, "the partitions of the Java consumer");
         }
         finally
         {

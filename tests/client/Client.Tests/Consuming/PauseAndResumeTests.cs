@@ -15,7 +15,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
 
     private static readonly TopicPartition Idle = new("t", 0);
     private static readonly TopicPartition Busy = new("t", 1);
-    private static readonly Guid Id = Guid.NewGuid();
+    private static readonly Guid TopicId = Guid.NewGuid();
 
     private readonly Broker _broker = new();
     private readonly ClusterLink _cluster;
@@ -43,7 +43,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
     [Fact]
     public async Task A_resumed_partition_does_not_wait_for_the_fetch_of_an_idle_one()
     {
-        var held = await HoldWithoutBusyAsync();
+        var held = await PauseBusyAndHoldIdleFetchAsync();
         _consumer.Resume(Busy);
         for (var offset = 0; offset < 3; offset++)
         {
@@ -55,7 +55,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Neither_does_a_partition_after_a_seek()
+    public async Task A_partition_does_not_wait_for_a_pending_fetch_after_a_seek()
     {
         await ExpectFetchAsync(Idle, Busy);
         _consumer.Seek(Busy, 7);
@@ -66,9 +66,9 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Idle_partitions_come_together_in_one_fetch_that_waits(bool isHeldCompletedFirst)
+    public async Task Idle_partitions_are_merged_back_into_one_long_polling_fetch(bool isHeldCompletedFirst)
     {
-        var held = await HoldWithoutBusyAsync();
+        var held = await PauseBusyAndHoldIdleFetchAsync();
         _consumer.Resume(Busy);
         var extra = await ExpectFetchAsync(Busy);
         // The extra fetch has a short wait and uses no fetch session (epoch -1).
@@ -99,7 +99,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
         Assert.Same(held.Connection, next.Connection);
     }
 
-    private async Task<Fetch> HoldWithoutBusyAsync()
+    private async Task<Fetch> PauseBusyAndHoldIdleFetchAsync()
     {
         var first = await ExpectFetchAsync(Idle, Busy);
         _consumer.Pause(Busy);
@@ -138,7 +138,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
                 Records = new Records(batch),
                 HighWatermark = 9,
             };
-            Response.SetResult(new FetchResponse { Responses = [new() { TopicId = Id, Partitions = [data] }] });
+            Response.SetResult(new FetchResponse { Responses = [new() { TopicId = TopicId, Partitions = [data] }] });
         }
     }
 
@@ -180,7 +180,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
                     new()
                     {
                         Name = "t",
-                        TopicId = Id,
+                        TopicId = TopicId,
                         Partitions = [new() { LeaderId = 1 }, new() { PartitionIndex = 1, LeaderId = 1 }],
                     },
                 ],

@@ -10,13 +10,13 @@ public sealed class PendingOffsetTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_consumer_waits_for_them(bool readCommitted)
+    public async Task CommittedAsync_waits_for_pending_transactional_offsets(bool readCommitted)
     {
         var deadline = Wait.Token();
         var attempts = 0;
         var brokers = new ModelBrokers(partitions: 1)
         {
-            Other = request => request switch
+            OnNonProduceRequest = request => request switch
             {
                 FindCoordinatorRequest =>
                     new FindCoordinatorResponse

@@ -7,7 +7,7 @@ namespace Milena.Client.Tests.Consuming;
 /// <summary>Share groups (KIP-932): each record goes to one member, and is redelivered until it is accepted.</summary>
 public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
 {
-    protected static readonly ShareConsumerOptions ByHand = new()
+    protected static readonly ShareConsumerOptions ManualAcknowledgement = new()
     {
         AcceptsByItself = false,
         MaxWait = TimeSpan.FromMilliseconds(100),
@@ -17,8 +17,8 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
     public async Task Members_share_the_records_of_one_partition()
     {
         await PrepareAsync("shared", 1);
-        await using var first = Client.CreateShareConsumer<string, int>(["shared"], "shared", ByHand);
-        await using var second = Client.CreateShareConsumer<string, int>(["shared"], "shared", ByHand);
+        await using var first = Client.CreateShareConsumer<string, int>(["shared"], "shared", ManualAcknowledgement);
+        await using var second = Client.CreateShareConsumer<string, int>(["shared"], "shared", ManualAcknowledgement);
         var firstRecord = first.NextAsync(Deadline).AsTask();
         var secondRecord = second.NextAsync(Deadline).AsTask();
         for (var number = 0; !firstRecord.IsCompleted || !secondRecord.IsCompleted; number++)
@@ -36,11 +36,11 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
     }
 
     [SkippableFact]
-    public async Task What_is_not_accepted_is_delivered_again()
+    public async Task Released_and_unacknowledged_records_are_redelivered()
     {
         await PrepareAsync("answered", 1);
         await SendAsync("answered", 0, 0, 4);
-        await using (var first = Client.CreateShareConsumer<string, int>(["answered"], "answered", ByHand))
+        await using (var first = Client.CreateShareConsumer<string, int>(["answered"], "answered", ManualAcknowledgement))
         {
             foreach (var record in await ReadAsync(first, 4))
             {
@@ -73,7 +73,7 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
 
     /// <remarks>Each case waits until a record's lock expires, so both run at the same time.</remarks>
     [SkippableFact]
-    public Task A_commit_reports_an_acceptance_that_was_lost_before_it() =>
+    public Task A_commit_fails_if_an_earlier_acknowledgement_was_lost() =>
         Task.WhenAll(CheckLostAcceptanceAsync(acceptsFirst: false), CheckLostAcceptanceAsync(acceptsFirst: true));
 
     /// <param name="acceptsFirst">
@@ -92,7 +92,7 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
         var restarted = NewEvent();
         await using var client = MilenaClient.Connect(
             new WatchedTransport { Asking = BreakOnce }, Address, new ClientOptions());
-        await using var consumer = client.CreateShareConsumer<string, int>([name], name, ByHand);
+        await using var consumer = client.CreateShareConsumer<string, int>([name], name, ManualAcknowledgement);
         var record = await consumer.NextAsync(Deadline);
         recordReceived.SetResult();
         if (!acceptsFirst)
@@ -134,7 +134,7 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
     }
 
     [SkippableFact]
-    public async Task Records_before_one_that_is_no_number_are_given_first()
+    public async Task Records_before_an_unreadable_one_are_returned_before_the_error()
     {
         await PrepareAsync("text-shared", 1);
         await using var producer = Client.CreateProducer(new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
@@ -176,7 +176,7 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
 public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumerTests(node)
 {
     [SkippableFact]
-    public async Task What_the_group_gives_up_goes_to_its_dead_letter_topic()
+    public async Task Rejected_records_go_to_the_dead_letter_topic_of_the_group()
     {
         await PrepareAsync("bad", 1);
         CreateTopic("dlq.bad", 1, ("errors.deadletterqueue.group.enable", "true"));
@@ -185,7 +185,7 @@ public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumer
         await Client.Admin.AlterConfigAsync(
             ConfigResource.Group("bad"), "errors.deadletterqueue.copy.record.enable", "true", Deadline);
         await SendAsync("bad", 0, 0, 6);
-        await using var consumer = Client.CreateShareConsumer<string, int>(["bad"], "bad", ByHand);
+        await using var consumer = Client.CreateShareConsumer<string, int>(["bad"], "bad", ManualAcknowledgement);
         foreach (var record in await ReadAsync(consumer, 6))
         {
             consumer.Acknowledge(record, record.Value % 2 == 0 ? Acknowledgement.Reject : Acknowledgement.Accept);
@@ -206,7 +206,7 @@ public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumer
     }
 
     [SkippableFact]
-    public async Task Records_of_one_key_are_in_one_members_hands_at_a_time()
+    public async Task With_key_ordering_only_one_record_per_key_is_acquired_at_a_time()
     {
         await PrepareAsync("ordered", 1);
         await Client.Admin.AlterConfigAsync(ConfigResource.Group("ordered"), "share.ordering", "key", Deadline);
@@ -215,7 +215,7 @@ public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumer
             await Client.SendAsync("ordered", number % 2 == 0 ? "even" : "odd", number, cancellation: Deadline);
         }
 
-        await using var consumer = Client.CreateShareConsumer<string, int>(["ordered"], "ordered", ByHand);
+        await using var consumer = Client.CreateShareConsumer<string, int>(["ordered"], "ordered", ManualAcknowledgement);
         for (var first = 0; first < 6; first += 2)
         {
             var records = await ReadAsync(consumer, 2);

@@ -16,7 +16,7 @@ public sealed class FlowControlTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Frames_of_any_size_arrive_as_they_were(int seed)
+    public async Task Frames_of_any_size_are_reassembled_unchanged(int seed)
     {
         var random = new Random(seed);
         var outgoing = new OutgoingPieces(Send, int.MaxValue);
@@ -47,7 +47,7 @@ public sealed class FlowControlTests
     }
 
     [Fact]
-    public async Task A_sender_waits_until_the_other_side_has_taken_enough()
+    public async Task A_sender_waits_until_the_receiver_frees_space_in_the_window()
     {
         const int window = 3 * Piece.MaxBytes;
         var outgoing = new OutgoingPieces(Send, window);
@@ -65,7 +65,7 @@ public sealed class FlowControlTests
     }
 
     [Fact]
-    public async Task One_piece_may_go_however_small_the_window_is()
+    public async Task One_piece_can_be_sent_even_with_a_zero_window()
     {
         var outgoing = new OutgoingPieces(Send, window: 0);
         await outgoing.WriteAsync(new byte[10]);
@@ -74,7 +74,7 @@ public sealed class FlowControlTests
     }
 
     [Fact]
-    public async Task A_sender_that_waits_learns_that_the_session_has_ended()
+    public async Task A_blocked_sender_fails_when_the_session_ends()
     {
         var outgoing = new OutgoingPieces(Send, window: 0);
         var writing = outgoing.WriteAsync(new byte[3 * Piece.MaxBytes]).AsTask();
@@ -84,7 +84,7 @@ public sealed class FlowControlTests
     }
 
     [Fact]
-    public void A_piece_that_does_not_come_next_is_refused()
+    public void An_out_of_order_piece_is_rejected()
     {
         var credit = new IncomingCredit(1000);
         Assert.Null(credit.WhyRefused(Piece.Of(0, new byte[Piece.HeaderBytes + 10])));
@@ -95,7 +95,7 @@ public sealed class FlowControlTests
     }
 
     [Fact]
-    public void A_sender_that_does_not_wait_is_refused()
+    public void A_piece_that_exceeds_the_window_is_rejected()
     {
         var credit = new IncomingCredit(1000);
         Assert.Null(credit.WhyRefused(Piece.Of(0, new byte[Piece.MaxBytes])));
@@ -109,7 +109,7 @@ public sealed class FlowControlTests
     [InlineData(0)]
     [InlineData(-1)]
     [InlineData(int.MaxValue)]
-    public void A_length_that_no_response_has_is_an_error(int length)
+    public void An_invalid_frame_length_throws(int length)
     {
         var bytes = new byte[sizeof(int)];
         BinaryPrimitives.WriteInt32BigEndian(bytes, length);

@@ -44,9 +44,9 @@ internal sealed class GatewayInTest : IAsyncDisposable
         Func<RequestContext, IRequestMessage, ValueTask<IResponseMessage?>> handle,
         Func<GatewayServices, GatewayServices>? change = null,
         SessionSettings? client = null) =>
-        new(PropsOf(handle, change), client);
+        new(CreateProps(handle, change), client);
 
-    public static Props PropsOf(
+    public static Props CreateProps(
         Func<RequestContext, IRequestMessage, ValueTask<IResponseMessage?>> handle,
         Func<GatewayServices, GatewayServices>? change = null)
     {

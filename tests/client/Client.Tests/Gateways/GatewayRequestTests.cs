@@ -10,23 +10,23 @@ namespace Milena.Client.Tests.Gateways;
 /// <summary>The gateway's ordering, limits and error handling, independent of the request type.</summary>
 public sealed class GatewayRequestTests
 {
-    private readonly TaskCompletionSource<CancellationToken> _started =
+    private readonly TaskCompletionSource<CancellationToken> _fetchStarted =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _releaseFetch = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     [Fact]
-    public async Task A_response_that_takes_long_holds_up_no_other()
+    public async Task A_slow_response_does_not_block_other_responses()
     {
         await using var gateway = GatewayInTest.With(HandleAsync);
         await using var connection = await gateway.ConnectAsync();
         var fetch = RequestAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest());
-        await _started.Task.InTime();
+        await _fetchStarted.Task.InTime();
         using (await RequestAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest()))
         {
             Assert.False(fetch.IsCompleted);
         }
 
-        _end.SetResult();
+        _releaseFetch.SetResult();
         using var response = await fetch;
     }
 
@@ -57,7 +57,7 @@ public sealed class GatewayRequestTests
     }
 
     [Fact]
-    public async Task Records_from_a_file_are_woven_into_the_response_and_let_go()
+    public async Task File_backed_records_are_copied_into_the_response_and_disposed()
     {
         var records = new RecordsOnDisk(300_000);
         await using var gateway = GatewayInTest.With((_, _) => ValueTask.FromResult<IResponseMessage?>(new FetchResponse
@@ -86,7 +86,7 @@ public sealed class GatewayRequestTests
     }
 
     [Fact]
-    public async Task A_segment_that_is_cut_short_ends_the_session_and_not_the_wait()
+    public async Task A_truncated_segment_fails_the_session_instead_of_hanging()
     {
         await using var gateway = GatewayInTest.With((_, _) => ValueTask.FromResult<IResponseMessage?>(new FetchResponse
         {
@@ -95,7 +95,7 @@ public sealed class GatewayRequestTests
                 new()
                 {
                     Topic = "t",
-                    Partitions = [new() { Records = new Records(new RecordsOnDisk(300_000) { End = 100_000 }) }],
+                    Partitions = [new() { Records = new Records(new RecordsOnDisk(300_000) { TruncatedLength = 100_000 }) }],
                 },
             ],
         }));
@@ -125,7 +125,7 @@ public sealed class GatewayRequestTests
     }
 
     [Fact]
-    public async Task A_handler_that_fails_ends_the_session_and_no_other()
+    public async Task A_throwing_handler_ends_only_its_own_session()
     {
         await using var gateway = GatewayInTest.With((context, request) => request switch
         {
@@ -139,12 +139,12 @@ public sealed class GatewayRequestTests
             () => RequestAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest()));
         Assert.Contains("failed to handle Metadata", error.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("a bug", error.Message, StringComparison.Ordinal);
-        _end.SetResult();
+        _releaseFetch.SetResult();
         using var response = await inFlight;
     }
 
     [Fact]
-    public async Task A_request_that_wants_no_response_gets_none()
+    public async Task A_produce_request_with_acks_0_gets_no_response()
     {
         var reported = new TaskCompletionSource<short>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var gateway = GatewayInTest.With((context, request) =>
@@ -164,12 +164,12 @@ public sealed class GatewayRequestTests
     }
 
     [Fact]
-    public async Task What_a_client_waited_for_ends_when_it_leaves()
+    public async Task Pending_requests_are_cancelled_when_the_client_disconnects()
     {
         await using var gateway = GatewayInTest.With(HandleAsync);
         var connection = await gateway.ConnectAsync();
         var fetch = RequestAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest());
-        var closed = await _started.Task.InTime();
+        var closed = await _fetchStarted.Task.InTime();
         var noticed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var registration = closed.Register(noticed.SetResult);
         await connection.DisposeAsync();
@@ -178,23 +178,23 @@ public sealed class GatewayRequestTests
     }
 
     [Fact]
-    public async Task A_cancelled_call_ends_alone()
+    public async Task A_cancelled_call_leaves_the_connection_usable()
     {
         await using var gateway = GatewayInTest.With(HandleAsync);
         await using var connection = await gateway.ConnectAsync();
         using var cancelling = new CancellationTokenSource();
         var fetch = connection.AskAsync<FetchResponse>(
             ApiKey.Fetch, new FetchRequest(), Wait.Timeout, cancelling.Token);
-        await _started.Task.InTime();
+        await _fetchStarted.Task.InTime();
         await cancelling.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => fetch);
-        _end.SetResult();
+        _releaseFetch.SetResult();
         using var response = await RequestAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest());
         Assert.False(connection.IsClosed);
     }
 
     [Fact]
-    public async Task A_late_response_is_given_up_alone()
+    public async Task A_timed_out_call_leaves_the_connection_usable()
     {
         await using var gateway = GatewayInTest.With(HandleAsync);
         await using var connection = await gateway.ConnectAsync();
@@ -205,7 +205,7 @@ public sealed class GatewayRequestTests
     }
 
     [Fact]
-    public async Task More_sessions_than_a_node_takes_are_refused_with_the_reason()
+    public async Task A_session_beyond_MaxSessions_is_rejected_with_the_reason()
     {
         await using var gateway = GatewayInTest.With(HandleAsync, services => services with { MaxSessions = 1 });
         await using var connection = await gateway.ConnectAsync();
@@ -226,8 +226,8 @@ public sealed class GatewayRequestTests
             return new MetadataResponse();
         }
 
-        _started.TrySetResult(context.Connection.Closed);
-        await _end.Task.WaitAsync(context.Connection.Closed);
+        _fetchStarted.TrySetResult(context.Connection.Closed);
+        await _releaseFetch.Task.WaitAsync(context.Connection.Closed);
         return new FetchResponse();
     }
 
@@ -241,13 +241,13 @@ public sealed class GatewayRequestTests
     {
         public int Length => length;
 
-        public int? End { get; init; }
+        public int? TruncatedLength { get; init; }
 
         public TaskCompletionSource Disposed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public int Read(int position, Span<byte> destination)
         {
-            var read = Math.Max(0, Math.Min(destination.Length, (End ?? length) - position));
+            var read = Math.Max(0, Math.Min(destination.Length, (TruncatedLength ?? length) - position));
             for (var i = 0; i < read; i++)
             {
                 destination[i] = (byte)((position + i) * 7);

@@ -36,7 +36,7 @@ public sealed class GatewaySerializationTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Messages))]
-    public void What_a_later_version_adds_is_passed_over(ISessionMessage message, string manifest, string bytes)
+    public void Trailing_bytes_from_a_later_version_are_ignored(ISessionMessage message, string manifest, string bytes)
     {
         if (message is not Piece)
         {
@@ -45,7 +45,7 @@ public sealed class GatewaySerializationTests : IDisposable
     }
 
     [Fact]
-    public void A_piece_may_get_a_longer_header()
+    public void Unknown_header_bytes_of_a_piece_are_skipped()
     {
         // Header length 11, position 258, two unknown header bytes, then the body.
         var piece = Assert.IsType<Piece>(
@@ -54,7 +54,7 @@ public sealed class GatewaySerializationTests : IDisposable
     }
 
     [Fact]
-    public void A_message_of_a_later_version_is_known_as_such() =>
+    public void An_unknown_manifest_is_deserialized_as_UnknownMessage() =>
         Assert.Equal(new UnknownMessage("zz"), _serializer.FromBinary([1, 2, 3], "zz"));
 
     [Theory]
@@ -63,11 +63,11 @@ public sealed class GatewaySerializationTests : IDisposable
     [InlineData("p", "")]
     [InlineData("p", "08000000000000010200")]
     [InlineData("p", "FF0000000000000102AABB")]
-    public void Damaged_bytes_are_no_message(string manifest, string bytes) =>
+    public void Malformed_bytes_throw_SerializationException(string manifest, string bytes) =>
         Assert.Throws<SerializationException>(() => _serializer.FromBinary(Convert.FromHexString(bytes), manifest));
 
     [Fact]
-    public void An_actor_system_sends_them_with_this_serializer()
+    public void The_serializer_is_registered_for_session_messages_under_a_fixed_id()
     {
         Assert.IsType<SessionSerializer>(_system.Serialization.FindSerializerFor(new BytesTaken(1)));
         Assert.Equal(new BytesTaken(1), _system.Serialization.Deserialize([0, 0, 0, 0, 0, 0, 0, 1], 53_003, "t"));

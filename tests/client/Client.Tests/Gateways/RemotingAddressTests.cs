@@ -18,7 +18,7 @@ public sealed class RemotingAddressTests
     [InlineData("akka.tcp://milena@localhost:0")]
     [InlineData("akka.tcp://milena@localhost:65536")]
     [InlineData("akka://milena@localhost:4053")]
-    public void An_address_that_lacks_something_is_notified_of_what_one_looks_like(string text) =>
+    public void The_error_for_a_malformed_address_shows_a_valid_example(string text) =>
         Assert.Contains(
             "akka.tcp://milena@localhost:4053",
             Assert.Throws<FormatException>(() => MilenaClient.Connect(text)).Message,
@@ -29,7 +29,7 @@ public sealed class RemotingAddressTests
     [InlineData("localhost:9092, akka.tcp://milena@localhost:4053", "mixes")]
     [InlineData("akka.tcp://milena@a:1,akka.tcp://other@b:1", "different names")]
     [InlineData(" , ", "no address")]
-    public void Addresses_that_do_not_belong_together_are_refused(string text, string reason) =>
+    public void An_inconsistent_or_empty_address_list_is_rejected(string text, string reason) =>
         Assert.Contains(
             reason, Assert.Throws<FormatException>(() => MilenaClient.Connect(text)).Message, StringComparison.Ordinal);
 }

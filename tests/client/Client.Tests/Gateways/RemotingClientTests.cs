@@ -51,7 +51,7 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     }
 
     [Fact]
-    public async Task Records_that_are_sent_without_waiting_come_in_their_order()
+    public async Task Pipelined_records_keep_their_order()
     {
         const int count = 20_000;
         var sent = Enumerable.Range(0, count)
@@ -68,7 +68,7 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     }
 
     [Fact]
-    public async Task Records_of_half_a_megabyte_come_as_they_were()
+    public async Task Records_of_half_a_megabyte_arrive_unchanged()
     {
         var random = new Random(1);
         var values = Enumerable.Range(0, 20).Select(_ => new byte[500_000]).ToList();
@@ -87,7 +87,7 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     }
 
     [Fact]
-    public async Task What_the_cluster_refuses_says_why_and_the_next_record_is_written()
+    public async Task An_oversized_record_fails_with_its_error_code_and_the_next_record_is_written()
     {
         var tooLarge = await Assert.ThrowsAsync<ClientException>(
             async () => await _client.SendAsync("refusals", "key", new byte[2_000_000], _deadline));
@@ -96,7 +96,7 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     }
 
     [Fact]
-    public async Task Responses_name_the_nodes_by_their_addresses_for_remoting()
+    public async Task Responses_advertise_the_remoting_addresses_of_the_nodes()
     {
         var ports = Enumerable.Range(1, 3).Select(nodes.Cluster.ClusterPortOf).ToList();
         await using var transport = new RemotingTransport(settings: GatewayInTest.LongTimeouts);
@@ -121,7 +121,7 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     }
 
     [Fact]
-    public async Task A_disposed_client_takes_no_more_calls()
+    public async Task A_disposed_client_throws_ObjectDisposedException()
     {
         var client = MilenaClient.Connect(nodes.Address);
         await client.SendAsync("orders-2", "key", "value", _deadline);

@@ -12,10 +12,10 @@ namespace Milena.Client.Tests.Gateways;
 [Trait("Set", "Full")]
 public sealed class RemotingErrorTests
 {
-    private static readonly SessionSettings Hasty = new() { OpenTimeout = TimeSpan.FromSeconds(2) };
+    private static readonly SessionSettings ShortOpenTimeout = new() { OpenTimeout = TimeSpan.FromSeconds(2) };
 
     [Fact]
-    public async Task A_port_on_which_nothing_listens()
+    public async Task Connecting_to_a_closed_port_throws()
     {
         await using var transport = new RemotingTransport();
         await Assert.ThrowsAsync<IOException>(
@@ -23,17 +23,17 @@ public sealed class RemotingErrorTests
     }
 
     [Fact]
-    public async Task An_actor_system_of_another_name()
+    public async Task Connecting_with_the_wrong_actor_system_name_throws_with_a_hint()
     {
         await using var node = new GatewayInTest(gateway: null);
-        await using var transport = new RemotingTransport("other", Hasty);
+        await using var transport = new RemotingTransport("other", ShortOpenTimeout);
         var error = await Assert.ThrowsAsync<IOException>(
             () => transport.ConnectAsync("127.0.0.1", node.Port, "test", Wait.Timeout, CancellationToken.None));
         Assert.Contains("The name before the @", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_node_without_a_gateway()
+    public async Task Connecting_to_a_node_without_a_gateway_throws()
     {
         await using var node = new GatewayInTest(gateway: null);
         Assert.Contains(
@@ -43,7 +43,7 @@ public sealed class RemotingErrorTests
     }
 
     [Fact]
-    public async Task A_node_that_is_reached_by_another_name_of_its_host()
+    public async Task A_node_is_reachable_through_a_host_name_alias()
     {
         await using var node = GatewayInTest.With(
             (_, _) => ValueTask.FromResult<IResponseMessage?>(new MetadataResponse()));
@@ -52,7 +52,7 @@ public sealed class RemotingErrorTests
     }
 
     [Fact]
-    public async Task A_node_of_another_version()
+    public async Task The_client_reports_the_reason_why_the_node_rejected_its_version()
     {
         await using var node = new GatewayInTest(
             Props.Create(
@@ -65,7 +65,7 @@ public sealed class RemotingErrorTests
     }
 
     [Fact]
-    public async Task A_client_of_another_version()
+    public async Task The_gateway_picks_the_highest_common_version_or_rejects_the_client()
     {
         await using var node = GatewayInTest.With((_, _) => ValueTask.FromResult<IResponseMessage?>(null));
         foreach (var (min, max)
@@ -87,7 +87,7 @@ public sealed class RemotingErrorTests
     }
 
     [Fact]
-    public async Task A_node_that_leaves_a_piece_out()
+    public async Task A_missing_piece_fails_the_connection()
     {
         Func<object, IActorRef, ISessionMessage?> respondWithGap = (message, _) => message switch
         {
@@ -103,7 +103,7 @@ public sealed class RemotingErrorTests
     }
 
     [Fact]
-    public async Task A_node_that_falls_silent()
+    public async Task A_silent_node_fails_the_connection()
     {
         var settings = GatewayInTest.LongTimeouts with
         {
@@ -121,10 +121,10 @@ public sealed class RemotingErrorTests
     }
 
     [Fact]
-    public async Task A_gateway_that_ends_and_starts_again()
+    public async Task Stopping_the_gateway_fails_pending_requests_and_clients_can_reconnect_after_a_restart()
     {
         var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var props = GatewayInTest.PropsOf(async (context, request) =>
+        var props = GatewayInTest.CreateProps(async (context, request) =>
         {
             if (request is not FetchRequest)
             {

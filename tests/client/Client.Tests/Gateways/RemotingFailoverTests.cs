@@ -11,7 +11,7 @@ public sealed class RemotingFailoverTests
 {
     /// <remarks>Uses a separate process, because an in-process node would close its Akka associations cleanly.</remarks>
     [Fact]
-    public async Task A_request_under_way_to_a_killed_node_fails_at_once_and_clients_go_on_after_the_restart()
+    public async Task An_in_flight_request_to_a_killed_node_fails_at_once_and_clients_recover_after_the_restart()
     {
         var port = Support.FreePorts.InARow(2);
         var endless = TimeSpan.FromHours(1);

@@ -30,13 +30,13 @@ public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, I
         return host;
     }
 
-    protected async Task<IEnumerable<long>> CommittedAsync(string group) =>
+    protected async Task<IEnumerable<long>> GetCommittedOffsetsAsync(string group) =>
         (await Observer.Admin.ListGroupOffsetsAsync(group, Deadline)).Values.Select(offset => offset.Offset);
 
     /// <summary>Waits until the committed offsets of a group add up to a number.</summary>
     protected Task WhenCommittedAsync(string group, long sum) =>
         Wait.WhenAsync(
             node.Broker.NextChangeAsync,
-            async () => (await CommittedAsync(group)).Sum(),
+            async () => (await GetCommittedOffsetsAsync(group)).Sum(),
             committed => committed == sum);
 }

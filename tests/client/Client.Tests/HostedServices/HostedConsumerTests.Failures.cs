@@ -11,12 +11,12 @@ namespace Milena.Client.Tests.HostedServices;
 public sealed partial class HostedConsumerTests
 {
     [Fact]
-    public async Task Offsets_of_a_deleted_topic_are_not_committed_for_its_successor()
+    public async Task Offsets_of_a_deleted_topic_are_not_committed_for_the_recreated_topic()
     {
         await SendAsync("reborn", 1);
         // One record fills the partition's buffer, so the consumer sends no fetch for it while the handler runs.
         var begun = CreateSignal();
-        var paused = Quick with { MaxPartitionBytes = 1, MaxWait = TimeSpan.FromMilliseconds(1) };
+        var paused = ShortIntervals with { MaxPartitionBytes = 1, MaxWait = TimeSpan.FromMilliseconds(1) };
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "reborn",
             group: "reborn",
@@ -36,28 +36,28 @@ public sealed partial class HostedConsumerTests
         }
 
         await host.StopAsync(Deadline);
-        Assert.Equal(["2", "3"], await RunAsync("reborn", "reborn", new() { Consumer = Quick }, committed: 2));
+        Assert.Equal(["2", "3"], await RunAsync("reborn", "reborn", new() { Consumer = ShortIntervals }, committed: 2));
     }
 
     [Fact]
-    public async Task A_refused_dead_letter_is_not_committed_even_if_the_application_awaits_no_acks()
+    public async Task A_record_whose_dead_letter_is_rejected_is_not_committed_even_with_acks_0()
     {
         await Observer.Admin.CreateTopicAsync(
             "narrow-dead",
             configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" },
             cancellation: Deadline);
         await SendAsync("narrow", 1);
-        using var host = await StartFailingAsync("narrow", new ProducerOptions { Acks = 0, Idempotent = false });
-        await WhenAsync(async () => _events.Count > 2 || (await CommittedAsync("narrow")).Sum() > 0);
+        using var host = await StartWithFailingHandlerAsync("narrow", new ProducerOptions { Acks = 0, Idempotent = false });
+        await WhenAsync(async () => _events.Count > 2 || (await GetCommittedOffsetsAsync("narrow")).Sum() > 0);
         await host.StopAsync(Deadline);
-        Assert.Equal(0, (await CommittedAsync("narrow")).Sum());
+        Assert.Equal(0, (await GetCommittedOffsetsAsync("narrow")).Sum());
     }
 
     [Fact]
-    public async Task Dead_letters_are_no_part_of_the_transactions_of_the_application()
+    public async Task Dead_letters_are_written_outside_the_transactions_of_the_application()
     {
         await SendAsync("apart", 1);
-        using var host = await StartFailingAsync("apart", new ProducerOptions { TransactionalId = "apart" });
+        using var host = await StartWithFailingHandlerAsync("apart", new ProducerOptions { TransactionalId = "apart" });
         await using (await host.Services.GetRequiredService<MilenaClient>().Producer.BeginTransactionAsync(Deadline))
         {
             await WhenCommittedAsync("apart", 1);
@@ -92,13 +92,13 @@ public sealed partial class HostedConsumerTests
             await host.StopAsync(Deadline);
         }
 
-        Assert.Equal([1L], await CommittedAsync("cut"));
+        Assert.Equal([1L], await GetCommittedOffsetsAsync("cut"));
         // Offset 1 shows that the topic holds only one dead letter, that of the first record.
         Assert.Equal(1, (await Observer.SendAsync("cut-dead", "key", 0, Deadline)).Offset);
     }
 
     [Fact]
-    public async Task Records_that_are_always_due_for_another_attempt_starve_no_other_partition()
+    public async Task Constantly_retried_records_do_not_starve_other_partitions()
     {
         await Observer.Admin.CreateTopicAsync("hungry", partitions: 3, cancellation: Deadline);
         await Observer.SendAsync("hungry", "key", 0, partition: 0, cancellation: Deadline);
@@ -123,27 +123,27 @@ public sealed partial class HostedConsumerTests
     }
 
     [Fact]
-    public async Task A_rebalance_commits_also_without_an_interval_for_commits()
+    public async Task A_rebalance_commits_even_with_auto_commit_disabled()
     {
         await SendAsync("manual", 1);
         void AddMember(IServiceCollection services) => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "manual",
             group: "manual",
             (record, _, _) => Task.Run(() => _events.Add($"{record.Value}"), CancellationToken.None),
-            new() { Consumer = Quick with { AutoCommitInterval = TimeSpan.Zero } });
+            new() { Consumer = ShortIntervals with { AutoCommitInterval = TimeSpan.Zero } });
         using var first = await StartAsync(AddMember);
         await _events.WhenCountAsync(1);
         using var second = await StartAsync(AddMember);
-        await WhenAsync(async () => _events.Count > 1 || (await CommittedAsync("manual")).Any());
+        await WhenAsync(async () => _events.Count > 1 || (await GetCommittedOffsetsAsync("manual")).Any());
         await Task.WhenAll(first.StopAsync(Deadline), second.StopAsync(Deadline));
         Assert.Equal(["1"], _events);
     }
 
     [Fact]
-    public async Task The_health_check_names_a_topic_that_is_gone()
+    public async Task The_health_check_reports_a_deleted_topic()
     {
         await SendAsync("gone", 1);
-        using var host = await StartWatchedAsync("gone");
+        using var host = await StartWithHealthCheckAsync("gone");
         await WhenCommittedAsync("gone", 1);
         await WaitForHealthAsync(host, HealthStatus.Healthy);
         await Observer.Admin.DeleteTopicAsync("gone", Deadline);
@@ -152,13 +152,13 @@ public sealed partial class HostedConsumerTests
     }
 
     [Fact]
-    public async Task The_health_check_tells_of_a_rebalance_that_another_member_holds_up()
+    public async Task The_health_check_reports_a_rebalance_blocked_by_another_member()
     {
-        using var host = await StartWatchedAsync("held");
+        using var host = await StartWithHealthCheckAsync("held");
         await WaitForHealthAsync(host, HealthStatus.Healthy);
         await SendAsync("held-other", 1);
         // This member polls only once, so it never rejoins and blocks the next rebalance.
-        await using (var busy = Observer.CreateConsumer<string, int>(["held-other"], "held", Quick))
+        await using (var busy = Observer.CreateConsumer<string, int>(["held-other"], "held", ShortIntervals))
         {
             await busy.NextAsync(Deadline);
             await WaitForHealthAsync(host, HealthStatus.Healthy);
@@ -184,7 +184,7 @@ public sealed partial class HostedConsumerTests
         await using var transaction = await other.Producer.BeginTransactionAsync(Deadline);
         await transaction.AddPositionsAsync(reader, Deadline);
 
-        using var host = await StartWatchedAsync("pending");
+        using var host = await StartWithHealthCheckAsync("pending");
         await WaitForHealthAsync(host, HealthStatus.Degraded, "pending-0 cannot be fetched");
         await transaction.CommitAsync(Deadline);
         await WaitForHealthAsync(host, HealthStatus.Healthy);
@@ -192,7 +192,7 @@ public sealed partial class HostedConsumerTests
     }
 
     [Fact]
-    public async Task Consumers_stop_side_by_side()
+    public async Task Consumers_stop_concurrently()
     {
         await SendAsync("abreast", 1);
         var begun = new[] { CreateSignal(), CreateSignal() };
@@ -216,12 +216,12 @@ public sealed partial class HostedConsumerTests
         });
         await Task.WhenAll(begun.Select(completion => completion.Task)).WaitAsync(Deadline);
         await host.StopAsync(Deadline);
-        Assert.Equal([1L], await CommittedAsync("abreast-0"));
-        Assert.Equal([1L], await CommittedAsync("abreast-1"));
+        Assert.Equal([1L], await GetCommittedOffsetsAsync("abreast-0"));
+        Assert.Equal([1L], await GetCommittedOffsetsAsync("abreast-1"));
     }
 
     [Fact]
-    public async Task A_consumer_that_stops_gives_up_its_commit_and_its_dead_letter_when_no_broker_responds()
+    public async Task A_stopping_consumer_abandons_its_commit_and_dead_letter_when_no_broker_responds()
     {
         await using var broker = await MilenaTestBroker.StartAsync(cancellation: Deadline);
         var sent = CreateSignal();
@@ -255,7 +255,7 @@ public sealed partial class HostedConsumerTests
                 {
                     MaxAttempts = 1,
                     DeadLetterTopic = "orphan-dead",
-                    Consumer = Quick with { AutoCommitInterval = endless },
+                    Consumer = ShortIntervals with { AutoCommitInterval = endless },
                 }));
         var client = host.Services.GetRequiredService<MilenaClient>();
         await client.SendAsync("orphan", "key", 1, Deadline);
@@ -268,7 +268,7 @@ public sealed partial class HostedConsumerTests
         await host.Services.GetServices<IHostedService>().OfType<BackgroundService>().Single().ExecuteTask!;
     }
 
-    private Task<IHost> StartWatchedAsync(string name) => StartAsync(services => services
+    private Task<IHost> StartWithHealthCheckAsync(string name) => StartAsync(services => services
         .AddMilenaClient(
             Address,
             options =>
@@ -277,9 +277,9 @@ public sealed partial class HostedConsumerTests
             name,
             name,
             (_, _, _) => Task.CompletedTask,
-            new() { Consumer = Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(100) } }));
+            new() { Consumer = ShortIntervals with { MaxPollInterval = TimeSpan.FromMilliseconds(100) } }));
 
-    private Task<IHost> StartFailingAsync(string name, ProducerOptions producer) => StartAsync(services => services
+    private Task<IHost> StartWithFailingHandlerAsync(string name, ProducerOptions producer) => StartAsync(services => services
         .AddMilenaClient(Address, options => options with { Producer = producer }).AddMilenaConsumer<string, int>(
             name,
             name,
@@ -288,5 +288,5 @@ public sealed partial class HostedConsumerTests
                 _events.Add($"{record.Value}");
                 throw new InvalidOperationException("never");
             },
-            FastRetries with { MaxAttempts = 1, DeadLetterTopic = $"{name}-dead", Consumer = Quick }));
+            FastRetries with { MaxAttempts = 1, DeadLetterTopic = $"{name}-dead", Consumer = ShortIntervals }));
 }

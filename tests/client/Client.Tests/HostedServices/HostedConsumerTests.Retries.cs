@@ -7,7 +7,7 @@ namespace Milena.Client.Tests.HostedServices;
 public sealed partial class HostedConsumerTests
 {
     [Fact]
-    public async Task A_failed_record_waits_in_each_retry_topic_and_ends_as_a_dead_letter_of_its_own_topic()
+    public async Task A_failed_record_passes_each_retry_topic_and_its_dead_letter_names_the_original_topic()
     {
         await SendAsync("tiers", 1, 2);
         var delay = TimeSpan.FromMilliseconds(300);
@@ -28,7 +28,7 @@ public sealed partial class HostedConsumerTests
             },
             new()
             {
-                Consumer = Quick,
+                Consumer = ShortIntervals,
                 RetryTopics = [new("tiers-1", TimeSpan.Zero), new("tiers-2", delay)],
                 DeadLetterTopic = "tiers-dead",
             }));
@@ -53,11 +53,11 @@ public sealed partial class HostedConsumerTests
     }
 
     [Fact]
-    public async Task A_waiting_record_outlives_its_member_and_reaches_no_other_group()
+    public async Task A_record_in_a_retry_topic_survives_a_restart_and_is_not_delivered_to_other_groups()
     {
         var options = new HostedConsumerOptions
         {
-            Consumer = Quick,
+            Consumer = ShortIntervals,
             RetryTopics = [new("waiting-retry", TimeSpan.FromHours(1))],
         };
         var immediateRetry = options with { RetryTopics = [new("waiting-retry", TimeSpan.Zero)] };
@@ -70,7 +70,7 @@ public sealed partial class HostedConsumerTests
         Assert.Equal(
             ["1"],
             await RunAsync(
-                "waiting", "waiters", immediateRetry with { Consumer = Quick with { OffsetReset = OffsetReset.Latest } }, 3));
+                "waiting", "waiters", immediateRetry with { Consumer = ShortIntervals with { OffsetReset = OffsetReset.Latest } }, 3));
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public sealed partial class HostedConsumerTests
             }
         }
 
-        var options = new HostedConsumerOptions { Consumer = Quick };
+        var options = new HostedConsumerOptions { Consumer = ShortIntervals };
         var replay = options with { ReplayFrom = start.AddMinutes(2) };
         await SendAtAsync(1, 2, 3);
         Assert.Equal(["1", "2", "3"], await RunAsync("past", "past", options, committed: 3));
@@ -107,11 +107,11 @@ public sealed partial class HostedConsumerTests
     {
         var from = DateTimeOffset.UtcNow.AddMinutes(-1);
         await Observer.SendAsync("quiet", "key", 1, timestamp: from.AddMinutes(-1), cancellation: Deadline);
-        Assert.Empty(await RunAsync("quiet", "quiet", new() { Consumer = Quick, ReplayFrom = from }, committed: 1));
+        Assert.Empty(await RunAsync("quiet", "quiet", new() { Consumer = ShortIntervals, ReplayFrom = from }, committed: 1));
     }
 
     [Fact]
-    public void Options_that_cannot_work_are_refused() => Assert.All(
+    public void Invalid_options_are_rejected() => Assert.All(
         new HostedConsumerOptions[]
         {
             new() { Workers = 0 },

@@ -58,7 +58,7 @@ public sealed partial class HostedConsumerTests
     [Theory]
     [InlineData("waits")]
     [InlineData("blocks")]
-    public async Task A_handler_that_exceeds_its_limit_fails_like_any_other(string how)
+    public async Task A_handler_timeout_is_retried_and_dead_lettered_like_any_failure(string how)
     {
         await SendAsync(how, 1);
         var attempts = new BlockingCollection<CancellationToken>();

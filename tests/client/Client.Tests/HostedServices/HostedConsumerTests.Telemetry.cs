@@ -39,7 +39,7 @@ public sealed partial class HostedConsumerTests
                 .AddSingleton(_events)
                 .AddMilenaMiddleware<Outer>()
                 .AddMilenaMiddleware<Inner>();
-            var options = FastRetries with { Consumer = Quick };
+            var options = FastRetries with { Consumer = ShortIntervals };
             if (name == "traced-batch")
             {
                 services.AddMilenaBatchConsumer<string, int, FailsOnce>([name], name, options);
@@ -88,7 +88,7 @@ public sealed partial class HostedConsumerTests
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task The_log_and_the_health_check_tell_once_that_a_broker_is_away_and_that_it_is_back()
+    public async Task The_log_and_the_health_check_report_each_broker_outage_and_recovery_once()
     {
         await using var broker = await MilenaTestBroker.StartAsync(cancellation: Deadline);
         await broker.KillAsync();
@@ -172,7 +172,7 @@ public sealed partial class HostedConsumerTests
     private sealed class Meters : IDisposable
     {
         private readonly MeterListener _listener = new();
-        private readonly ConcurrentQueue<(string Name, double Value, Dictionary<string, object?> Tags)> _all = new();
+        private readonly ConcurrentQueue<(string Name, double Value, Dictionary<string, object?> Tags)> _measurements = new();
 
         public Meters(string group)
         {
@@ -192,18 +192,18 @@ public sealed partial class HostedConsumerTests
             {
                 if (tags.ToArray().Any(tag => tag.Key == "messaging.consumer.group.name" && Equals(tag.Value, group)))
                 {
-                    _all.Enqueue((instrument.Name, value, tags.ToArray().ToDictionary()));
+                    _measurements.Enqueue((instrument.Name, value, tags.ToArray().ToDictionary()));
                 }
             }
         }
 
         public IEnumerable<string?> Tags(string name, string tag) =>
-            _all.Where(entry => entry.Name == name).Select(entry => (string?)entry.Tags.GetValueOrDefault(tag));
+            _measurements.Where(entry => entry.Name == name).Select(entry => (string?)entry.Tags.GetValueOrDefault(tag));
 
         public double Lag()
         {
             _listener.RecordObservableInstruments();
-            return _all.Where(entry => entry.Name == "milena.client.consumer.lag").Sum(entry => entry.Value);
+            return _measurements.Where(entry => entry.Name == "milena.client.consumer.lag").Sum(entry => entry.Value);
         }
 
         public void Dispose() => _listener.Dispose();

@@ -9,7 +9,7 @@ public sealed partial class HostedConsumerTests
     [Theory]
     [InlineData("set-aside")]
     [InlineData("handed-over")]
-    public async Task An_unreadable_record_holds_nothing_up(string topic)
+    public async Task An_unreadable_record_does_not_block_its_partition(string topic)
     {
         await Observer.SendAsync(topic, "key", "no number", Deadline);
         await SendAsync(topic, 2);
@@ -28,7 +28,7 @@ public sealed partial class HostedConsumerTests
                 : options with { OnUnreadable = (error, _, _) => RecordUnreadableAsync(error) }));
         await done.Task.WaitAsync(Deadline);
         await host.StopAsync(Deadline);
-        Assert.Equal([2L], await CommittedAsync(topic));
+        Assert.Equal([2L], await GetCommittedOffsetsAsync(topic));
         if (topic == "set-aside")
         {
             await using var dead = Observer.CreateConsumer<string, string>(["unreadable"], group: null);
@@ -39,7 +39,7 @@ public sealed partial class HostedConsumerTests
     }
 
     [Fact]
-    public async Task A_record_is_not_unreadable_because_its_serde_cannot_fetch_something()
+    public async Task A_transient_serde_failure_does_not_make_a_record_unreadable()
     {
         await SendAsync("fetching", 1);
         var done = CreateSignal();
@@ -53,7 +53,7 @@ public sealed partial class HostedConsumerTests
     }
 
     [Fact]
-    public async Task A_plain_loop_says_how_to_skip_an_unreadable_record_and_that_works()
+    public async Task ConsumeAsync_suggests_onUnreadable_in_its_error_and_that_callback_skips_the_record()
     {
         await Observer.SendAsync("loop", "key", "no number", Deadline);
         await SendAsync("loop", 2);
@@ -65,7 +65,7 @@ public sealed partial class HostedConsumerTests
             (await Observer.ConsumeAsync<string, int>("loop", "loopers", onUnreadable: RecordUnreadableAsync)
                 .FirstAsync(Deadline)).Value);
         Assert.Equal(["no number"], _events);
-        Assert.Equal([1L], await CommittedAsync("loopers"));
+        Assert.Equal([1L], await GetCommittedOffsetsAsync("loopers"));
     }
 
     private Task RecordUnreadableAsync(UnreadableRecordException error)

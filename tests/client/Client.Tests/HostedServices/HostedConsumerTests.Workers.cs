@@ -9,14 +9,14 @@ namespace Milena.Client.Tests.HostedServices;
 
 public sealed partial class HostedConsumerTests
 {
-    private static readonly ConsumerOptions Quick = new()
+    private static readonly ConsumerOptions ShortIntervals = new()
     {
         AutoCommitInterval = TimeSpan.FromMilliseconds(20),
         HeartbeatInterval = TimeSpan.FromMilliseconds(50),
     };
 
     [Fact]
-    public async Task Workers_pass_a_slow_key_and_no_commit_passes_its_record()
+    public async Task Other_keys_overtake_a_slow_key_but_no_offset_is_committed_past_its_record()
     {
         await SendKeysAsync("keys", "fast", "slow", "slow", "fast", "fast");
         var done = CreateSignal();
@@ -36,16 +36,16 @@ public sealed partial class HostedConsumerTests
                     done.SetResult();
                 }
             },
-            new HostedConsumerOptions { Workers = 4, Consumer = Quick }));
+            new HostedConsumerOptions { Workers = 4, Consumer = ShortIntervals }));
         await done.Task.WaitAsync(Deadline);
-        await WhenAsync(async () => (await CommittedAsync("keys")).Any(offset => offset > 0) && _events.Contains("1"));
+        await WhenAsync(async () => (await GetCommittedOffsetsAsync("keys")).Any(offset => offset > 0) && _events.Contains("1"));
         await host.StopAsync(Deadline);
         Assert.Equal(["0", "1", "3", "4"], _events.Order());
-        Assert.Equal([1L], await CommittedAsync("keys"));
+        Assert.Equal([1L], await GetCommittedOffsetsAsync("keys"));
     }
 
     [Fact]
-    public async Task A_rebalance_waits_for_the_records_before_finished_ones_and_so_repeats_none()
+    public async Task A_rebalance_waits_for_overtaken_records_so_that_none_is_handled_twice()
     {
         await SendKeysAsync("gaps", "slow", "slow", "fast");
         var passed = CreateSignal();
@@ -69,7 +69,7 @@ public sealed partial class HostedConsumerTests
             new HostedConsumerOptions
             {
                 Workers = 2,
-                Consumer = Quick with { AutoCommitInterval = TimeSpan.FromHours(1) },
+                Consumer = ShortIntervals with { AutoCommitInterval = TimeSpan.FromHours(1) },
             });
 
         using var first = await StartAsync(services => AddMember(services.AddSingleton(watched)));
@@ -81,7 +81,7 @@ public sealed partial class HostedConsumerTests
         var before = requests.Count;
         await requests.WhenAsync(all => all.Skip(before).Count(key => key == ApiKey.Heartbeat) >= 2);
         release.SetResult();
-        await WhenAsync(async () => (await CommittedAsync("gaps")).Any());
+        await WhenAsync(async () => (await GetCommittedOffsetsAsync("gaps")).Any());
         await _events.WhenCountAsync(3);
         await Task.WhenAll(first.StopAsync(Deadline), second.StopAsync(Deadline));
         Assert.Equal(["2", "0", "1"], _events);
@@ -92,7 +92,7 @@ public sealed partial class HostedConsumerTests
     [InlineData(GroupProtocol.Classic, 1, false)]
     [InlineData(GroupProtocol.Consumer, 7, false)]
     [InlineData(GroupProtocol.Consumer, 7, true)]
-    public async Task Members_that_come_and_go_while_handlers_fail_skip_nothing_and_keep_the_order(
+    public async Task Rebalances_and_handler_failures_neither_skip_nor_reorder_records(
         GroupProtocol protocol, int batchSize, bool byPartition)
     {
         const int count = 6000;
@@ -152,7 +152,7 @@ public sealed partial class HostedConsumerTests
             Workers = 4,
             BatchSize = batchSize,
             KeepPartitionOrder = byPartition,
-            Consumer = Quick with { GroupProtocol = protocol },
+            Consumer = ShortIntervals with { GroupProtocol = protocol },
         };
         void AddMember(IServiceCollection services) =>
             services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>([name], name, HandleAsync, options);
@@ -200,7 +200,7 @@ public sealed partial class HostedConsumerTests
 
                     return Task.CompletedTask;
                 },
-                options with { Consumer = Quick }));
+                options with { Consumer = ShortIntervals }));
         await SendAsync("batch-b", 3, 4);
         await WhenCommittedAsync("batches", 4);
         await Observer.SendAsync("batch-b", "key", "no number", Deadline);
@@ -217,7 +217,7 @@ public sealed partial class HostedConsumerTests
     }
 
     [Fact]
-    public async Task A_batch_that_does_not_fill_is_handled_after_its_wait()
+    public async Task A_partial_batch_is_handled_after_BatchWait()
     {
         await SendAsync("thin", 1);
         var done = CreateSignal();
@@ -232,7 +232,7 @@ public sealed partial class HostedConsumerTests
     }
 
     [Fact]
-    public async Task A_partition_behind_a_failing_record_is_not_read_to_its_end_and_others_continue()
+    public async Task A_failing_record_limits_read_ahead_on_its_partition_while_others_continue()
     {
         await Observer.Admin.CreateTopicAsync("bounded", partitions: 2, cancellation: Deadline);
         for (var value = 0; value < 5000; value++)

@@ -18,7 +18,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
     private readonly Recorded<string> _events = [];
 
     [Fact]
-    public async Task Records_are_processed_in_scopes_of_their_own_and_committed_when_the_host_stops()
+    public async Task Each_record_gets_its_own_service_scope_and_is_committed_when_the_host_stops()
     {
         await SendAsync("scopes", 1, 2, 3);
         var done = new TaskCompletionSource();
@@ -37,12 +37,12 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
         await done.Task.WaitAsync(Deadline);
         await host.StopAsync(Deadline);
         Assert.Equal(["1", "disposed", "2", "disposed", "3", "disposed"], _events);
-        Assert.Equal([3L], await CommittedAsync("scopers"));
+        Assert.Equal([3L], await GetCommittedOffsetsAsync("scopers"));
         Assert.Empty((await Observer.Admin.DescribeGroupAsync("scopers", cancellation: Deadline)).Members);
     }
 
     [Fact]
-    public async Task A_record_that_fails_comes_again_before_those_behind_it()
+    public async Task A_failed_record_is_retried_before_later_records()
     {
         await SendAsync("again", 1, 2, 3);
         var done = new TaskCompletionSource();
@@ -73,7 +73,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
         await done.Task.WaitAsync(Deadline);
         await host.StopAsync(Deadline);
         Assert.Equal(["1", "2", "2", "2", "2", "2", "3"], _events);
-        Assert.Equal([3L], await CommittedAsync("triers"));
+        Assert.Equal([3L], await GetCommittedOffsetsAsync("triers"));
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
     }
 
     [Fact]
-    public async Task A_lack_of_memory_makes_no_dead_letter()
+    public async Task Out_of_memory_errors_do_not_count_towards_MaxAttempts()
     {
         await SendAsync("heavy", 1, 2);
         var done = new TaskCompletionSource();
@@ -150,7 +150,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
     }
 
     [Fact]
-    public async Task A_record_under_way_is_read_again_when_the_host_stops_before_it_is_processed()
+    public async Task A_record_interrupted_by_host_shutdown_is_not_committed()
     {
         await SendAsync("halt", 1, 2);
         var begun = new TaskCompletionSource();
@@ -166,7 +166,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
                 }));
         await begun.Task.WaitAsync(Deadline);
         await host.StopAsync(Deadline);
-        Assert.Equal([1L], await CommittedAsync("halters"));
+        Assert.Equal([1L], await GetCommittedOffsetsAsync("halters"));
     }
 
     [Fact]
@@ -192,7 +192,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
     }
 
     [Fact]
-    public async Task An_error_that_does_not_pass_stops_the_host()
+    public async Task A_non_retriable_error_stops_the_host()
     {
         using var host = await StartAsync(
             services =>

@@ -13,7 +13,7 @@ public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
     private static readonly TaskCompletionSource<string?> Billed = new();
 
     [Fact]
-    public void Each_example_of_the_page_is_code_of_this_file() =>
+    public void Every_example_in_the_guide_appears_in_this_file() =>
         Assert.Empty(PageExamples.MissingHere("develop/dotnet-hosting"));
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
     }
 
     [Fact]
-    public async Task A_record_that_fails_is_set_aside()
+    public async Task A_failing_record_goes_to_the_dead_letter_topic()
     {
         var builder = new HostApplicationBuilder();
         var services = builder.Services;

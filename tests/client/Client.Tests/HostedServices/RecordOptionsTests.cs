@@ -42,7 +42,7 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
     }
 
     [Fact]
-    public void A_record_that_a_test_makes_has_what_is_not_null_unless_it_says_otherwise()
+    public void HasKey_and_HasValue_default_to_a_null_check_and_can_be_overridden()
     {
         var text = new ConsumedRecord<string, string>("t", 0, 0, default, "key", null, []);
         Assert.Equal((true, false), (text.HasKey, text.HasValue));
@@ -92,7 +92,7 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
     }
 
     [Fact]
-    public async Task An_implementation_without_the_overloads_for_options_keeps_its_calls_and_ignores_no_option()
+    public async Task The_default_option_overloads_forward_headers_and_throw_for_unsupported_options()
     {
         var fake = new MinimalFake();
         var producer = (IMilenaProducer)fake;

@@ -13,7 +13,7 @@ namespace Milena.Client.Tests.HostedServices;
 public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
 {
     [Fact]
-    public async Task A_client_finds_its_connection_string_and_names_a_missing_one()
+    public async Task A_client_uses_its_connection_string_and_the_error_names_a_missing_one()
     {
         var builder = new HostApplicationBuilder([$"ConnectionStrings:events={Address}", "Milena:ClientId=billing"]);
         builder.AddMilenaClient("events");
@@ -29,7 +29,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     }
 
     [Fact]
-    public async Task Services_are_given_the_client_and_it_is_disposed_after_them()
+    public async Task The_client_is_disposed_after_the_services_that_depend_on_it()
     {
         var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton<Sender>());
         var sender = host.Services.GetRequiredService<Sender>();
@@ -41,7 +41,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     }
 
     [Fact]
-    public void A_section_of_the_configuration_has_the_names_of_the_options()
+    public void A_configuration_section_binds_to_the_options_by_property_name()
     {
         ClientOptions? seen = null;
         using var logs = LoggerFactory.Create(_ => { });
@@ -77,7 +77,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     [InlineData("Producer:Lingers", "00:00:01", "Lingers")]
     [InlineData("Producer:Linger", "soon", "Producer:Linger")]
     [InlineData("Addresses", "", "Milena:Addresses")]
-    public async Task A_wrong_section_is_refused_when_the_host_starts(string name, string value, string named)
+    public async Task An_invalid_section_fails_host_startup(string name, string value, string named)
     {
         var section = CreateSection(
             name == "Addresses" ? [(name, value)] : [("Addresses", "localhost"), (name, value)]);
@@ -87,7 +87,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     }
 
     [Fact]
-    public async Task Configuration_that_is_added_after_the_client_counts()
+    public async Task Configuration_added_after_AddMilenaClient_is_applied()
     {
         var builder = new HostApplicationBuilder();
         builder.Services.AddMilenaClient(builder.Configuration.GetSection("Milena"));
@@ -102,7 +102,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     }
 
     [Fact]
-    public async Task Configured_options_come_on_top_of_the_last_client_that_was_added()
+    public async Task Configure_applies_on_top_of_the_last_AddMilenaClient_call()
     {
         await using var services = new ServiceCollection()
             .Configure<MilenaOptions>(options => options.Addresses = Address)
@@ -139,7 +139,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     }
 
     [Fact]
-    public async Task Missing_topics_are_created_before_consumers_start_and_others_stay()
+    public async Task Missing_topics_are_created_before_consumers_start_and_existing_topics_are_unchanged()
     {
         await Observer.Admin.CreateTopicAsync("old", partitions: 2, cancellation: Deadline);
         var logs = new CapturedLogs();
@@ -160,7 +160,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     }
 
     [Fact]
-    public async Task Types_of_the_application_travel_as_plain_json_through_the_interfaces()
+    public async Task Application_types_are_serialized_as_plain_json_through_the_interfaces()
     {
         var handled = new TaskCompletionSource<Basket?>();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton(Serdes.Json())

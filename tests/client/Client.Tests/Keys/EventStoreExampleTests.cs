@@ -7,7 +7,7 @@ namespace Milena.Client.Tests.Keys;
 public sealed class EventStoreExampleTests(NodeFixture node)
 {
     [Fact]
-    public void Each_example_of_the_page_is_code_of_this_file() =>
+    public void Every_example_in_the_guide_appears_in_this_file() =>
         Assert.Empty(PageExamples.MissingHere("develop/event-store"));
 
     [Fact]

@@ -41,7 +41,7 @@ public sealed class KeyClientTests(NodeFixture node)
     }
 
     [Fact]
-    public async Task Competing_writers_and_a_plain_producer_never_both_win()
+    public async Task Conditional_appends_stay_atomic_among_concurrent_conditional_and_unconditional_writers()
     {
         var topic = await CreateTopicAsync();
         var appended = new List<(long Expected, long Version)>();
@@ -84,7 +84,7 @@ public sealed class KeyClientTests(NodeFixture node)
     [Theory]
     [InlineData(KeyVersion.None)]
     [InlineData(KeyVersion.Any)]
-    public async Task A_retry_after_a_lost_response_is_no_second_append_and_no_conflict(long expected)
+    public async Task A_retry_after_a_lost_response_neither_appends_twice_nor_conflicts(long expected)
     {
         var topic = await CreateTopicAsync();
         var responses = 0;
@@ -107,7 +107,7 @@ public sealed class KeyClientTests(NodeFixture node)
     }
 
     [Fact]
-    public async Task An_append_id_counts_once_for_each_key()
+    public async Task An_append_id_deduplicates_per_key()
     {
         var topic = await CreateTopicAsync();
         Task<long> AppendAsync(string key, long expected) =>
@@ -121,7 +121,7 @@ public sealed class KeyClientTests(NodeFixture node)
     }
 
     [Fact]
-    public async Task Only_committed_transactions_count_and_an_open_one_holds_up_only_its_keys()
+    public async Task Reads_see_only_committed_transactions_and_an_open_one_blocks_only_its_keys()
     {
         var topic = await CreateTopicAsync();
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic });
@@ -148,7 +148,7 @@ public sealed class KeyClientTests(NodeFixture node)
     }
 
     [Fact]
-    public async Task A_version_does_not_go_back_when_its_records_are_deleted()
+    public async Task A_key_version_does_not_decrease_when_its_records_are_deleted()
     {
         var topic = await CreateTopicAsync();
         var old = await Keys.AppendAsync(topic, "alice", KeyVersion.None, "old");
@@ -163,7 +163,7 @@ public sealed class KeyClientTests(NodeFixture node)
     }
 
     [Fact]
-    public async Task Sizes_at_each_limit_work_and_larger_ones_name_the_limit()
+    public async Task Sizes_at_each_limit_are_accepted_and_the_error_for_larger_ones_names_the_limit()
     {
         var topic = await CreateTopicAsync(partitions: 3, ("compression.type", "zstd"));
         var key = new string('k', KeyIndexes.MaxKeyBytes);
@@ -191,7 +191,7 @@ public sealed class KeyClientTests(NodeFixture node)
     }
 
     [Fact]
-    public async Task Nothing_can_put_a_key_where_a_read_would_miss_it()
+    public async Task Operations_that_would_hide_a_key_from_reads_are_rejected()
     {
         var indexed = await CreateTopicAsync(partitions: 2);
         var plain = await CreateTopicAsync(partitions: 2, (KeyIndexes.Setting, "false"));

@@ -10,11 +10,11 @@ public sealed class BatchOrderTests
     private readonly PartitionQueue _queue = new(new TopicPartition("t", 0), Options, TimeProvider.System);
 
     [Fact]
-    public void Until_a_broker_has_taken_a_batch_no_second_one_leaves()
+    public void No_second_batch_is_sent_until_the_first_is_acknowledged()
     {
         // A broker accepts any first sequence from a new producer. If the first batch were lost, the broker would still
         // write the second one.
-        Begin(batches: 3);
+        EnqueueBatches(batches: 3);
         var first = Take()!;
         Assert.Null(Take());
         _queue.RemoveCompleted(first, isWritten: true);
@@ -23,9 +23,9 @@ public sealed class BatchOrderTests
     }
 
     [Fact]
-    public void While_the_oldest_batch_has_no_response_only_as_many_leave_as_a_broker_recognises()
+    public void At_most_MaxInFlight_batches_are_sent_from_the_oldest_unacknowledged_one()
     {
-        Begin(batches: 10);
+        EnqueueBatches(batches: 10);
         _queue.RemoveCompleted(Take()!, isWritten: true);
         var inFlight = Enumerable.Range(0, Options.MaxInFlight).Select(_ => Take()!).ToList();
         inFlight[1..].ForEach(batch => _queue.RemoveCompleted(batch, isWritten: true));
@@ -35,9 +35,9 @@ public sealed class BatchOrderTests
     }
 
     [Fact]
-    public void Batches_are_sent_again_in_their_order_where_sequences_wrap_around()
+    public void Retries_keep_their_order_across_a_sequence_wraparound()
     {
-        Begin(batches: 3);
+        EnqueueBatches(batches: 3);
         _queue.RemoveCompleted(Take()!, isWritten: true);
         var beforeWrap = Take()!;
         var afterWrap = Take()!;
@@ -49,9 +49,9 @@ public sealed class BatchOrderTests
     }
 
     [Fact]
-    public void Only_a_new_leader_ends_the_pause_before_a_retry()
+    public void Only_a_leader_change_ends_the_retry_backoff_early()
     {
-        Begin(batches: 1);
+        EnqueueBatches(batches: 1);
         _queue.SetLeader(1);
         var batch = Take()!;
         _queue.QueueRetry(batch, TimeSpan.FromHours(1));
@@ -61,7 +61,7 @@ public sealed class BatchOrderTests
         Assert.Same(batch, Take());
     }
 
-    private void Begin(int batches)
+    private void EnqueueBatches(int batches)
     {
         _queue.BeginSequences((1, 0));
         for (var i = 0; i < batches; i++)

@@ -15,7 +15,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Whatever_the_network_loses_acknowledged_records_are_written_once_and_in_order(int seed)
+    public async Task Acknowledged_records_are_written_once_and_in_order_despite_network_faults(int seed)
     {
         const int count = 600;
         const int partitions = 3;
@@ -41,7 +41,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
             return numbers.Any(IsRejected) ? ErrorCode.InvalidRecord : ErrorCode.None;
         };
         var reportsRecordErrors = seed % 2 == 0;
-        brokers.Names = number => reportsRecordErrors && IsRejected(number);
+        brokers.HasRecordError = number => reportsRecordErrors && IsRejected(number);
         brokers.Latency = async () =>
         {
             for (var turns = Random.Shared.Next(50); turns > 0; turns--)
@@ -86,22 +86,22 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
             Assert.Equal(
                 sent.Where(entry => entry.Partition == partition && entry.Sending.IsCompletedSuccessfully)
                     .Select(entry => entry.Number),
-                brokers.Written(partition));
+                brokers.GetWrittenValues(partition));
         }
     }
 
     [Fact]
-    public async Task Records_that_a_broker_names_fail_alone()
+    public async Task Only_the_records_listed_in_the_record_errors_fail()
     {
         var brokers = new ModelBrokers(partitions: 1)
         {
             Error = (numbers, _) => numbers.Any(number => number % 3 == 1) ? ErrorCode.InvalidRecord : ErrorCode.None,
-            Names = number => number % 3 == 1,
+            HasRecordError = number => number % 3 == 1,
         };
         await using var client = Connect(brokers, new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
         var sent = Enumerable.Range(0, 8).Select(number => SendAsync(client, number, partition: 0)).ToList();
         await client.Producer.FlushAsync(_deadline);
-        Assert.Equal([0, 2, 3, 5, 6], brokers.Written(0));
+        Assert.Equal([0, 2, 3, 5, 6], brokers.GetWrittenValues(0));
         foreach (var (number, offset) in new[] { (0, 0), (2, 1), (3, 2), (5, 3), (6, 4) })
         {
             Assert.Equal(offset, (await sent[number]).Offset);
@@ -117,7 +117,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task One_request_at_a_time_keeps_the_order_without_sequences_too(int seed)
+    public async Task MaxInFlight_1_keeps_the_order_without_idempotence(int seed)
     {
         const int count = 300;
         var random = new Random(seed);
@@ -133,7 +133,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
             Enumerable.Range(0, count)
                 .Select(number => client.SendAsync(ModelBrokers.Topic, (string?)null, number).AsTask()))
             .WaitAsync(_deadline);
-        Assert.Equal(Enumerable.Range(0, count), brokers.Written(0));
+        Assert.Equal(Enumerable.Range(0, count), brokers.GetWrittenValues(0));
     }
 
     [Fact]
@@ -142,7 +142,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         for (var attempt = 0; attempt < 200; attempt++)
         {
             var brokers = new ModelBrokers(partitions: 1);
-            brokers.Greeting = async () =>
+            brokers.DelayConnect = async () =>
             {
                 for (var turns = attempt; turns > 0; turns--)
                 {
@@ -159,12 +159,12 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
             }
 
             await Task.WhenAll(sending);
-            Assert.Equal(Enumerable.Range(0, 30), brokers.Written(0));
+            Assert.Equal(Enumerable.Range(0, 30), brokers.GetWrittenValues(0));
         }
     }
 
     [Fact]
-    public async Task A_batch_that_may_be_written_is_recognised_after_another_partition_has_lost_one()
+    public async Task An_unacknowledged_batch_is_deduplicated_after_a_batch_of_another_partition_is_rejected()
     {
         var brokers = new ModelBrokers(partitions: 2);
         var isLost = new TaskCompletionSource();
@@ -187,11 +187,11 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         await SendAsync(client, 3, partition: 0);
         Volatile.Write(ref isRejected, true);
         Assert.Equal(0, (await lost).Offset);
-        Assert.Equal([1], brokers.Written(1));
+        Assert.Equal([1], brokers.GetWrittenValues(1));
     }
 
     [Fact]
-    public async Task A_batch_that_may_be_written_is_recognised_after_the_one_before_it_came_too_late()
+    public async Task An_unacknowledged_batch_is_deduplicated_after_the_preceding_batch_times_out()
     {
         var time = new TestClock();
         var brokers = new ModelBrokers(partitions: 1);
@@ -236,11 +236,11 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         brokers.Latency = () => Task.CompletedTask;
         Volatile.Write(ref isNetworkDown, false);
         Assert.Equal(2, (await second.WaitAsync(_deadline)).Offset);
-        Assert.Equal([0, 1, 2], brokers.Written(0));
+        Assert.Equal([0, 1, 2], brokers.GetWrittenValues(0));
     }
 
     [Fact]
-    public async Task More_requests_under_way_than_brokers_recognise_are_refused()
+    public async Task MaxInFlight_above_five_is_rejected_for_an_idempotent_producer()
     {
         await using var client = Connect(new ModelBrokers(partitions: 1), new ProducerOptions { MaxInFlight = 6 });
         Assert.Throws<ArgumentException>(() => client.Producer);

@@ -14,7 +14,7 @@ public sealed class InFlightBatchTests
     /// A broker deduplicates only the last five batches of a producer. The retry of an older batch would be written twice.
     /// </summary>
     [Fact]
-    public void No_new_batch_leaves_while_one_without_a_response_might_be_forgotten()
+    public void No_new_batch_is_sent_that_would_push_an_unacknowledged_one_out_of_the_deduplication_window()
     {
         _queue.RemoveCompleted(AppendAndTakeBatch()!, isWritten: true);
         var pending = AppendAndTakeBatch()!;

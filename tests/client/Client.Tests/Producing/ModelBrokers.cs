@@ -29,12 +29,12 @@ internal sealed class ModelBrokers(int partitions) : ITransport
 {
     public const string Topic = "t";
 
-    private const int Remembered = 5;
+    private const int RetainedBatchesPerProducer = 5;
 
     private readonly Lock _lock = new();
     private readonly Partition[] _partitions =
         [.. Enumerable.Range(0, partitions).Select(index => new Partition { Leader = 1 + (index % 2) })];
-    private long _producerIds;
+    private long _lastProducerId;
 
     /// <summary>Given the record values of a produce request, decides whether the request or response is lost.</summary>
     public Func<IReadOnlyList<int>, Fate> Network { get; set; } = _ => Fate.Responded;
@@ -48,21 +48,21 @@ internal sealed class ModelBrokers(int partitions) : ITransport
     /// <summary>
     /// Selects the values that get a record error when their batch fails with <see cref="ErrorCode.InvalidRecord"/>.
     /// </summary>
-    public Func<int, bool> Names { get; set; } = _ => false;
+    public Func<int, bool> HasRecordError { get; set; } = _ => false;
 
     /// <summary>
     /// Called for each request except Produce. It may throw, or return null for the default response.
     /// </summary>
-    public Func<IRequestMessage, IResponseMessage?> Other { get; set; } = _ => null;
+    public Func<IRequestMessage, IResponseMessage?> OnNonProduceRequest { get; set; } = _ => null;
 
     /// <summary>Delays the response to a non-produce request, unless the client cancels the request.</summary>
-    public Func<IRequestMessage, Task> Pause { get; set; } = _ => Task.CompletedTask;
+    public Func<IRequestMessage, Task> DelayResponse { get; set; } = _ => Task.CompletedTask;
 
     /// <summary>Delays the response to a produce request.</summary>
     public Func<Task> Latency { get; set; } = () => Task.CompletedTask;
 
     /// <summary>Delays the opening of a connection.</summary>
-    public Func<Task> Greeting { get; set; } = () => Task.CompletedTask;
+    public Func<Task> DelayConnect { get; set; } = () => Task.CompletedTask;
 
     public bool RespondsInOrder => true;
 
@@ -76,7 +76,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
     }
 
     /// <summary>Returns the values in the partition's log, in order.</summary>
-    public IReadOnlyList<int> Written(int partition)
+    public IReadOnlyList<int> GetWrittenValues(int partition)
     {
         lock (_lock)
         {
@@ -96,7 +96,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
     public async Task<IBrokerConnection> ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
-        await Greeting().ConfigureAwait(false);
+        await DelayConnect().ConfigureAwait(false);
         return new Connection(this, port);
     }
 
@@ -153,7 +153,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             response.RecordErrors = [];
             if (response.ErrorCode == ErrorCode.InvalidRecord)
             {
-                foreach (var (index, number) in numbers.Index().Where(entry => Names(entry.Item)))
+                foreach (var (index, number) in numbers.Index().Where(entry => HasRecordError(entry.Item)))
                 {
                     response.RecordErrors.Add(new() { BatchIndex = index, BatchIndexErrorMessage = $"not {number}" });
                 }
@@ -187,7 +187,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             }
 
             recentBatches.Add((header.BaseSequence, next, partition.Log.Count));
-            recentBatches.RemoveRange(0, Math.Max(0, recentBatches.Count - Remembered));
+            recentBatches.RemoveRange(0, Math.Max(0, recentBatches.Count - RetainedBatchesPerProducer));
         }
 
         response.BaseOffset = partition.Log.Count;
@@ -228,7 +228,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             }
             else
             {
-                await brokers.Pause(request).WaitAsync(cancellation).ConfigureAwait(false);
+                await brokers.DelayResponse(request).WaitAsync(cancellation).ConfigureAwait(false);
             }
 
             if (IsClosed)
@@ -258,10 +258,10 @@ internal sealed class ModelBrokers(int partitions) : ITransport
 
                 if (request is not ProduceRequest produce)
                 {
-                    return brokers.Other(request) ?? request switch
+                    return brokers.OnNonProduceRequest(request) ?? request switch
                     {
                         MetadataRequest => brokers.CreateMetadataResponse(),
-                        InitProducerIdRequest => new InitProducerIdResponse { ProducerId = ++brokers._producerIds },
+                        InitProducerIdRequest => new InitProducerIdResponse { ProducerId = ++brokers._lastProducerId },
                         _ => throw new NotSupportedException(request.GetType().Name),
                     };
                 }

@@ -33,7 +33,7 @@ public sealed class PartitionerTests(NodeFixture node) : IClassFixture<NodeFixtu
     [InlineData(Librdkafka.ConsistentRandom)]
     [InlineData(Librdkafka.Murmur2)]
     [InlineData(Librdkafka.Murmur2Random)]
-    public async Task Keys_lie_where_librdkafka_puts_them_with_the_partitioner_of_the_same_name(Librdkafka partitioner)
+    public async Task Keys_map_to_the_same_partitions_as_with_the_matching_librdkafka_partitioner(Librdkafka partitioner)
     {
         var topic = $"keys-{partitioner}";
         using (var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = node.Address }).Build())
@@ -60,7 +60,7 @@ public sealed class PartitionerTests(NodeFixture node) : IClassFixture<NodeFixtu
     }
 
     [Fact]
-    public void A_key_that_is_null_goes_anywhere_only_where_the_name_says_so()
+    public void Only_the_Random_partitioners_leave_the_partition_of_a_null_key_open()
     {
         Assert.Null(Partitioners.Murmur2Random("topic", default, false, Partitions));
         Assert.Null(Partitioners.Fnv1aRandom("topic", default, false, Partitions));

@@ -12,7 +12,7 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     private readonly CancellationToken _deadline = Wait.Token();
 
     [Fact]
-    public async Task Each_record_is_written_once_and_in_order_though_the_node_is_killed_meanwhile()
+    public async Task Each_record_is_written_once_and_in_order_across_a_node_kill()
     {
         const int count = 60_000;
         await using var broker = await MilenaTestBroker.StartAsync(cancellation: _deadline);
@@ -39,7 +39,7 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     }
 
     [Fact]
-    public async Task A_batch_that_its_topic_does_not_take_is_sent_in_parts()
+    public async Task A_batch_above_the_topic_size_limit_is_split()
     {
         await using var client = Connect(
             new ProducerOptions { BatchBytes = 200_000, Linger = TimeSpan.FromMilliseconds(50) });
@@ -57,7 +57,7 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     }
 
     [Fact]
-    public async Task A_flush_tells_once_of_records_that_nothing_waited_for()
+    public async Task Flush_reports_the_failure_of_a_posted_record_once()
     {
         await using var client = Connect(new ProducerOptions());
         await client.Admin.CreateTopicAsync(
@@ -71,7 +71,7 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     }
 
     [Fact]
-    public async Task A_caller_that_is_faster_than_the_cluster_waits_for_space()
+    public async Task PostAsync_waits_while_the_buffer_is_full()
     {
         var responses = Task.CompletedTask;
         var transport = new WatchedTransport { Responded = (_, _) => Volatile.Read(ref responses) };
@@ -112,7 +112,7 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     }
 
     [Fact]
-    public async Task A_request_that_a_broker_does_not_read_is_given_up_in_time()
+    public async Task A_request_times_out_if_the_broker_stops_reading()
     {
         await using var transport = new StallingTransport();
         await using var connection =
@@ -133,7 +133,7 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     }
 
     [Fact]
-    public async Task Records_without_acknowledgement_fail_too_when_a_broker_does_not_read_them()
+    public async Task Records_with_acks_0_fail_if_the_broker_stops_reading()
     {
         await using (var first = Connect(new ProducerOptions()))
         {
@@ -170,7 +170,7 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     }
 
     [Fact]
-    public async Task An_address_where_nothing_listens_is_reported_when_the_time_of_the_call_is_over()
+    public async Task An_unreachable_address_is_reported_after_the_call_timeout()
     {
         var port = Support.FreePorts.One();
         await using var client = MilenaClient.Connect(
@@ -186,7 +186,7 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     }
 
     [Fact]
-    public async Task A_closed_client_takes_nothing_more_and_has_sent_what_it_took()
+    public async Task Disposing_a_client_flushes_pending_records_and_rejects_new_ones()
     {
         var client = Connect(new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
         await client.Admin.CreateTopicAsync(_topic, partitions: 1);

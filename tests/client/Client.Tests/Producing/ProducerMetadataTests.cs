@@ -7,7 +7,7 @@ namespace Milena.Client.Tests.Producing;
 public sealed class ProducerMetadataTests(NodeFixture node) : IClassFixture<NodeFixture>
 {
     [Fact]
-    public async Task A_new_topic_is_asked_for_without_those_that_are_known()
+    public async Task The_metadata_request_for_a_new_topic_omits_known_topics()
     {
         var requestedTopics = new ConcurrentQueue<string>();
         var transport = new WatchedTransport

@@ -25,9 +25,9 @@ public sealed class SendCompletionTests
     }
 
     [Fact]
-    public async Task A_cluster_that_gives_no_producer_ids_is_an_error()
+    public async Task Sends_fail_while_InitProducerId_fails()
     {
-        _brokers.Other = request => request switch
+        _brokers.OnNonProduceRequest = request => request switch
         {
             InitProducerIdRequest => throw new NotSupportedException("no producer ids"),
             _ => null,
@@ -36,14 +36,14 @@ public sealed class SendCompletionTests
         Assert.Equal(
             ErrorCode.UnsupportedVersion,
             (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client.Producer, 1))).Code);
-        _brokers.Other = request =>
+        _brokers.OnNonProduceRequest = request =>
             request is InitProducerIdRequest
                 ? new InitProducerIdResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed }
                 : null;
         Assert.Equal(
             ErrorCode.ClusterAuthorizationFailed,
             (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client.Producer, 1))).Code);
-        _brokers.Other = _ => null;
+        _brokers.OnNonProduceRequest = _ => null;
         Assert.Equal(0, (await SendAsync(client.Producer, 1)).Offset);
     }
 
@@ -60,7 +60,7 @@ public sealed class SendCompletionTests
     }
 
     [Fact]
-    public async Task A_partitioner_that_throws_takes_no_space()
+    public async Task A_throwing_partitioner_leaks_no_buffer_space()
     {
         await using var client = Connect(
             new ProducerOptions
@@ -87,12 +87,12 @@ public sealed class SendCompletionTests
     }
 
     [Fact]
-    public async Task Calls_for_a_topic_that_does_not_exist_wait_side_by_side()
+    public async Task Sends_to_a_missing_topic_time_out_concurrently()
     {
         var time = new SteppedClock();
         var metadataRequests = 0;
         var allSendsStarted = new TaskCompletionSource();
-        _brokers.Other = request =>
+        _brokers.OnNonProduceRequest = request =>
         {
             if (request is not MetadataRequest)
             {
@@ -109,7 +109,7 @@ public sealed class SendCompletionTests
             };
         };
         // Hold the connection, so that the clock advances only after all sends have started.
-        _brokers.Greeting = () => allSendsStarted.Task;
+        _brokers.DelayConnect = () => allSendsStarted.Task;
         await using var client = Connect(new ProducerOptions(), time);
         var sending = Enumerable.Range(0, 10)
             .Select(number => client.SendAsync("none", "key", number, _deadline).AsTask())
@@ -126,7 +126,7 @@ public sealed class SendCompletionTests
     }
 
     [Fact]
-    public void A_flush_finds_a_late_batch_until_its_failure_is_reported()
+    public void An_expired_batch_stays_incomplete_until_its_failure_is_reported()
     {
         var time = new FakeTimeProvider();
         var queue = new PartitionQueue(new TopicPartition("t", 0), new ProducerOptions(), time);

@@ -10,10 +10,10 @@ public sealed class SenderLoopTests
     private int _metadataRequests;
 
     [Fact]
-    public async Task A_record_for_a_deleted_topic_does_not_ask_for_metadata_without_a_pause()
+    public async Task Metadata_refreshes_for_a_deleted_topic_honor_the_retry_backoff()
     {
         _brokers.Error = (_, _) => ErrorCode.UnknownTopicOrPartition;
-        _brokers.Other = request =>
+        _brokers.OnNonProduceRequest = request =>
         {
             if (request is not MetadataRequest)
             {
@@ -45,13 +45,13 @@ public sealed class SenderLoopTests
     [Theory]
     [InlineData(ErrorCode.NotEnoughReplicasAfterAppend)]
     [InlineData(ErrorCode.RequestTimedOut)]
-    public async Task A_batch_that_is_perhaps_written_is_written_once_and_its_leader_is_looked_up(ErrorCode code)
+    public async Task An_error_after_the_append_refreshes_metadata_and_causes_no_duplicate(ErrorCode code)
     {
         var lookedUp = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _brokers.AfterAppend = () => code;
-        _brokers.Other = request =>
+        _brokers.OnNonProduceRequest = request =>
         {
-            if (request is MetadataRequest && _brokers.Written(0).Count > 0)
+            if (request is MetadataRequest && _brokers.GetWrittenValues(0).Count > 0)
             {
                 lookedUp.TrySetResult();
             }
@@ -63,11 +63,11 @@ public sealed class SenderLoopTests
         Assert.Equal(0, (await SendAsync(client)).Offset);
 
         await lookedUp.Task.InTime();
-        Assert.Equal([7], _brokers.Written(0));
+        Assert.Equal([7], _brokers.GetWrittenValues(0));
     }
 
     [Fact]
-    public async Task The_sender_outlives_an_unexpected_exception_and_logs_it()
+    public async Task The_sender_loop_survives_an_unexpected_exception_and_logs_it()
     {
         RejectInitProducerId(times: 1);
         var logs = new CapturedLogs { Heard = FailOnWaiting };
@@ -103,12 +103,12 @@ public sealed class SenderLoopTests
     }
 
     [Fact]
-    public async Task The_log_tells_once_for_each_outage_that_records_wait()
+    public async Task Waiting_records_are_logged_once_per_outage()
     {
         var logs = new CapturedLogs();
         var failures = 0;
         _brokers.Error = (_, _) => Volatile.Read(ref failures) > 0 ? ErrorCode.NotLeaderOrFollower : ErrorCode.None;
-        _brokers.Other = request =>
+        _brokers.OnNonProduceRequest = request =>
         {
             if (request is MetadataRequest && Interlocked.Decrement(ref failures) >= 0)
             {
@@ -143,7 +143,7 @@ public sealed class SenderLoopTests
     private void RejectInitProducerId(int times)
     {
         var rejections = 0;
-        _brokers.Other = request =>
+        _brokers.OnNonProduceRequest = request =>
         {
             if (request is not InitProducerIdRequest || rejections >= times)
             {

@@ -9,17 +9,17 @@ public sealed class TransactionEndTests
 {
     private readonly CancellationToken _deadline = Wait.Token();
     private readonly ModelBrokers _brokers = new(partitions: 2);
-    private long _producerIds;
+    private long _lastProducerId;
 
     /// <summary>Called when an EndTxn request arrives, before the fake coordinator responds.</summary>
-    private Action _ending = () => { };
+    private Action _onEndTxn = () => { };
 
-    public TransactionEndTests() => _brokers.Other = Respond;
+    public TransactionEndTests() => _brokers.OnNonProduceRequest = Respond;
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_record_that_comes_too_late_is_not_written_with_the_next_transaction(bool commit)
+    public async Task A_record_sent_during_EndTxn_fails_instead_of_joining_the_next_transaction(bool commit)
     {
         await using var client = Connect();
         await using var producer = client.CreateProducer(
@@ -29,28 +29,28 @@ public sealed class TransactionEndTests
         {
             await PostAsync(producer, 1);
             await producer.FlushAsync(_deadline);
-            _ending = () => late = SendLateAsync();
+            _onEndTxn = () => late = SendLateAsync();
             await (commit ? transaction.CommitAsync(_deadline) : transaction.AbortAsync(_deadline));
         }
 
-        _ending = () => { };
+        _onEndTxn = () => { };
         await late.ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         await using var next = await producer.BeginTransactionAsync(_deadline);
         await PostAsync(producer, 3);
         await next.CommitAsync(_deadline);
-        Assert.Equal([1, 3], _brokers.Written(0));
+        Assert.Equal([1, 3], _brokers.GetWrittenValues(0));
         Assert.True(late.IsFaulted);
 
         async Task SendLateAsync() => await PostAsync(producer, 2);
     }
 
     [Fact]
-    public async Task A_transaction_is_not_committed_without_a_record_that_nobody_waits_for()
+    public async Task A_commit_fails_if_an_unawaited_record_of_the_transaction_fails()
     {
         // Time passes only while the client looks for the topic that is missing.
         var time = new SteppedClock();
-        _brokers.Other = request =>
+        _brokers.OnNonProduceRequest = request =>
         {
             if (request is MetadataRequest { Topics: { } topics } && topics.Exists(topic => topic.Name == "none"))
             {
@@ -76,7 +76,7 @@ public sealed class TransactionEndTests
 
     /// <remarks>The delivery timeout exceeds the test timeout, so only the abort can fail the records.</remarks>
     [Fact]
-    public async Task An_aborted_transaction_does_not_wait_for_records_that_found_no_space()
+    public async Task An_abort_fails_records_that_are_waiting_for_buffer_space()
     {
         await using var client = Connect();
         await using var producer = client.CreateProducer(
@@ -98,7 +98,7 @@ public sealed class TransactionEndTests
                 ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => record)).Code);
         }
 
-        Assert.Empty(_brokers.Written(0));
+        Assert.Empty(_brokers.GetWrittenValues(0));
     }
 
     /// <remarks>
@@ -114,12 +114,12 @@ public sealed class TransactionEndTests
             await PostAsync(producer, 1);
             await producer.FlushAsync(_deadline);
             var failure = new EndTxnResponse { ErrorCode = ErrorCode.UnknownServerError };
-            _brokers.Other = request => request is EndTxnRequest ? failure : Respond(request);
+            _brokers.OnNonProduceRequest = request => request is EndTxnRequest ? failure : Respond(request);
         }
 
-        var abandonedId = _producerIds;
+        var abandonedId = _lastProducerId;
         var requests = new Recorded<IRequestMessage>();
-        _brokers.Other = request =>
+        _brokers.OnNonProduceRequest = request =>
         {
             requests.Add(request);
             return Respond(request);
@@ -151,10 +151,10 @@ public sealed class TransactionEndTests
                     Coordinators = [new() { Key = "id", NodeId = 1, Host = "one", Port = 1 }],
                 };
             case InitProducerIdRequest:
-                return new InitProducerIdResponse { ProducerId = ++_producerIds };
+                return new InitProducerIdResponse { ProducerId = ++_lastProducerId };
             case EndTxnRequest:
-                _ending();
-                return new EndTxnResponse { ProducerId = ++_producerIds };
+                _onEndTxn();
+                return new EndTxnResponse { ProducerId = ++_lastProducerId };
             default:
                 return null;
         }

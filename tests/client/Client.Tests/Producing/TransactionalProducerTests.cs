@@ -15,14 +15,14 @@ public sealed class TransactionalProducerOnKafkaTests(KafkaFixture kafka) : Tran
 
 public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(server)
 {
-    private static readonly ConsumerOptions Committed = new()
+    private static readonly ConsumerOptions ReadCommittedOptions = new()
     {
         ReadCommitted = true,
         AutoCommitInterval = TimeSpan.Zero,
     };
 
     [SkippableFact]
-    public async Task Readers_see_what_is_committed_and_nothing_else()
+    public async Task Read_committed_consumers_see_only_committed_transactions()
     {
         CreateTopic("bills", 3);
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "bills" });
@@ -45,7 +45,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
             }
         }
 
-        await using var reader = Client.CreateConsumer<string, int>(["bills"], group: null, Committed);
+        await using var reader = Client.CreateConsumer<string, int>(["bills"], group: null, ReadCommittedOptions);
         Assert.Equal([0, 1, 2, 30, 31, 32], (await ReadAsync(reader, 6)).Order());
         await using var all = Client.CreateConsumer<string, int>(["bills"], group: null);
         Assert.Equal(18, (await ReadAsync(all, 18)).Distinct().Count());
@@ -66,12 +66,12 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         await producer.PostAsync(
             "dropped", null, 2, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: Deadline);
         await next.CommitAsync(Deadline);
-        await using var reader = Client.CreateConsumer<string, int>(["dropped"], group: null, Committed);
+        await using var reader = Client.CreateConsumer<string, int>(["dropped"], group: null, ReadCommittedOptions);
         Assert.Equal([2], await ReadAsync(reader, 1));
     }
 
     [SkippableFact]
-    public async Task A_record_that_is_refused_leaves_only_the_abort()
+    public async Task A_transaction_with_a_rejected_record_can_only_be_aborted()
     {
         CreateTopic("strict", 1, ("cleanup.policy", "compact"));
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "strict" });
@@ -88,7 +88,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
     }
 
     [SkippableFact]
-    public async Task Positions_of_a_consumer_are_committed_with_the_records_made_from_them()
+    public async Task Consumer_positions_are_committed_atomically_with_the_output_records()
     {
         CreateTopic("in", 2);
         CreateTopic("out", 2);
@@ -98,7 +98,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         for (var seen = 0; seen < 20;)
         {
             await using var consumer = Client.CreateConsumer<string, int>(
-                ["in"], "copy", Committed with { MaxBatchRecords = 3 });
+                ["in"], "copy", ReadCommittedOptions with { MaxBatchRecords = 3 });
             for (var round = 0; round < 3 && seen < 20; round++)
             {
                 await using var transaction = await producer.BeginTransactionAsync(Deadline);
@@ -115,18 +115,18 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
             }
         }
 
-        await using var reader = Client.CreateConsumer<string, int>(["out"], group: null, Committed);
+        await using var reader = Client.CreateConsumer<string, int>(["out"], group: null, ReadCommittedOptions);
         Assert.Equal(Enumerable.Range(0, 20), (await ReadAsync(reader, 20)).Order());
     }
 
     [SkippableFact]
-    public async Task A_position_in_a_topic_that_was_made_again_skips_none_of_the_new_records()
+    public async Task A_position_from_a_deleted_topic_is_not_committed_for_the_recreated_topic()
     {
         var partition = new TopicPartition("again", 0);
         CreateTopic("again", 1);
         await SendAsync("again", 0, 0, 10);
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "again" });
-        await using var consumer = Client.CreateConsumer<string, int>(["again"], "again", Committed);
+        await using var consumer = Client.CreateConsumer<string, int>(["again"], "again", ReadCommittedOptions);
         await using var transaction = await producer.BeginTransactionAsync(Deadline);
         await ReadAsync(consumer, 10);
         // Pause fetching, so that the consumer does not notice that the topic is recreated.
@@ -141,11 +141,11 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
     }
 
     [SkippableFact]
-    public async Task Offsets_are_found_for_a_topic_that_was_made_again_without_the_client_noticing()
+    public async Task CommittedAsync_works_for_a_recreated_topic_despite_stale_metadata()
     {
         var partition = new TopicPartition("unnoticed", 0);
         CreateTopic("unnoticed", 1);
-        await using var consumer = Connect(new ClientOptions()).CreateConsumer<string, int>("unnoticed", Committed);
+        await using var consumer = Connect(new ClientOptions()).CreateConsumer<string, int>("unnoticed", ReadCommittedOptions);
         Assert.Empty(await consumer.CommittedAsync([partition], Deadline));
         await Client.Admin.DeleteTopicAsync("unnoticed", Deadline);
         CreateTopic("unnoticed", 1);
@@ -158,7 +158,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         CreateTopic("moving", 2);
         await SendAsync("moving", 0, 0, 10);
         await SendAsync("moving", 1, 10, 10);
-        var options = Committed with
+        var options = ReadCommittedOptions with
         {
             Assignors = [Assignor.CooperativeSticky],
             HeartbeatInterval = TimeSpan.FromMilliseconds(100),
@@ -174,7 +174,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
 
             await using var second = Client.CreateConsumer<string, int>(["moving"], "moving", options);
             var reading = second.NextAsync(Deadline).AsTask();
-            Assert.Empty(await ReadToAsync(first, () => first.Assignment.Count < 2, "the revocation"));
+            Assert.Empty(await ReadUntilAsync(first, () => first.Assignment.Count < 2, "the revocation"));
 
             // The second consumer rereads the moved partition from its start.
             Assert.Contains((await reading).Value, new[] { 0, 10 });
@@ -186,12 +186,12 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
     }
 
     [SkippableFact]
-    public async Task A_transaction_that_ends_when_partitions_are_revoked_keeps_their_records()
+    public async Task A_transaction_committed_in_the_Revoked_callback_commits_the_revoked_positions()
     {
         CreateTopic("kept", 2);
         await SendAsync("kept", 0, 0, 10);
         await SendAsync("kept", 1, 10, 10);
-        var options = Committed with
+        var options = ReadCommittedOptions with
         {
             Assignors = [Assignor.CooperativeSticky],
             HeartbeatInterval = TimeSpan.FromMilliseconds(100),
@@ -215,7 +215,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
 
         await using var second = Client.CreateConsumer<string, int>(["kept"], "kept", options);
         var reading = second.NextAsync(Deadline).AsTask();
-        Assert.Empty(await ReadToAsync(first, () => first.Assignment.Count < 2, "the revocation"));
+        Assert.Empty(await ReadUntilAsync(first, () => first.Assignment.Count < 2, "the revocation"));
 
         await SendAsync("kept", 0, 20, 1);
         await SendAsync("kept", 1, 20, 1);
@@ -225,7 +225,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
     }
 
     [SkippableFact]
-    public async Task The_newest_producer_of_an_id_takes_it_from_the_others()
+    public async Task A_new_producer_with_the_same_transactional_id_fences_the_old_one()
     {
         CreateTopic("fenced", 1);
         await using var old = Client.CreateProducer(new ProducerOptions { TransactionalId = "fenced" });
@@ -241,7 +241,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         await Assert.ThrowsAsync<ClientException>(() => fencedTransaction.CommitAsync(Deadline));
         await fencedTransaction.DisposeAsync();
         await Assert.ThrowsAsync<ClientException>(() => old.BeginTransactionAsync(Deadline));
-        await using var reader = Client.CreateConsumer<string, int>(["fenced"], group: null, Committed);
+        await using var reader = Client.CreateConsumer<string, int>(["fenced"], group: null, ReadCommittedOptions);
         Assert.Equal([2], await ReadAsync(reader, 1));
     }
 
@@ -249,7 +249,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
     [InlineData("dispose")]
     [InlineData("abort")]
     [InlineData("commit")]
-    public async Task A_producer_goes_on_after_a_commit_that_was_cancelled_too_late(string then)
+    public async Task A_producer_stays_usable_if_a_commit_is_cancelled_after_the_broker_applied_it(string then)
     {
         var topic = $"late-{then}";
         CreateTopic(topic, 1);
@@ -273,7 +273,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         await using var next = await producer.BeginTransactionAsync(Deadline);
         await SendAsync(producer, topic, 0, 2);
         await next.CommitAsync(Deadline);
-        await using var reader = Client.CreateConsumer<string, int>([topic], group: null, Committed);
+        await using var reader = Client.CreateConsumer<string, int>([topic], group: null, ReadCommittedOptions);
         Assert.Equal([1, 2], await ReadAsync(reader, 2));
 
         async Task CancelFirstEndAsync(ApiKey key, IRequestMessage request)
@@ -287,7 +287,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
     }
 
     [SkippableFact]
-    public async Task Nothing_is_sent_outside_a_transaction()
+    public async Task Sending_outside_a_transaction_and_nesting_transactions_throw()
     {
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "outside" });
         await Assert.ThrowsAsync<InvalidOperationException>(() => SendAsync(producer, "bills", 0, 1));

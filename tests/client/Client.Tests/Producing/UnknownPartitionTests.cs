@@ -20,7 +20,7 @@ public sealed class UnknownPartitionTests
 
         await Task.WhenAll(Enumerable.Range(0, 100).Select(number => SendAsync(client, number, partition: 1))).InTime();
 
-        Assert.Equal(Enumerable.Range(0, 100), _brokers.Written(1));
+        Assert.Equal(Enumerable.Range(0, 100), _brokers.GetWrittenValues(1));
         Assert.Equal(staleRefreshes + 1, _refreshes);
     }
 
@@ -29,7 +29,7 @@ public sealed class UnknownPartitionTests
     {
         await using var client = await ConnectAsync(staleRefreshes: int.MaxValue);
         var allSent = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _brokers.Pause = async _ =>
+        _brokers.DelayResponse = async _ =>
         {
             await allSent.Task;
             _time.Advance(TimeSpan.FromSeconds(1));
@@ -51,7 +51,7 @@ public sealed class UnknownPartitionTests
     }
 
     [Fact]
-    public async Task Without_a_timeout_each_record_refreshes_once()
+    public async Task With_a_zero_timeout_each_record_refreshes_metadata_once()
     {
         await using var client = await ConnectAsync(staleRefreshes: 1, TimeSpan.Zero);
 
@@ -59,7 +59,7 @@ public sealed class UnknownPartitionTests
         await SendAsync(client, 2, partition: 1).InTime();
 
         Assert.Equal("The topic 't' has 1 partitions, and none with the number 1.", error.Message);
-        Assert.Equal([2], _brokers.Written(1));
+        Assert.Equal([2], _brokers.GetWrittenValues(1));
     }
 
     [Fact]
@@ -91,9 +91,9 @@ public sealed class UnknownPartitionTests
             RetryBackoffMax = TimeSpan.FromMilliseconds(1),
             Producer = new ProducerOptions { Linger = TimeSpan.Zero, UnknownPartitionTimeout = timeout },
         });
-        _brokers.Other = request => request is MetadataRequest ? onePartition : null;
+        _brokers.OnNonProduceRequest = request => request is MetadataRequest ? onePartition : null;
         Assert.Equal(1, await client.Producer.CountPartitionsAsync(ModelBrokers.Topic).InTime());
-        _brokers.Other = request =>
+        _brokers.OnNonProduceRequest = request =>
         {
             if (request is not MetadataRequest)
             {

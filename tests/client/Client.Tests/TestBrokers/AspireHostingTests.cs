@@ -9,7 +9,7 @@ namespace Milena.Client.Tests.TestBrokers;
 public sealed class AspireHostingTests
 {
     [Fact]
-    public async Task A_node_has_a_health_check_and_a_connection_string_and_listens_where_Aspire_says()
+    public async Task A_node_has_a_health_check_and_a_connection_string_and_listens_on_the_allocated_endpoints()
     {
         var builder = DistributedApplication.CreateBuilder(
             new DistributedApplicationOptions { Args = [], DisableDashboard = true });

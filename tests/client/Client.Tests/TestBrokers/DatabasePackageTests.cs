@@ -8,7 +8,7 @@ namespace Milena.Client.Tests.TestBrokers;
 public sealed class DatabasePackageTests
 {
     [Fact]
-    public async Task A_connector_for_such_a_database_names_the_missing_package()
+    public async Task Connector_validation_names_the_missing_database_package()
     {
         var address = $"127.0.0.1:{Support.FreePorts.One()}";
         var options = new TestBrokerOptions

@@ -11,19 +11,19 @@ namespace Milena.Client.Tests.TestBrokers;
 
 public sealed class FaultInjectionTests(ITestOutputHelper output)
 {
-    private static readonly ConsumerOptions Quick = new()
+    private static readonly ConsumerOptions ManualCommitOptions = new()
     {
         HeartbeatInterval = TimeSpan.FromMilliseconds(100),
         AutoCommitInterval = TimeSpan.Zero,
     };
 
-    private readonly ConcurrentDictionary<int, int> _handled = new();
-    private readonly TaskCompletionSource _repeated = new();
+    private readonly ConcurrentDictionary<int, int> _handledCounts = new();
+    private readonly TaskCompletionSource _duplicateSeen = new();
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_consumer_is_caught_with_the_seed_if_and_only_if_it_commits_before_it_handles(bool commitsFirst)
+    public async Task The_fault_test_fails_with_its_seed_only_for_a_consumer_that_commits_before_handling(bool commitsFirst)
     {
         var options = CreateOptions((client, killed) => ConsumeAsync(client, commitsFirst, killed)) with
         {
@@ -45,7 +45,7 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_handler_that_counts_a_record_twice_is_caught()
+    public async Task The_fault_test_detects_a_handler_that_is_not_idempotent()
     {
         var failure = await Assert.ThrowsAsync<FaultTestException>(() => MilenaFaultTest.RunAsync(
             CreateOptions((client, killed) => ConsumeAsync(client, commitsFirst: false, killed)) with
@@ -57,19 +57,19 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
                 Check = (_, sent, _) =>
                 {
                     // Wait synchronously, so that the short CheckTimeout cannot end the run before the redelivery.
-                    _repeated.Task.Wait(Wait.Timeout, CancellationToken.None);
-                    Assert.Equal(Enumerable.Repeat(1, sent), _handled.Values);
+                    _duplicateSeen.Task.Wait(Wait.Timeout, CancellationToken.None);
+                    Assert.Equal(Enumerable.Repeat(1, sent), _handledCounts.Values);
                     return Task.CompletedTask;
                 },
             }));
 
-        Assert.Contains(_handled.Values, count => count > 1);
+        Assert.Contains(_handledCounts.Values, count => count > 1);
         Assert.StartsWith($"Seed = {failure.Seed} ", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public Task A_hosted_consumer_comes_through_all_faults() =>
+    public Task A_hosted_consumer_survives_all_faults() =>
         MilenaFaultTest.RunAsync(CreateOptions(async (client, killed) =>
         {
             var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
@@ -77,14 +77,14 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
                 "orders", "billing", (record, _, _) => Task.Run(() => Handle(record), killed),
                 new HostedConsumerOptions
                 {
-                    Consumer = Quick with { AutoCommitInterval = TimeSpan.FromMilliseconds(100) },
+                    Consumer = ManualCommitOptions with { AutoCommitInterval = TimeSpan.FromMilliseconds(100) },
                 });
             await builder.Build().RunAsync(killed);
         }));
 
     [Fact]
     [Trait("Set", "Full")]
-    public Task A_stream_that_counts_exactly_once_comes_through_kills()
+    public Task An_exactly_once_stream_counts_correctly_across_kills()
     {
         return MilenaFaultTest.RunAsync(CreateOptions(CountAsync) with
         {
@@ -115,13 +115,13 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
             var builder = new StreamsBuilder();
             builder.Stream<int, int>("orders").GroupByKey().Count().ToStream().To("counts");
             await using var app = builder.Start(
-                client, "till", new StreamsOptions { ExactlyOnce = true, Consumer = Quick });
+                client, "till", new StreamsOptions { ExactlyOnce = true, Consumer = ManualCommitOptions });
             await app.Completion.WaitAsync(killed);
         }
     }
 
     [Fact]
-    public void A_seed_gives_the_same_faults_each_time_and_each_kind_in_each_round()
+    public void The_fault_plan_is_deterministic_per_seed_and_has_every_fault_kind_in_each_round()
     {
         var options = CreateOptions((_, _) => Task.CompletedTask) with { Rounds = 2 };
         var plan = PlannedFault.CreatePlan(options, seed: 1);
@@ -140,7 +140,7 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
         Run = run,
         Check = (_, sent, _) =>
         {
-            Assert.Empty(Enumerable.Range(0, sent).Except(_handled.Keys));
+            Assert.Empty(Enumerable.Range(0, sent).Except(_handledCounts.Keys));
             return Task.CompletedTask;
         },
         CheckTimeout = Wait.Timeout,
@@ -150,15 +150,15 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
 
     private void Handle(ConsumedRecord<int, int> record)
     {
-        if (_handled.AddOrUpdate(record.Value, 1, (_, count) => count + 1) > 1)
+        if (_handledCounts.AddOrUpdate(record.Value, 1, (_, count) => count + 1) > 1)
         {
-            _repeated.TrySetResult();
+            _duplicateSeen.TrySetResult();
         }
     }
 
     private async Task ConsumeAsync(MilenaClient client, bool commitsFirst, CancellationToken killed)
     {
-        await using var consumer = client.CreateConsumer<int, int>(["orders"], "billing", Quick);
+        await using var consumer = client.CreateConsumer<int, int>(["orders"], "billing", ManualCommitOptions);
         while (true)
         {
             var record = await consumer.NextAsync(killed);

@@ -11,7 +11,7 @@ namespace Milena.Client.Tests.TestBrokers;
 public sealed class MilenaTestBrokerTests
 {
     [Fact]
-    public async Task The_next_change_comes_with_metadata_a_rebalance_a_commit_and_the_end_and_start_of_a_node()
+    public async Task NextChangeAsync_completes_on_metadata_changes_rebalances_commits_kills_and_restarts()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
         var admin = broker.Client.Admin;
@@ -39,7 +39,7 @@ public sealed class MilenaTestBrokerTests
     }
 
     [Fact]
-    public async Task A_share_group_reads_what_the_own_client_sends()
+    public async Task A_share_group_reads_records_sent_by_the_built_in_client()
     {
         await using var broker =
             await MilenaTestBroker.StartAsync(new TestBrokerOptions { Settings = NodeFixture.Settings });
@@ -52,7 +52,7 @@ public sealed class MilenaTestBrokerTests
     }
 
     [Fact]
-    public async Task Clients_of_Confluent_share_it_with_the_own_client()
+    public async Task Confluent_clients_and_the_built_in_client_use_the_same_broker()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
         using var producer = new ProducerBuilder<string, string>(
@@ -74,7 +74,7 @@ public sealed class MilenaTestBrokerTests
     }
 
     [Fact]
-    public async Task Topics_settings_and_log_lines_are_as_the_options_say()
+    public async Task The_options_configure_topics_settings_and_logging()
     {
         var lines = new System.Collections.Concurrent.ConcurrentQueue<string>();
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions
@@ -107,7 +107,7 @@ public sealed class MilenaTestBrokerTests
     }
 
     [Fact]
-    public async Task A_wrong_setting_or_topic_is_reported_at_the_start()
+    public async Task An_invalid_setting_or_topic_name_fails_startup()
     {
         var setting = new TestBrokerOptions
         {
@@ -125,7 +125,7 @@ public sealed class MilenaTestBrokerTests
     }
 
     [Fact]
-    public async Task A_wanted_topic_that_a_node_was_quicker_to_create_is_no_error()
+    public async Task Topic_setup_tolerates_a_topic_that_already_exists()
     {
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["audit"] });
         await ClusterSetup.CreateTopicsAsync(broker.TestNodes, ["audit", "orders"], CancellationToken.None);
@@ -133,7 +133,7 @@ public sealed class MilenaTestBrokerTests
     }
 
     [Fact]
-    public async Task A_broker_that_was_killed_starts_again_with_its_records_at_its_address()
+    public async Task A_killed_broker_restarts_with_the_same_records_and_address()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
         var address = broker.BootstrapServers;
@@ -155,7 +155,7 @@ public sealed class MilenaTestBrokerTests
     }
 
     [Fact]
-    public async Task A_client_of_a_broker_that_was_killed_is_notified()
+    public async Task A_send_to_a_killed_broker_fails_after_the_delivery_timeout()
     {
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["orders"] });
         await using var client = broker.CreateClient(new ClientOptions { Time = broker.Clock });
@@ -167,7 +167,7 @@ public sealed class MilenaTestBrokerTests
     }
 
     [Fact]
-    public async Task Of_three_nodes_one_may_be_killed_and_come_back()
+    public async Task Each_of_three_nodes_can_be_killed_and_restarted_without_data_loss()
     {
         await using var broker = await MilenaTestBroker.StartAsync(
             new TestBrokerOptions { Nodes = 3, Topics = [new TestTopic("orders", Partitions: 3)] });
@@ -194,7 +194,7 @@ public sealed class MilenaTestBrokerTests
     }
 
     [Fact]
-    public async Task A_node_that_is_cut_off_leads_nothing_and_takes_part_again_when_the_network_is_healed()
+    public async Task An_isolated_node_loses_leadership_and_rejoins_the_ISR_when_the_network_heals()
     {
         await using var broker = await MilenaTestBroker.StartAsync(
             new TestBrokerOptions { Nodes = 3, Topics = [new TestTopic("orders", Partitions: 3)] });
@@ -215,7 +215,7 @@ public sealed class MilenaTestBrokerTests
     }
 
     [Fact]
-    public async Task The_wait_for_metadata_lasts_until_a_node_that_was_cut_off_has_caught_up_and_skips_one_that_is_killed()
+    public async Task WaitForMetadataAsync_waits_for_an_isolated_node_but_not_for_a_killed_one()
     {
         await using var broker =
             await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3, Settings = StableCluster.Settings });

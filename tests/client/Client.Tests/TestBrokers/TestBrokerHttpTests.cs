@@ -8,7 +8,7 @@ namespace Milena.Client.Tests.TestBrokers;
 public sealed class TestBrokerHttpTests
 {
     [Fact]
-    public async Task A_broker_serves_a_registry_and_a_proxy_at_addresses_that_outlive_a_restart()
+    public async Task The_registry_and_the_REST_proxy_keep_their_addresses_across_a_restart()
     {
         await using var broker =
             await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true, Rest = true });
@@ -41,7 +41,7 @@ public sealed class TestBrokerHttpTests
     }
 
     [Fact]
-    public async Task A_service_that_was_not_asked_for_is_reported_with_the_option_that_starts_it()
+    public async Task The_URL_of_a_disabled_service_throws_and_names_the_option_that_enables_it()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
         Assert.Contains(

@@ -17,7 +17,7 @@ public sealed class TestBrokerLeakTests
     private const int RuntimeThreads = 15;
 
     [SkippableFact]
-    public async Task Fifty_brokers_one_after_the_other_leave_no_thread_port_file_or_actor_system()
+    public async Task Starting_and_stopping_fifty_brokers_leaks_no_thread_port_file_or_actor_system()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts fifty brokers; PROFILE=nightly has it");
         // Event loops are process-wide and start lazily. Start them all before taking the baseline.
@@ -60,7 +60,7 @@ public sealed class TestBrokerLeakTests
     }
 
     [Fact]
-    public async Task The_folder_of_a_broker_goes_with_it_and_that_of_a_process_that_was_killed_with_the_next_start()
+    public async Task A_test_folder_is_deleted_on_disposal_and_abandoned_folders_are_cleaned_up()
     {
         string path;
         using (var folder = new TestFolder())

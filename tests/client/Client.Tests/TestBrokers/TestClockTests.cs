@@ -32,7 +32,7 @@ public sealed class TestClockTests
     }
 
     [Fact]
-    public async Task A_member_that_is_not_heard_of_leaves_its_group()
+    public async Task A_member_without_heartbeats_is_removed_after_its_session_timeout()
     {
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["orders"] });
         await broker.Client.SendAsync("orders", "alice", "2 apples");
@@ -65,7 +65,7 @@ public sealed class TestClockTests
     }
 
     [Fact]
-    public async Task A_cluster_stays_whole_while_a_month_passes()
+    public async Task All_replicas_stay_in_sync_while_the_clock_advances_by_a_month()
     {
         await using var broker = await MilenaTestBroker.StartAsync(
             new TestBrokerOptions { Nodes = 3, Topics = ["orders"], Settings = StableCluster.Settings });
@@ -81,7 +81,7 @@ public sealed class TestClockTests
     }
 
     [Fact]
-    public async Task Timers_come_in_time_and_when_the_clock_is_moved_past_them()
+    public async Task Timers_fire_in_real_time_and_when_the_clock_is_advanced_past_them()
     {
         var clock = new TestClock();
         var began = clock.GetTimestamp();
@@ -102,7 +102,7 @@ public sealed class TestClockTests
     }
 
     [Fact]
-    public async Task What_repeats_comes_once_for_all_the_time_that_is_skipped()
+    public async Task A_periodic_timer_fires_once_for_all_skipped_periods()
     {
         var clock = new TestClock();
         var count = 0;

@@ -16,13 +16,13 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
 {
     private const string Topic = "orders";
     private const int Records = 50;
-    private const int Deleted = 20;
+    private const int DeletedRecords = 20;
 
     // The special ListOffsets timestamp that asks for the first offset on the local disk.
     private const long EarliestLocal = -4;
 
     [Fact]
-    public async Task Old_records_are_read_from_the_store_until_they_are_deleted_also_after_a_change_of_leader_and_a_pause_in_copying()
+    public async Task Tiered_records_stay_readable_across_a_leader_restart_and_paused_copying_until_deleted()
     {
         var store = Directory.CreateTempSubdirectory("milena-tier-");
         try
@@ -65,11 +65,11 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             var leader = GetLocalStartOffset(broker).Node;
             Assert.Equal((leader, 0), ListOffsetAtLeader(broker, timestamp: 0));
             Assert.False(FetchWithLargeMinBytes(broker, leader).IsEmpty);
-            await DeleteRecordsAsync(broker, Deleted);
-            Assert.Equal((leader, Deleted), ListOffsetAtLeader(broker, timestamp: 0));
+            await DeleteRecordsAsync(broker, DeletedRecords);
+            Assert.Equal((leader, DeletedRecords), ListOffsetAtLeader(broker, timestamp: 0));
             await broker.KillAsync(leader);
             await broker.RestartAsync(leader);
-            Assert.Equal(Enumerable.Range(Deleted, Records - Deleted), await ConsumeAsync(broker, Records - Deleted));
+            Assert.Equal(Enumerable.Range(DeletedRecords, Records - DeletedRecords), await ConsumeAsync(broker, Records - DeletedRecords));
 
             // Pause and resume copying. Pausing requires local.retention.ms = -2, which means "as retention.ms".
             using var admin = new AdminClientBuilder(
@@ -86,7 +86,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
                 () => GetLocalStartOffset(broker).Offset == Records + 1,
                 expected: "the record that came meanwhile has left the leader's disk");
             Assert.Equal(
-                Enumerable.Range(Deleted, Records + 1 - Deleted), await ConsumeAsync(broker, Records + 1 - Deleted));
+                Enumerable.Range(DeletedRecords, Records + 1 - DeletedRecords), await ConsumeAsync(broker, Records + 1 - DeletedRecords));
 
             await admin.DeleteTopicsAsync([Topic]);
             await Wait.UntilAsync(() => store.GetFileSystemInfos().Length == 0, expected: "the store is empty");
@@ -98,7 +98,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     }
 
     [SkippableFact]
-    public async Task A_bucket_whose_server_is_killed_holds_up_nothing_gets_everything_when_it_is_back_and_gives_it_to_a_new_disk()
+    public async Task A_bucket_outage_blocks_no_client_and_the_bucket_later_catches_up_and_restores_a_lost_disk()
     {
         using var bucket = await server.CreateBucketAsync();
         var lines = new Recorded<string>();
@@ -150,20 +150,20 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
         Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
         Assert.All(await bucket.KeysAsync(), key => Assert.StartsWith("clusters/one/", key, StringComparison.Ordinal));
 
-        await DeleteRecordsAsync(broker, Deleted);
+        await DeleteRecordsAsync(broker, DeletedRecords);
 
         // Simulate a replaced disk.
-        var folder = LogDirectoryOf(broker);
+        var folder = GetLogDirectory(broker);
         await broker.KillAsync();
         Directory.Delete(Path.Combine(folder, $"{Topic}-0"), recursive: true);
         await broker.RestartAsync();
         await broker.Client.SendAsync(Topic, "key", Records);
         Assert.Equal(
-            Enumerable.Range(Deleted, Records + 1 - Deleted), await ConsumeAsync(broker, Records + 1 - Deleted));
+            Enumerable.Range(DeletedRecords, Records + 1 - DeletedRecords), await ConsumeAsync(broker, Records + 1 - DeletedRecords));
     }
 
     [SkippableFact]
-    public async Task A_bucket_at_Google_gives_back_what_has_left_the_disk()
+    public async Task Records_are_read_back_from_a_Google_Cloud_Storage_bucket()
     {
         Skip.IfNot(TestProfile.IsNightly, "The contract of the stores is tested without a broker.");
         await using var google = await TestService.StartAsync(new GcsMock().RespondAsync);
@@ -206,7 +206,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     }
 
     [Fact]
-    public void A_container_of_Azure_needs_its_account()
+    public void An_Azure_container_requires_an_account_name()
     {
         var error = Assert.Throws<StartupException>(
             () => NodeConfiguration.Load(
@@ -218,7 +218,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     [InlineData("s3://key:secret@bucket/prefix")]
     [InlineData("s3://key:sec/ret@bucket")]
     [InlineData("https://key:secret@bucket")]
-    public void Credentials_in_an_address_are_refused_and_not_repeated(string url)
+    public void Credentials_in_the_store_URL_are_rejected_and_not_shown_in_the_error(string url)
     {
         var error = Assert.Throws<StartupException>(
             () => NodeConfiguration.Load(
@@ -277,16 +277,16 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
                 new() { Topic = Topic, Partitions = [new() { CurrentLeaderEpoch = -1, PartitionMaxBytes = 50 << 20 }] },
             ],
         };
-        using var client = new WireClient("127.0.0.1", PortsOf(broker)[node - 1]);
+        using var client = new WireClient("127.0.0.1", GetPorts(broker)[node - 1]);
         return ((FetchResponse)client.Ask(ApiKey.Fetch, 11, request)!).Responses[0].Partitions[0].Records;
     }
 
-    private static List<int> PortsOf(MilenaTestBroker broker) =>
+    private static List<int> GetPorts(MilenaTestBroker broker) =>
         [.. broker.BootstrapServers.Split(',').Select(address => int.Parse(address.Split(':')[1]))];
 
-    private static string LogDirectoryOf(MilenaTestBroker broker)
+    private static string GetLogDirectory(MilenaTestBroker broker)
     {
-        using var client = new WireClient("127.0.0.1", PortsOf(broker)[0]);
+        using var client = new WireClient("127.0.0.1", GetPorts(broker)[0]);
         return ((DescribeLogDirsResponse)client.Ask(ApiKey.DescribeLogDirs, 4, new DescribeLogDirsRequest())!)
             .Results.Single()
             .LogDir;
@@ -310,7 +310,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
                 },
             ]
         };
-        var ports = PortsOf(broker);
+        var ports = GetPorts(broker);
         for (var node = 1; node <= ports.Count; node++)
         {
             using var client = new WireClient("127.0.0.1", ports[node - 1]);

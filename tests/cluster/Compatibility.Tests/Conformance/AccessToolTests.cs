@@ -14,7 +14,7 @@ public sealed class AccessToolTests : IDisposable
     public void Dispose() => _node.Dispose();
 
     [SkippableFact]
-    public void Users_rules_and_quotas_are_added_listed_and_outlive_a_restart()
+    public void Users_ACLs_and_quotas_are_added_listed_and_survive_a_restart()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts Java many times; PROFILE=nightly has it");
         var libraries = KafkaTools.Libraries();

@@ -53,7 +53,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
     }
 
     [SkippableFact]
-    public void A_client_that_sends_rubbish_loses_its_connection_and_nobody_else_does()
+    public void Random_bytes_close_only_the_connection_that_sent_them()
     {
         var random = new Random(7);
         for (var round = 0; round < 50; round++)
@@ -67,7 +67,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
             var stream = hostile.GetStream();
             stream.ReadTimeout = 120_000;
             stream.Write(bytes);
-            HangUp(hostile);
+            ShutDownSending(hostile);
             Assert.True(IsClosed(stream), $"round {round}: the connection is still open");
         }
 
@@ -76,20 +76,20 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
     }
 
     [Fact]
-    public void A_taken_port_a_taken_directory_and_an_unknown_setting_are_reported_in_one_line()
+    public void A_port_or_directory_in_use_and_an_unknown_setting_are_reported_in_one_line()
     {
-        AssertOneLine(
+        AssertStartupFailsWithOneLine(
             "Cannot listen on", "--data", Path.Combine(_node.Data, "other"), "--listen", _node.Address,
             "--cluster-listen", "127.0.0.1:0");
-        AssertOneLine(
+        AssertStartupFailsWithOneLine(
             "in use by another process", "--data", _node.Data, "--listen", "127.0.0.1:0", "--cluster-listen",
             "127.0.0.1:0");
-        AssertOneLine("The nearest known one is 'log.retention.ms'", "--set", "log.retentoin.ms=5");
-        AssertOneLine("Unknown option '--what'", "--what");
+        AssertStartupFailsWithOneLine("The nearest known one is 'log.retention.ms'", "--set", "log.retentoin.ms=5");
+        AssertStartupFailsWithOneLine("Unknown option '--what'", "--what");
     }
 
     [Fact]
-    public void A_node_leaves_nothing_in_the_folder_where_it_is_started()
+    public void A_node_writes_nothing_to_its_working_directory()
     {
         var folder = Directory.CreateTempSubdirectory("milena-started-in-");
         try
@@ -110,7 +110,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
     }
 
     [Fact]
-    public void An_empty_list_of_settings_asks_for_all_of_them_and_documentation_is_for_clients_that_ask()
+    public void DescribeConfigs_returns_all_configs_for_an_empty_key_list_and_no_documentation_by_default()
     {
         using var client = new WireClient("127.0.0.1", _node.Port);
         DescribeConfigsResponse.DescribeConfigsResult Describe(params string[]? names) =>
@@ -126,7 +126,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
     }
 
     [Fact]
-    public void Elections_and_departures_are_asked_of_the_controller()
+    public void ElectLeaders_and_UnregisterBroker_reach_the_controller()
     {
         using var client = new WireClient("127.0.0.1", _node.Port);
         client.CreateTopic("led", partitions: 1);
@@ -144,7 +144,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
     }
 
     [Fact]
-    public void A_name_as_long_as_a_string_may_be_is_refused_and_the_connection_stays()
+    public void A_name_of_the_maximum_string_length_is_rejected_without_closing_the_connection()
     {
         using var client = new WireClient("127.0.0.1", _node.Port);
         var name = new string('x', short.MaxValue);
@@ -168,7 +168,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
     }
 
     /// <summary>Shuts down the sending side, unless the node has already closed the connection.</summary>
-    private static void HangUp(System.Net.Sockets.TcpClient client)
+    private static void ShutDownSending(System.Net.Sockets.TcpClient client)
     {
         try
         {
@@ -194,7 +194,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
         }
     }
 
-    private static void AssertOneLine(string expected, params string[] arguments)
+    private static void AssertStartupFailsWithOneLine(string expected, params string[] arguments)
     {
         var (exitCode, error) = NodeProcess.RunToFailure(arguments);
         Assert.Equal(2, exitCode);

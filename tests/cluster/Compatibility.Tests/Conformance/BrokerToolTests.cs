@@ -56,7 +56,7 @@ public sealed class BrokerToolTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task A_Java_producer_pushes_the_metrics_that_a_subscription_asks_for_to_a_cluster_with_chosen_feature_levels()
+    public async Task Feature_levels_are_applied_and_a_Java_producer_pushes_subscribed_client_metrics()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts Java five times");
         var libraries = KafkaTools.Libraries();

@@ -36,7 +36,7 @@ public static class ClientPrograms
     /// <returns>The lines of its standard output.</returns>
     public static string[] Run(string client, params string[] arguments)
     {
-        var command = CommandOf(client);
+        var command = GetCommandLine(client);
         return Clients.Run(command[0], null, [.. command[1..], .. arguments])
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
@@ -55,7 +55,7 @@ public static class ClientPrograms
     /// <summary>Creates the start info for <see cref="StartInGroup"/>.</summary>
     public static ProcessStartInfo StartInfoInGroup(string client, string protocol, params string[] arguments)
     {
-        var command = CommandOf(client);
+        var command = GetCommandLine(client);
         var start = new ProcessStartInfo(command[0], [.. command[1..], .. arguments])
         {
             RedirectStandardInput = true,
@@ -68,7 +68,7 @@ public static class ClientPrograms
     /// <summary>Builds a Go program against the libraries from Debian's packages, and returns its path.</summary>
     public static string BuildGo(string source)
     {
-        Clients.Need(
+        Clients.Require(
             "go",
             "apt-get install golang-go golang-github-confluentinc-confluent-kafka-go-dev golang-github-shopify-sarama-dev");
         var program = Path.Combine(Directory.CreateTempSubdirectory("milena-go-").FullName, "client");
@@ -80,7 +80,7 @@ public static class ClientPrograms
         return program;
     }
 
-    private static string[] CommandOf(string client) => client switch
+    private static string[] GetCommandLine(string client) => client switch
     {
         "confluent-python" => GetPythonCommand("confluent.py", "python3-confluent-kafka"),
         "kafka-python" => GetPythonCommand("kafka_python.py", "python3-kafka"),
@@ -90,9 +90,9 @@ public static class ClientPrograms
         "java" => BuildOnce(client, () => CompileJava("Client")),
         "java-streams" => BuildOnce(client, () => CompileJava("Counting")),
         "confluent-dotnet" => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Milena.Conformance.Client.dll")],
-        "schemas-dotnet" => CommandOf("confluent-dotnet"),
-        "schemas-python" => BuildOnce(client, PythonWithSchemas),
-        "schemas-javascript" => BuildOnce(client, NodeWithProtoc),
+        "schemas-dotnet" => GetCommandLine("confluent-dotnet"),
+        "schemas-python" => BuildOnce(client, PreparePythonSchemaClient),
+        "schemas-javascript" => BuildOnce(client, PrepareJavaScriptSchemaClient),
         "schemas-kafkajs" => BuildOnce(client, () => InstallNode("schemas", "kafkajs.js")),
         "milena-client" => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Milena.Conformance.Milena.dll")],
         _ => throw new ArgumentException($"There is no client program {client}."),
@@ -103,26 +103,26 @@ public static class ClientPrograms
 
     private static string[] GetPythonCommand(string script, string package)
     {
-        Clients.Need("python3", $"apt-get install {package}");
+        Clients.Require("python3", $"apt-get install {package}");
         return ["/usr/bin/python3", Path.Combine(Sources, script)];
     }
 
-    private static string[] PythonWithSchemas()
+    private static string[] PreparePythonSchemaClient()
     {
-        NeedProtoc();
-        Clients.NeedPythonModules(
+        RequireProtoc();
+        Clients.RequirePythonModules(
             "apt-get install python3-confluent-kafka python3-requests python3-avro python3-jsonschema python3-protobuf",
             "confluent_kafka", "requests", "avro", "jsonschema", "google.protobuf");
         return ["/usr/bin/python3", Path.Combine(Sources, "schemas", "confluent.py")];
     }
 
-    private static string[] NodeWithProtoc()
+    private static string[] PrepareJavaScriptSchemaClient()
     {
-        NeedProtoc();
+        RequireProtoc();
         return InstallNode("schemas", "confluent.js");
     }
 
-    private static void NeedProtoc() => Clients.Need("protoc", "apt-get install protobuf-compiler");
+    private static void RequireProtoc() => Clients.Require("protoc", "apt-get install protobuf-compiler");
 
     /// <summary>
     /// Installs the npm packages from the folder's lock file, unless they are up to date. Returns the command line that
@@ -130,7 +130,7 @@ public static class ClientPrograms
     /// </summary>
     private static string[] InstallNode(string folder, string program)
     {
-        Clients.Need("npm", "install Node.js");
+        Clients.Require("npm", "install Node.js");
         var path = Path.Combine(Sources, folder);
         BuildOnce(path, () =>
         {
@@ -173,7 +173,7 @@ public static class ClientPrograms
     {
         var libraries = Environment.GetEnvironmentVariable("KAFKA_LIBS");
         Skip.If(string.IsNullOrEmpty(libraries), "KAFKA_LIBS names no folder of Kafka's jars");
-        Clients.Need("javac", "apt-get install default-jdk-headless");
+        Clients.Require("javac", "apt-get install default-jdk-headless");
         var classes = Directory.CreateTempSubdirectory("milena-java-").FullName;
         string[] quick = [.. QuickJava.Options.Select(option => $"-J{option}"), "-proc:none"];
         var source = Path.Combine(Sources, "java", $"{program}.java");

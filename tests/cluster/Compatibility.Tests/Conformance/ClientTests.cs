@@ -82,7 +82,7 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
 
     [SkippableTheory]
     [MemberData(nameof(Pairs))]
-    public void What_one_client_writes_another_reads(string writer, string reader)
+    public void Every_client_reads_the_records_of_every_other_client(string writer, string reader)
     {
         string[] topics = [.. written.TopicsOf(writer).Where(topic => WrittenByEveryClient.CanRead(reader, topic))];
         var expected = Enumerable.Range(0, WrittenByEveryClient.Records)
@@ -100,7 +100,7 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
 
     [SkippableTheory]
     [MemberData(nameof(Murmur2Clients))]
-    public void A_keyed_record_lies_where_the_java_client_puts_it(string writer)
+    public void Keyed_records_are_partitioned_as_by_the_Java_client(string writer)
     {
         var topics = written.TopicsOf(writer);
         // Field 0 is the partition and field 1 the key. Every fifth record has a null key, printed as "-".
@@ -117,7 +117,7 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
 
     [SkippableTheory]
     [MemberData(nameof(Clients))]
-    public void An_offset_and_a_timestamp_are_places_to_start_from(string client)
+    public void A_client_can_seek_to_an_offset_and_to_a_timestamp(string client)
     {
         var topic = written.TopicsOf("confluent-dotnet")[0];
         Assert.Equal("7", ClientPrograms.Run(client, "seek", written.Node.Address, topic, "offset", "7")[^1]);

@@ -14,31 +14,31 @@ internal static class Clients
     /// <summary>A bash function that passes <see cref="KcatTimeout"/> to every later kcat call in a script.</summary>
     public static string KcatFunction { get; } = $"kcat() {{ command kcat -m {KcatTimeout} \"$@\"; }}";
 
-    public static void Need(string program, string hint)
+    public static void Require(string program, string hint)
     {
         var found = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
             .Any(folder => File.Exists(Path.Combine(folder, program)));
-        Need(found, $"{program} is missing: {hint}");
+        Require(found, $"{program} is missing: {hint}");
     }
 
     /// <param name="modules">The Python modules that must be importable from Debian's packages.</param>
-    public static void NeedPythonModules(string hint, params string[] modules)
+    public static void RequirePythonModules(string hint, params string[] modules)
     {
-        Need("python3", hint);
+        Require("python3", hint);
         var import = ExternalProgram.Run("/usr/bin/python3", "-c", $"import {string.Join(", ", modules)}");
-        Need(import.ExitCode == 0, $"{import.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}: {hint}");
+        Require(import.ExitCode == 0, $"{import.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}: {hint}");
     }
 
     public static string Kcat(byte[]? input, params string[] arguments)
     {
-        Need("kcat", "apt-get install kcat");
+        Require("kcat", "apt-get install kcat");
         // Raise the ApiVersions timeout from 10 s, because kcat exits when its only connection times out.
         return Run("kcat", input, ["-m", KcatTimeout, "-X", "api.version.request.timeout.ms=170000", .. arguments]);
     }
 
     public static string Python(string script, params string[] arguments)
     {
-        Need("python3", "apt-get install python3");
+        Require("python3", "apt-get install python3");
         return Run("/usr/bin/python3", null, ["-c", script, .. arguments]);
     }
 
@@ -47,7 +47,7 @@ internal static class Clients
     public static string Run(string program, byte[]? input, string[] arguments, TimeSpan? timeout = null) =>
         ExternalProgram.Run(new ProcessStartInfo(program, arguments), input, timeout).EnsureSuccess();
 
-    private static void Need(bool found, string reason)
+    private static void Require(bool found, string reason)
     {
         Assert.True(found || Environment.GetEnvironmentVariable("CI") is null, reason);
         Skip.IfNot(found, reason);

@@ -33,7 +33,7 @@ public sealed class CordoningTests : IDisposable
         AwaitCordoned(client, First);
         Assert.Equal(ErrorCode.None, CreateTopic(client, "one", 4));
         client.AwaitLeaders("one", partitions: 4);
-        Assert.Equal([Second], PathsOf(client, "one"));
+        Assert.Equal([Second], GetDirectoriesOfTopic(client, "one"));
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, MoveReplica(client, "one", First));
 
         // With both directories cordoned, no topic can be created.
@@ -46,12 +46,12 @@ public sealed class CordoningTests : IDisposable
         Assert.Equal(ErrorCode.None, SetCordonedDirectories(client, Second));
         AwaitCordoned(client, Second);
         AwaitCreated(client, "two");
-        Assert.Equal([First], PathsOf(client, "two"));
+        Assert.Equal([First], GetDirectoriesOfTopic(client, "two"));
         Assert.Equal(ErrorCode.None, MoveReplica(client, "one", First));
     }
 
     [Fact]
-    public void A_path_that_is_no_log_directory_is_refused_in_one_line()
+    public void Cordoning_a_path_that_is_not_a_log_directory_is_rejected()
     {
         using var node = new NodeProcess(Both).Start();
         using var client = new WireClient("127.0.0.1", node.Port);
@@ -74,7 +74,7 @@ public sealed class CordoningTests : IDisposable
     }
 
     [Fact]
-    public void What_is_cordoned_stays_so_over_a_restart_and_what_is_set_while_it_runs_wins()
+    public void The_dynamic_setting_survives_a_restart_and_overrides_the_static_one()
     {
         using (var node = new NodeProcess(Both).Start())
         {
@@ -91,7 +91,7 @@ public sealed class CordoningTests : IDisposable
         Assert.Equal(ErrorCode.None, AlterCordonedDirectories(newClient, "1", null, operation: 1).Error);
         AwaitCordoned(newClient, First);
         AwaitCreated(newClient, "taken");
-        Assert.Equal([Second], PathsOf(newClient, "taken"));
+        Assert.Equal([Second], GetDirectoriesOfTopic(newClient, "taken"));
     }
 
     private static ErrorCode SetCordonedDirectories(WireClient client, string value) =>
@@ -157,7 +157,7 @@ public sealed class CordoningTests : IDisposable
         (DescribeLogDirsResponse)client.Ask(
             ApiKey.DescribeLogDirs, version, new DescribeLogDirsRequest { Topics = null })!;
 
-    private static IEnumerable<string> PathsOf(WireClient client, string topic) =>
+    private static IEnumerable<string> GetDirectoriesOfTopic(WireClient client, string topic) =>
         DescribeLogDirs(client).Results.Where(result => result.Topics.Exists(dirsTopic => dirsTopic.Name == topic))
             .Select(result => result.LogDir)
             .Order();

@@ -9,7 +9,7 @@ public sealed class DirectoryTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-directories-");
 
     [Fact]
-    public void The_metadata_log_lies_where_metadata_log_dir_says_is_found_again_and_is_not_restarted_without_the_setting()
+    public void The_metadata_log_is_stored_in_metadata_log_dir_and_a_restart_without_that_setting_fails()
     {
         var metadata = PathOf("metadata");
         using (var node = new NodeProcess(PathOf("data")).Start("--set", $"metadata.log.dir={metadata}"))
@@ -23,11 +23,11 @@ public sealed class DirectoryTests : IDisposable
         Assert.False(Directory.Exists(Path.Combine(PathOf("data"), "__cluster_metadata-0")));
         AssertRejected("set metadata.log.dir to where its folder __cluster_metadata-0 lies", PathOf("data"));
         using var restarted = new NodeProcess(PathOf("data")).Start("--set", $"metadata.log.dir={metadata}");
-        Assert.Equal(["kept"], TopicsOf(restarted));
+        Assert.Equal(["kept"], ListTopics(restarted));
     }
 
     [Fact]
-    public void Log_directories_in_another_order_do_not_begin_a_metadata_log_again()
+    public void Reordering_the_log_directories_does_not_create_a_second_metadata_log()
     {
         string first = PathOf("first"), second = PathOf("second");
         using (var node = new NodeProcess($"{first},{second}").Start())
@@ -38,7 +38,7 @@ public sealed class DirectoryTests : IDisposable
 
         AssertRejected($"The metadata log lies in '{first}'", $"{second},{first}");
         using var restarted = new NodeProcess($"{second},{first}").Start("--set", $"metadata.log.dir={first}");
-        Assert.Equal(["kept"], TopicsOf(restarted));
+        Assert.Equal(["kept"], ListTopics(restarted));
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class DirectoryTests : IDisposable
         client.CreateTopic(topic, partitions: 3);
     }
 
-    private static IEnumerable<string?> TopicsOf(NodeProcess node)
+    private static IEnumerable<string?> ListTopics(NodeProcess node)
     {
         using var client = new WireClient("127.0.0.1", node.Port);
         var response = client.Ask(ApiKey.Metadata, 12, new MetadataRequest { Topics = null });

@@ -79,7 +79,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
     }
 
     [SkippableFact]
-    public void The_tools_of_a_group_list_describe_and_delete_it()
+    public void The_Python_admin_client_lists_describes_and_deletes_a_group()
     {
         using var node = SharedNode.Start(new NodeProcess());
         Conformance.Clients.Kcat("a\nb\n"u8.ToArray(), "-b", node.Address, "-t", "listed", "-P");
@@ -144,7 +144,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
     /// </summary>
     private sealed class Flow(NodeProcess node, string topic)
     {
-        private readonly HashSet<string> _places = [];
+        private readonly HashSet<string> _consumedPositions = [];
         private readonly TestSignal _changes = new();
         private readonly List<Member> _members = [];
 
@@ -152,9 +152,9 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
         {
             get
             {
-                lock (_places)
+                lock (_consumedPositions)
                 {
-                    return _places.Count;
+                    return _consumedPositions.Count;
                 }
             }
         }
@@ -175,7 +175,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
                     async () =>
                     {
                         await WriteAsync(Partitions);
-                        return member.Reads;
+                        return member.HasReceivedRecords;
                     },
                     () => $"{client} gets no records\n{member}");
 
@@ -216,9 +216,9 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
 
         public void Add(string place)
         {
-            lock (_places)
+            lock (_consumedPositions)
             {
-                _places.Add(place);
+                _consumedPositions.Add(place);
             }
 
             _changes.Notify();
@@ -250,7 +250,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
         private readonly Task _reading;
         private readonly ConcurrentQueue<string> _output = new();
         private volatile string _status = "is running";
-        private volatile bool _reads;
+        private volatile bool _hasReceivedRecords;
         private volatile bool _isLeaving;
         private volatile bool _hasCrashed;
 
@@ -265,7 +265,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             _reading = ReadAsync(seen);
         }
 
-        public bool Reads => _reads;
+        public bool HasReceivedRecords => _hasReceivedRecords;
 
         public bool HasCrashed => _hasCrashed;
 
@@ -297,7 +297,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             while (await _process.StandardOutput.ReadLineAsync() is { } line)
             {
                 RecordOutputLine(line);
-                _reads = true;
+                _hasReceivedRecords = true;
                 flow.Add(line);
             }
 

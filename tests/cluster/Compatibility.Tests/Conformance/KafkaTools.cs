@@ -10,7 +10,7 @@ internal static class KafkaTools
     {
         var libraries = Environment.GetEnvironmentVariable("KAFKA_LIBS");
         Skip.If(string.IsNullOrEmpty(libraries), "KAFKA_LIBS names no folder of Kafka's jars");
-        Clients.Need("java", "apt-get install default-jre-headless");
+        Clients.Require("java", "apt-get install default-jre-headless");
         return libraries!;
     }
 

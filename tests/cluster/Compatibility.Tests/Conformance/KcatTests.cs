@@ -21,7 +21,7 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
 
     [SkippableTheory]
     [MemberData(nameof(Files))]
-    public void Lines_come_back_as_they_went_in_also_after_a_kill(string codec, int lines)
+    public void Lines_are_read_back_unchanged_before_and_after_a_kill(string codec, int lines)
     {
         var text = new StringBuilder();
         for (var line = 0; line < lines; line++)
@@ -58,7 +58,7 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
     }
 
     [SkippableFact]
-    public void An_offset_and_a_timestamp_are_places_to_read_from()
+    public void Reading_can_start_at_an_offset_or_a_timestamp()
     {
         Clients.Kcat("a\nb\nc\n"u8.ToArray(), "-b", _node.Address, "-t", "places", "-P");
         Assert.Equal("b\nc\n", Clients.Kcat(null, "-b", _node.Address, "-t", "places", "-C", "-e", "-q", "-o", "1"));

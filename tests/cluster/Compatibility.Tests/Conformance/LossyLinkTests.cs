@@ -73,7 +73,7 @@ public sealed class LossyLinkTests : IDisposable
         {
             // Always drop the first response of each API and the first delivery of each assignment. Drop or delay other
             // responses at random.
-            var assignment = AssignmentOf(key, version, body);
+            var assignment = FormatAssignment(key, version, body);
             var isNew = seen.Add($"{key} {assignment}");
             var outcomes = TestProfile.IsNightly ? 12 : 40;
             var outcome = isNew ? 0 : random.Next(outcomes);
@@ -100,7 +100,7 @@ public sealed class LossyLinkTests : IDisposable
     }
 
     /// <returns>The partitions in a heartbeat response, as text; null if it has none.</returns>
-    private static string? AssignmentOf(ApiKey key, short version, byte[] body)
+    private static string? FormatAssignment(ApiKey key, short version, byte[] body)
     {
         if (key is not (ApiKey.ConsumerGroupHeartbeat or ApiKey.ShareGroupHeartbeat or ApiKey.StreamsGroupHeartbeat))
         {

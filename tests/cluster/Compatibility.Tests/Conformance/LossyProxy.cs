@@ -24,14 +24,14 @@ internal sealed class LossyProxy : IAsyncDisposable
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly CancellationTokenSource _stopping = new();
     private readonly int _brokerPort;
-    private readonly Func<ApiKey, short, byte[], Fault> _faultOf;
+    private readonly Func<ApiKey, short, byte[], Fault> _chooseFault;
     private readonly Task _accepting;
 
     /// <param name="faultOf">Chooses a fault, given the API, its version and the response body. Called under a lock.</param>
     public LossyProxy(int brokerPort, Func<ApiKey, short, byte[], Fault> faultOf)
     {
         _brokerPort = brokerPort;
-        _faultOf = faultOf;
+        _chooseFault = faultOf;
         _listener.Start();
         _accepting = AcceptAsync();
     }
@@ -126,7 +126,7 @@ internal sealed class LossyProxy : IAsyncDisposable
             {
                 var frame = await ReadFrameAsync(from, closing.Token);
                 requests.TryRemove(BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(4)), out var request);
-                var fault = GroupApis.Contains(request.Key) ? FaultOf(request.Key, request.Version, frame) : default;
+                var fault = GroupApis.Contains(request.Key) ? ChooseFault(request.Key, request.Version, frame) : default;
                 await Task.Delay(fault.DelayMs, closing.Token);
                 if (fault.IsDropped)
                 {
@@ -142,11 +142,11 @@ internal sealed class LossyProxy : IAsyncDisposable
     /// Skips 9 bytes to reach the body: frame length, correlation id and an empty list of tagged fields. That offset is
     /// correct only for flexible versions.
     /// </summary>
-    private Fault FaultOf(ApiKey key, short version, byte[] frame)
+    private Fault ChooseFault(ApiKey key, short version, byte[] frame)
     {
-        lock (_faultOf)
+        lock (_chooseFault)
         {
-            return _faultOf(key, version, frame[9..]);
+            return _chooseFault(key, version, frame[9..]);
         }
     }
 }

@@ -12,7 +12,7 @@ public sealed class MovingDirectoryTests : IDisposable
 {
     private const string Topic = "moved";
     private const int Partitions = 3;
-    private const int Batch = 50;
+    private const int RecordsPerBatch = 50;
     private const string LogDirs = "org.apache.kafka.tools.LogDirsCommand";
     private const string Reassign = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand";
 
@@ -27,7 +27,7 @@ public sealed class MovingDirectoryTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public void Partitions_move_to_the_directory_that_is_asked_for_and_are_there_after_a_restart()
+    public void Partitions_move_to_the_requested_directory_and_stay_there_after_a_restart()
     {
         using (var node = new NodeProcess(Both).Start())
         {
@@ -37,7 +37,7 @@ public sealed class MovingDirectoryTests : IDisposable
             Assert.All(MoveReplicas(client, Second, 0, 1, 2), error => Assert.Equal(ErrorCode.None, error));
             AwaitPartitionsInDirectory(client, Second);
             Produce(client);
-            Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), ListEndOffsets(client));
+            Assert.Equal(Enumerable.Repeat(2L * RecordsPerBatch, Partitions), ListEndOffsets(client));
             Assert.Equal([ErrorCode.ReplicaNotAvailable], MoveReplicas(client, Second, Partitions));
             Assert.Equal([ErrorCode.LogDirNotFound], MoveReplicas(client, Path.Combine(_folder.FullName, "third"), 0));
             node.Stop();
@@ -46,13 +46,13 @@ public sealed class MovingDirectoryTests : IDisposable
         using var restarted = new NodeProcess(Both).Start();
         using var newClient = new WireClient("127.0.0.1", restarted.Port);
         newClient.AwaitLeaders(Topic, Partitions);
-        Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), ListEndOffsets(newClient));
+        Assert.Equal(Enumerable.Repeat(2L * RecordsPerBatch, Partitions), ListEndOffsets(newClient));
         AwaitPartitionsInDirectory(newClient, Second);
         Assert.Empty(Directory.GetDirectories(First, $"{Topic}*"));
     }
 
     [SkippableFact]
-    public void Kafkas_tools_move_partitions_and_see_that_they_have_moved()
+    public void Kafka_tools_execute_verify_and_describe_a_move()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts Java many times; PROFILE=nightly has it");
         var libraries = KafkaTools.Libraries();
@@ -78,7 +78,7 @@ public sealed class MovingDirectoryTests : IDisposable
         Assert.Matches($$"""\{"partitions":\[\],"error":null,"logDir":"{{Second}}"\}""", described);
         Assert.Matches($$"""\{"partition":"{{Topic}}-0","size":\d+,"offsetLag":0,"isFuture":false\}""", described);
         Produce(client);
-        Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), ListEndOffsets(client));
+        Assert.Equal(Enumerable.Repeat(2L * RecordsPerBatch, Partitions), ListEndOffsets(client));
     }
 
     private static void Produce(WireClient client)
@@ -98,7 +98,7 @@ public sealed class MovingDirectoryTests : IDisposable
                             index => new ProduceRequest.PartitionProduceData
                             {
                                 Index = index,
-                                Records = new Records(Batches.Plain(Batch, 1000)),
+                                Records = new Records(Batches.Plain(RecordsPerBatch, 1000)),
                             })
                     ]
                 }

@@ -28,7 +28,7 @@ public sealed partial class QuorumToolTests : IDisposable
     }
 
     [SkippableFact]
-    public void The_quorum_is_described_and_a_follower_takes_a_voters_place()
+    public void The_quorum_is_described_and_an_observer_replaces_a_voter()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts Java many times; PROFILE=nightly has it");
         var libraries = KafkaTools.Libraries();
@@ -83,7 +83,7 @@ public sealed partial class QuorumToolTests : IDisposable
     }
 
     [SkippableFact]
-    public void A_node_that_began_alone_and_two_that_joined_all_vote_and_the_first_may_be_killed()
+    public void Two_nodes_that_join_a_single_node_become_voters_and_survive_its_failure()
     {
         Skip.IfNot(TestProfile.IsNightly, "it runs Kafka's tools for a minute; PROFILE=nightly has it");
         var libraries = KafkaTools.Libraries();
@@ -108,7 +108,7 @@ public sealed partial class QuorumToolTests : IDisposable
     }
 
     [SkippableFact]
-    public void Replicas_that_may_lead_without_loss_are_described()
+    public void Eligible_leader_replicas_are_described()
     {
         Skip.IfNot(TestProfile.IsNightly, "it runs Kafka's tools for a minute; PROFILE=nightly has it");
         var libraries = KafkaTools.Libraries();
@@ -156,7 +156,7 @@ public sealed partial class QuorumToolTests : IDisposable
     }
 
     [SkippableFact]
-    public void Features_are_described_and_their_levels_kept()
+    public void Features_are_described_and_unsupported_level_changes_are_rejected()
     {
         Skip.IfNot(TestProfile.IsNightly, "it runs Kafka's tool six times; PROFILE=nightly has it");
         var libraries = KafkaTools.Libraries();

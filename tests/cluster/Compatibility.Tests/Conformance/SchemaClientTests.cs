@@ -62,7 +62,7 @@ public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixtur
 
     [SkippableTheory]
     [MemberData(nameof(Pairs))]
-    public void What_one_client_writes_with_two_versions_of_a_schema_another_reads(string writer, string reader)
+    public void Records_written_with_two_schema_versions_are_read_by_another_client(string writer, string reader)
     {
         string[] topics =
         [
@@ -85,12 +85,12 @@ public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixtur
 
     [SkippableTheory]
     [MemberData(nameof(Clients))]
-    public void A_client_is_notified_that_its_schema_breaks_readers(string client) =>
+    public void Registering_an_incompatible_schema_fails_with_409(string client) =>
         Assert.All(orders.WrittenBy(client), written => Assert.Equal("409", written.Response));
 
     [SkippableTheory]
     [MemberData(nameof(Clients))]
-    public async Task What_a_client_registered_is_found_by_the_text_of_the_schema(string client)
+    public async Task A_schema_registered_by_a_client_can_be_looked_up_by_its_text(string client)
     {
         using var http = new HttpClient();
         foreach (var (topic, _) in orders.WrittenBy(client))

@@ -50,7 +50,7 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
     private const int Unreachable = 3;
 
     [SkippableFact]
-    public void Librdkafka_shows_a_certificate()
+    public void Librdkafka_authenticates_with_a_client_certificate()
     {
         var clientCertificate = node.Certificates.IssueFile("kcat.pem", "CN=kcat");
         string[] connection =
@@ -106,7 +106,7 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
     }
 
     [Fact]
-    public void The_command_line_logs_in_and_says_what_is_wrong()
+    public void The_CLI_logs_in_and_explains_authentication_and_TLS_failures()
     {
         Assert.Contains(
             "by-milena",
@@ -131,7 +131,7 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
     [SkippableFact]
     public void A_wrong_password_is_reported_to_the_client_and_the_operator()
     {
-        Clients.Need("kcat", "apt-get install kcat");
+        Clients.Require("kcat", "apt-get install kcat");
         using var kcat =
             new RunningProgram(["kcat", .. GetKcatLoginArguments("wrong"), "-L", "-m", Clients.KcatTimeout]);
         kcat.AwaitOutput("wrong user name or password");

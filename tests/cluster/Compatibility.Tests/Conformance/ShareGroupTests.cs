@@ -20,7 +20,7 @@ public sealed class ShareGroupTests : IDisposable
     public void Dispose() => _node.Dispose();
 
     [SkippableFact]
-    public async Task A_java_consumer_gets_what_another_had_when_it_was_killed()
+    public async Task Records_acquired_by_a_killed_Java_consumer_are_redelivered_to_another()
     {
         using (var wire = new WireClient("127.0.0.1", _node.Port))
         {

@@ -13,7 +13,7 @@ public sealed class StreamsGroupTests : IDisposable
     private const string Group = "counting";
     private const string Tool = "org.apache.kafka.tools.streams.StreamsGroupCommand";
     private const int Words = 10;
-    private const int RecordsOfRound = 200;
+    private const int RecordsPerRound = 200;
 
     private static readonly string[] Settings =
     [
@@ -47,7 +47,7 @@ public sealed class StreamsGroupTests : IDisposable
     }
 
     [Fact]
-    public void Internal_topics_are_created_with_the_rights_of_the_member()
+    public void Internal_topics_are_created_with_the_permissions_of_the_member()
     {
         const sbyte topic = 2, cluster = 4, alter = 7, describe = 8;
         static CreateAclsRequest.AclCreation CreateAllowAcl(sbyte type, string name, sbyte operation) => new()
@@ -117,7 +117,7 @@ public sealed class StreamsGroupTests : IDisposable
     }
 
     [SkippableFact]
-    public void A_group_keeps_its_offsets_while_the_level_is_lowered_and_the_node_is_killed()
+    public void A_group_keeps_its_offsets_across_a_feature_downgrade_and_a_node_kill()
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts a node twice.");
         var join = new StreamsGroupHeartbeatRequest
@@ -264,7 +264,7 @@ public sealed class StreamsGroupTests : IDisposable
         for (var partition = 0; partition < 4; partition++)
         {
             using var batch = new RecordBatchBuilder();
-            for (var number = 0; number < RecordsOfRound / 4; number++)
+            for (var number = 0; number < RecordsPerRound / 4; number++)
             {
                 batch.Add(
                     DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
@@ -293,6 +293,6 @@ public sealed class StreamsGroupTests : IDisposable
     }
 
     private void AssertCounts(int rounds) => Assert.Equal(
-        $"[{rounds * RecordsOfRound / Words}]",
-        ClientPrograms.Run("java-streams", "check", _node.Address, $"{rounds * RecordsOfRound}")[^1]);
+        $"[{rounds * RecordsPerRound / Words}]",
+        ClientPrograms.Run("java-streams", "check", _node.Address, $"{rounds * RecordsPerRound}")[^1]);
 }

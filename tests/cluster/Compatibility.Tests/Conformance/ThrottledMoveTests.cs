@@ -26,7 +26,7 @@ public sealed class ThrottledMoveTests : IDisposable
     /// The burst allowed above the limit: one response of <c>replica.fetch.max.bytes</c> or one chunk of a copy,
     /// and a margin because file sizes are sampled late.
     /// </summary>
-    private const int AtOnce = 1_200_000;
+    private const int AllowedBurstBytes = 1_200_000;
 
     private readonly NodeProcess[] _nodes;
     private readonly int[] _clusterPorts = [.. Enumerable.Range(0, 3).Select(_ => FreePorts.InARow(2))];
@@ -48,46 +48,46 @@ public sealed class ThrottledMoveTests : IDisposable
     }
 
     [SkippableFact]
-    public void A_partition_moves_to_another_node_no_faster_than_its_limit_which_is_taken_back_afterwards()
+    public void A_move_between_nodes_honors_the_throttle_and_verify_removes_the_throttle()
     {
         Skip.IfNot(TestProfile.IsNightly, "it runs Kafka's tools for a minute; PROFILE=nightly has it");
         var libraries = StartClusterAndFillTopic("1:2");
         var plan = WriteReassignmentPlan("""{"topic":"moved","partition":0,"replicas":[3,2]}""");
-        using var move = new Move(() => BytesIn(DirectoriesOf(3)));
+        using var move = new Move(() => GetPartitionBytes(DirectoriesOf(3)));
         Run(libraries, Reassign, "--reassignment-json-file", plan, "--execute", "--throttle", $"{BytesPerSecond}");
-        Assert.Equal($"{BytesPerSecond}", SettingOf(1, "leader.replication.throttled.rate"));
-        Assert.Equal($"{BytesPerSecond}", SettingOf(3, "follower.replication.throttled.rate"));
-        Assert.Equal("0:1,0:2", SettingOfTopic("leader.replication.throttled.replicas"));
-        Assert.Equal("0:3", SettingOfTopic("follower.replication.throttled.replicas"));
+        Assert.Equal($"{BytesPerSecond}", GetBrokerConfig(1, "leader.replication.throttled.rate"));
+        Assert.Equal($"{BytesPerSecond}", GetBrokerConfig(3, "follower.replication.throttled.rate"));
+        Assert.Equal("0:1,0:2", GetTopicConfig("leader.replication.throttled.replicas"));
+        Assert.Equal("0:3", GetTopicConfig("follower.replication.throttled.replicas"));
         move.AwaitEnd();
         AwaitVerified(libraries, plan, @"moved-0 is completed");
         Assert.All(
             [1, 2, 3],
             broker =>
                 Assert.Null(
-                    SettingOf(broker, "leader.replication.throttled.rate")
-                        ?? SettingOf(broker, "follower.replication.throttled.rate")));
+                    GetBrokerConfig(broker, "leader.replication.throttled.rate")
+                        ?? GetBrokerConfig(broker, "follower.replication.throttled.rate")));
         Assert.Equal(
             "",
-            SettingOfTopic("leader.replication.throttled.replicas")
-                + SettingOfTopic("follower.replication.throttled.replicas"));
+            GetTopicConfig("leader.replication.throttled.replicas")
+                + GetTopicConfig("follower.replication.throttled.replicas"));
         Assert.Matches(@"Replicas: 3,2\s", Run(libraries, Topics, "--describe", "--topic", Topic));
     }
 
     [SkippableFact]
-    public void A_replica_moves_to_another_log_directory_no_faster_than_its_limit_which_is_taken_back_afterwards()
+    public void A_move_between_log_directories_honors_the_throttle_and_verify_removes_the_throttle()
     {
         Skip.IfNot(TestProfile.IsNightly, "it runs Kafka's tools for a minute; PROFILE=nightly has it");
         var libraries = StartClusterAndFillTopic("1:2");
         var targetDirectory = DirectoriesOf(1).Single(path => !Directory.Exists(Path.Combine(path, $"{Topic}-0")));
         var plan = WriteReassignmentPlan(
             $$"""{"topic":"moved","partition":0,"replicas":[1,2],"log_dirs":["{{targetDirectory}}","any"]}""");
-        using var move = new Move(() => BytesIn(targetDirectory));
+        using var move = new Move(() => GetPartitionBytes(targetDirectory));
         Run(libraries, Reassign, "--reassignment-json-file", plan, "--execute", "--replica-alter-log-dirs-throttle", $"{BytesPerSecond}");
-        Assert.Equal($"{BytesPerSecond}", SettingOf(1, "replica.alter.log.dirs.io.max.bytes.per.second"));
+        Assert.Equal($"{BytesPerSecond}", GetBrokerConfig(1, "replica.alter.log.dirs.io.max.bytes.per.second"));
         move.AwaitEnd();
         AwaitVerified(libraries, plan, @"moved-0-1 completed successfully");
-        Assert.Null(SettingOf(1, "replica.alter.log.dirs.io.max.bytes.per.second"));
+        Assert.Null(GetBrokerConfig(1, "replica.alter.log.dirs.io.max.bytes.per.second"));
         Assert.True(Directory.Exists(Path.Combine(targetDirectory, $"{Topic}-0")));
     }
 
@@ -139,13 +139,13 @@ public sealed class ThrottledMoveTests : IDisposable
             () => Regex.IsMatch(Run(libraries, Reassign, "--reassignment-json-file", plan, "--verify"), pattern),
             expected: pattern);
 
-    private string? SettingOf(int broker, string name) =>
-        Setting(broker, BrokerType, broker.ToString(CultureInfo.InvariantCulture), name);
+    private string? GetBrokerConfig(int broker, string name) =>
+        DescribeConfig(broker, BrokerType, broker.ToString(CultureInfo.InvariantCulture), name);
 
-    private string? SettingOfTopic(string name) => Setting(1, TopicType, Topic, name);
+    private string? GetTopicConfig(string name) => DescribeConfig(1, TopicType, Topic, name);
 
     /// <returns>Null if the response has no value for the config.</returns>
-    private string? Setting(int brokerId, sbyte type, string resource, string name)
+    private string? DescribeConfig(int brokerId, sbyte type, string resource, string name)
     {
         using var client = new WireClient("127.0.0.1", _nodes[brokerId - 1].Port);
         var response = (DescribeConfigsResponse)client.Ask(ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest
@@ -160,7 +160,7 @@ public sealed class ThrottledMoveTests : IDisposable
         KafkaTools.Run(libraries, tool, Servers, arguments);
 
     /// <summary>Sums the segment sizes of the replica or its future copy. Null while neither folder exists.</summary>
-    private static long? BytesIn(params string[] directories)
+    private static long? GetPartitionBytes(params string[] directories)
     {
         string[] folders = [.. directories.SelectMany(path => Directory.GetDirectories(path, $"{Topic}-0*"))];
         try
@@ -173,7 +173,7 @@ public sealed class ThrottledMoveTests : IDisposable
         catch (IOException) when (!Array.TrueForAll(folders, Directory.Exists))
         {
             // The future copy's folder was just renamed to the replica's name. Try again.
-            return BytesIn(directories);
+            return GetPartitionBytes(directories);
         }
     }
 
@@ -211,7 +211,7 @@ public sealed class ThrottledMoveTests : IDisposable
                 moved = currentBytes;
                 var elapsed = clock.Elapsed - began;
                 Assert.True(
-                    moved <= (BytesPerSecond * Math.Max(1, elapsed.TotalSeconds)) + AtOnce,
+                    moved <= (BytesPerSecond * Math.Max(1, elapsed.TotalSeconds)) + AllowedBurstBytes,
                     $"{moved} bytes have moved within {elapsed}.");
             }
         }

@@ -73,12 +73,12 @@ internal static class Rules
 [Trait("Set", "Full")]
 public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedPeers>
 {
-    private const short Rule = 3;
+    private const short AclApiVersion = 3;
 
     [SkippableFact]
-    public void Rules_are_added_listed_and_deleted_alike() => peers.Compare("rules", _ => { },
+    public void ACLs_are_created_described_and_deleted_as_in_Kafka() => peers.Compare("rules", _ => { },
     [
-        (ApiKey.CreateAcls, Rule, _ => new CreateAclsRequest
+        (ApiKey.CreateAcls, AclApiVersion, _ => new CreateAclsRequest
         {
             Creations =
             [
@@ -91,24 +91,24 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
                 Rules.Topic("kept", Rules.Describe, denies: true, host: "10.0.0.1"),
             ],
         }),
-        (ApiKey.DescribeAcls, Rule,
+        (ApiKey.DescribeAcls, AclApiVersion,
             session => AwaitAclBeforeRequest(session, "kept", Rules.Describe, Rules.Filter("kept"))),
-        (ApiKey.DescribeAcls, Rule, _ => Rules.Filter("kept", pattern: 2, operation: Rules.All)),
-        (ApiKey.DescribeAcls, Rule, _ => Rules.Filter("ke", pattern: 4)),
-        (ApiKey.DescribeAcls, Rule, _ => Rules.Filter("kept", principal: "User:nobody")),
-        (ApiKey.DeleteAcls, Rule,
+        (ApiKey.DescribeAcls, AclApiVersion, _ => Rules.Filter("kept", pattern: 2, operation: Rules.All)),
+        (ApiKey.DescribeAcls, AclApiVersion, _ => Rules.Filter("ke", pattern: 4)),
+        (ApiKey.DescribeAcls, AclApiVersion, _ => Rules.Filter("kept", principal: "User:nobody")),
+        (ApiKey.DeleteAcls, AclApiVersion,
             _ => new DeleteAclsRequest
             {
                 Filters = [Rules.Deletion("kept", pattern: 4), Rules.Deletion("ke", pattern: 4)],
             }),
-        (ApiKey.DeleteAcls, Rule, _ => new DeleteAclsRequest { Filters = [Rules.Deletion("kept")] }),
+        (ApiKey.DeleteAcls, AclApiVersion, _ => new DeleteAclsRequest { Filters = [Rules.Deletion("kept")] }),
     ]);
 
     /// <summary>
     /// Calls each API with topics, groups and transactional ids that are denied, describe-only, or allowed by a prefix.
     /// </summary>
     [SkippableFact]
-    public void What_is_denied_gets_the_same_error_from_every_api()
+    public void Every_API_returns_the_same_authorization_errors_as_Kafka()
     {
         string[] topics = ["denied", "seen", "prefixed-a", "missing-denied"];
         peers.Compare(
@@ -118,10 +118,10 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
                 Scenarios.AwaitGroupCoordinators(session);
                 foreach (var topic in topics.Take(3))
                 {
-                    session.Topic(topic);
+                    session.EnsureTopic(topic);
                 }
 
-                session.Prepare<CreateAclsResponse>(ApiKey.CreateAcls, Rule, new CreateAclsRequest
+                session.Prepare<CreateAclsResponse>(ApiKey.CreateAcls, AclApiVersion, new CreateAclsRequest
                 {
                     Creations =
                     [
@@ -148,7 +148,7 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
     {
         var last = Rules.Filter(name, pattern: 3, operation: operation);
         Session.Await(
-            "rule", () => session.Prepare<DescribeAclsResponse>(ApiKey.DescribeAcls, Rule, last).Resources.Count > 0);
+            "rule", () => session.Prepare<DescribeAclsResponse>(ApiKey.DescribeAcls, AclApiVersion, last).Resources.Count > 0);
         return next;
     }
 

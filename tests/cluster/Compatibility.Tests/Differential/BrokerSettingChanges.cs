@@ -11,10 +11,10 @@ public sealed class BrokerSettingChanges
     private const sbyte Broker = 4;
 
     /// <summary>Not compared: Milena also allows changing advertised listeners, and the brokers' values differ.</summary>
-    private static readonly string[] OfListeners = ["listeners", "advertised.listeners"];
+    private static readonly string[] ListenerSettings = ["listeners", "advertised.listeners"];
 
     /// <summary>Each entry is one request. Spaces separate its settings.</summary>
-    private static readonly string[] AtLimits =
+    private static readonly string[] BoundaryCases =
     [
         "num.io.threads=16",
         "num.io.threads=17",
@@ -72,9 +72,9 @@ public sealed class BrokerSettingChanges
     public IEnumerable<(ApiKey Key, short Version, Func<Session, IRequestMessage> Request)> Steps()
     {
         Assert.True(_described!.Count(setting => !setting.ReadOnly) > 70);
-        var singleSettingChanges = _described!.Where(setting => !OfListeners.Contains(setting.Name))
-            .Select(setting => new[] { $"{setting.Name}={setting.Value ?? SampleOf(setting.ConfigType)}" });
-        foreach (var change in singleSettingChanges.Concat(AtLimits.Select(settings => settings.Split(' '))))
+        var singleSettingChanges = _described!.Where(setting => !ListenerSettings.Contains(setting.Name))
+            .Select(setting => new[] { $"{setting.Name}={setting.Value ?? GetSampleValue(setting.ConfigType)}" });
+        foreach (var change in singleSettingChanges.Concat(BoundaryCases.Select(settings => settings.Split(' '))))
         {
             // Once for broker 1, and once as the cluster-wide default.
             yield return (ApiKey.IncrementalAlterConfigs, 1, _ => Request("1", change));
@@ -83,7 +83,7 @@ public sealed class BrokerSettingChanges
     }
 
     /// <param name="type">3 is an int, 5 a long, 8 a class.</param>
-    private static string SampleOf(sbyte type) => type switch
+    private static string GetSampleValue(sbyte type) => type switch
     {
         3 or 5 => "3600000",
         8 => "java.lang.String",

@@ -30,7 +30,7 @@ public sealed class CompactionTests : IDiskErrorSink
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail($"{logDirectory}: {error}");
 
     [SkippableFact]
-    public void Both_keep_the_same_records_and_go_on_with_what_the_other_has_compacted()
+    public void Milena_keeps_the_same_records_as_Kafka_and_can_compact_a_Kafka_log_further()
     {
         Skip.IfNot(TestProfile.IsNightly, "it waits half a minute for cleaners; PROFILE=nightly has it");
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
@@ -105,7 +105,7 @@ public sealed class CompactionTests : IDiskErrorSink
     private static int Write(int port)
     {
         using var session = new Session("127.0.0.1", port);
-        session.Topic(Topic, 1, Settings);
+        session.EnsureTopic(Topic, 1, Settings);
         var random = new Random(5);
         var records = 0;
         for (var batch = 0; batch < 800; batch++)

@@ -33,14 +33,14 @@ public sealed class DifferentialTests(Peers peers) : IClassFixture<Peers>
 
     [SkippableTheory]
     [MemberData(nameof(Cases))]
-    public void Both_respond_alike(string name, short version)
+    public void Milena_responds_as_Kafka_does(string name, short version)
     {
         var scenario = Scenarios.All.Single(candidate => candidate.Name == name);
         peers.Compare(name, scenario.Key, version, scenario.Steps(version));
     }
 
     [SkippableFact]
-    public void Both_take_the_same_changes_of_broker_settings()
+    public void Milena_accepts_the_same_broker_setting_changes_as_Kafka()
     {
         var changes = new BrokerSettingChanges();
         peers.Compare("broker settings", changes.Prepare, changes.Steps());
@@ -48,7 +48,7 @@ public sealed class DifferentialTests(Peers peers) : IClassFixture<Peers>
 
     [SkippableTheory]
     [MemberData(nameof(Seeds))]
-    public void Both_serve_random_requests_alike(int seed)
+    public void Milena_responds_to_random_requests_as_Kafka_does(int seed)
     {
         var generated = new GeneratedRequests(seed);
         peers.Compare(

@@ -49,20 +49,20 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
         });
 
     [SkippableFact]
-    public void A_producer_pauses_until_its_request_is_paid_for() => AssertClose(0.01, broker =>
+    public void A_large_produce_request_gets_the_same_throttle_time_as_in_Kafka() => AssertClose(0.01, broker =>
     {
         const string Name = "large-producer";
-        broker.Admin.Topic(Name);
+        broker.Admin.EnsureTopic(Name);
         broker.SetQuota(Name, "producer_byte_rate", 100);
         var request = ObservedBroker.CreateProduce(Name, 0, Batches.Plain(valueBytes: 900_000));
         return broker.SendAs<ProduceResponse>(Name, ApiKey.Produce, 12, request).ThrottleTimeMs;
     });
 
     [SkippableFact]
-    public void A_producer_of_small_records_is_throttled_after_as_many_requests() => AssertClose(0.2, broker =>
+    public void A_producer_of_small_records_is_throttled_after_as_many_requests_as_in_Kafka() => AssertClose(0.2, broker =>
     {
         const string Name = "small-producer";
-        broker.Admin.Topic(Name);
+        broker.Admin.EnsureTopic(Name);
         broker.SetQuota(Name, "producer_byte_rate", 10);
         using var client = broker.Connect(Name);
         var request = ObservedBroker.CreateProduce(Name, 0, Batches.Plain());
@@ -70,7 +70,7 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
     });
 
     [SkippableFact]
-    public void A_pause_for_request_time_lasts_one_window_at_most() => AssertClose(0, broker =>
+    public void The_throttle_time_of_the_request_quota_is_capped_at_one_window() => AssertClose(0, broker =>
     {
         broker.SetQuota("busy", "request_percentage", 1e-9);
         return broker.SendAs<MetadataResponse>("busy", ApiKey.Metadata, 12, new MetadataRequest()).ThrottleTimeMs;
@@ -104,7 +104,7 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
         });
 
     [SkippableFact]
-    public void An_address_opens_as_many_connections() => AssertClose(0.3, broker =>
+    public void The_connection_rate_quota_admits_as_many_connections_as_in_Kafka() => AssertClose(0.3, broker =>
     {
         Skip.IfNot(TestProfile.IsNightly, "it opens thousands of connections; PROFILE=nightly has it");
         broker.SetQuota("127.0.0.1", "connection_creation_rate", 1, entityType: "ip");
@@ -156,7 +156,7 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
     });
 
     [SkippableFact]
-    public void A_share_fetch_holds_no_more_than_a_burst()
+    public void A_share_fetch_returns_no_more_than_the_quota_burst()
     {
         var (kafka, milena) = Observe(broker =>
         {
@@ -201,7 +201,7 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
             MaxBytes = 50 << 20,
             MaxRecords = 10,
             BatchSize = 10,
-            Topics = [new() { TopicId = broker.Admin.Topic(name), Partitions = [new() { PartitionIndex = 0 }] }],
+            Topics = [new() { TopicId = broker.Admin.EnsureTopic(name), Partitions = [new() { PartitionIndex = 0 }] }],
         };
         Session.Await(
             "the first records",

@@ -22,9 +22,9 @@ public sealed class GeneratedRequests(int seed)
     /// <summary>Creates the topics and groups on the session's broker.</summary>
     public void Prepare(Session session)
     {
-        session.Topic(_topics[0], 2, ("max.message.bytes", "4000"));
-        session.Topic(_topics[1], 2, ("message.timestamp.type", "LogAppendTime"));
-        session.Topic(_topics[2], 2, ("cleanup.policy", "compact"));
+        session.EnsureTopic(_topics[0], 2, ("max.message.bytes", "4000"));
+        session.EnsureTopic(_topics[1], 2, ("message.timestamp.type", "LogAppendTime"));
+        session.EnsureTopic(_topics[2], 2, ("cleanup.policy", "compact"));
         Scenarios.AwaitGroupCoordinators(session);
         // Create the groups up front, because a rejected commit creates a group in Kafka's memory but not in Milena.
         Array.ForEach(_groups, group => Scenarios.CommitOffset(session, group, _topics[0]));
@@ -65,8 +65,8 @@ public sealed class GeneratedRequests(int seed)
     private int PickEpoch() => PickOne(-1, -1, 0, 0, 1, 7);
 
     /// <summary>Returns the topic's id on the session's broker, or an unused id for the nonexistent topic.</summary>
-    private static Guid IdOf(Session session, string topic) =>
-        topic == "no-such-topic" ? new Guid(1, 2, 3, [4, 5, 6, 7, 8, 9, 10, 11]) : session.Topic(topic);
+    private static Guid GetTopicId(Session session, string topic) =>
+        topic == "no-such-topic" ? new Guid(1, 2, 3, [4, 5, 6, 7, 8, 9, 10, 11]) : session.EnsureTopic(topic);
 
     private Func<Session, IRequestMessage> Produce(short version)
     {
@@ -84,7 +84,7 @@ public sealed class GeneratedRequests(int seed)
                 new()
                 {
                     Name = nameInRequest,
-                    TopicId = version >= 13 ? IdOf(session, topic) : Guid.Empty,
+                    TopicId = version >= 13 ? GetTopicId(session, topic) : Guid.Empty,
                     // Brokers write offsets and timestamps into a batch, so each broker gets its own copy.
                     PartitionData = [new() { Index = partition, Records = new Records(records.ToArray()) }],
                 },
@@ -158,7 +158,7 @@ public sealed class GeneratedRequests(int seed)
                 new()
                 {
                     Topic = nameInRequest,
-                    TopicId = version >= 13 ? IdOf(session, topic) : Guid.Empty,
+                    TopicId = version >= 13 ? GetTopicId(session, topic) : Guid.Empty,
                     Partitions =
                     [
                         new()
@@ -268,7 +268,7 @@ public sealed class GeneratedRequests(int seed)
                 new()
                 {
                     Name = nameInRequest,
-                    TopicId = version >= 10 ? IdOf(session, topic) : Guid.Empty,
+                    TopicId = version >= 10 ? GetTopicId(session, topic) : Guid.Empty,
                     Partitions =
                     [
                         new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata },
@@ -299,7 +299,7 @@ public sealed class GeneratedRequests(int seed)
             if (!fetchesAllTopics)
             {
                 var name = version >= 10 ? "" : topic;
-                var topicId = version >= 10 ? IdOf(session, topic) : Guid.Empty;
+                var topicId = version >= 10 ? GetTopicId(session, topic) : Guid.Empty;
                 request.Groups[0].Topics = [new() { Name = name, TopicId = topicId, PartitionIndexes = [partition] }];
             }
 

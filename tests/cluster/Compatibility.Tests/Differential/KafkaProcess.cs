@@ -60,7 +60,7 @@ public sealed class KafkaProcess : IDisposable
             ]);
         RunTool("kafka.tools.StorageTool", "format", quorumOption, "-t", ClusterId, "-c", Properties);
         _process = Start();
-        Wait.Until(Responds);
+        Wait.Until(IsReady);
     }
 
     public static string? Libraries =>
@@ -83,7 +83,7 @@ public sealed class KafkaProcess : IDisposable
     {
         _process.Dispose();
         _process = Start();
-        Wait.Until(Responds);
+        Wait.Until(IsReady);
     }
 
     /// <summary>Sends SIGTERM and waits for the process to exit.</summary>
@@ -105,7 +105,7 @@ public sealed class KafkaProcess : IDisposable
     private RunningProgram Start() =>
         new(["java", .. QuickJava.ClientOptions, "-Xmx512M", "-cp", $"{Libraries}/*", "kafka.Kafka", Properties]);
 
-    private bool Responds()
+    private bool IsReady()
     {
         try
         {

@@ -19,7 +19,7 @@ public sealed class LogDirectoryTests
         [("segment.bytes", "1048576"), ("index.interval.bytes", "1000"), ("retention.ms", "-1")];
 
     [SkippableFact]
-    public void What_either_writes_the_other_opens_and_finds_the_same_records_in()
+    public void Kafka_and_Milena_read_the_same_records_from_each_others_log_files()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts Kafka twice; PROFILE=nightly has it");
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
@@ -45,7 +45,7 @@ public sealed class LogDirectoryTests
     private static void Write(int port)
     {
         using var session = new Session("127.0.0.1", port);
-        session.Topic(Topic, 1, Settings);
+        session.EnsureTopic(Topic, 1, Settings);
         var random = new Random(5);
         var sequence = 0;
         for (var batch = 0; batch < 400; batch++)

@@ -27,9 +27,9 @@ public sealed class NodeWithoutBrokerTests : IDisposable
 
         broker.Kill();
         await Wait.UntilAsync(
-            () => StatusAsync($"{health}/health/ready"), status => status == HttpStatusCode.ServiceUnavailable);
+            () => GetStatusAsync($"{health}/health/ready"), status => status == HttpStatusCode.ServiceUnavailable);
         broker.Start("--roles", "broker");
-        await Wait.UntilAsync(() => StatusAsync($"{health}/health/ready"), status => status == HttpStatusCode.OK);
+        await Wait.UntilAsync(() => GetStatusAsync($"{health}/health/ready"), status => status == HttpStatusCode.OK);
     }
 
     [SkippableFact]
@@ -92,14 +92,14 @@ public sealed class NodeWithoutBrokerTests : IDisposable
         foreach (var server in new[] { first, second })
         {
             await Wait.UntilAsync(
-                () => TotalsAsync(server), totals => totals == string.Join(' ', Enumerable.Repeat(10, Keys)));
+                () => QueryTotalsAsync(server), totals => totals == string.Join(' ', Enumerable.Repeat(10, Keys)));
         }
 
         await Wait.UntilAsync(() => File.Exists(file) && File.ReadAllLines(file).Length >= 2 * Keys);
         await Wait.UntilAsync(
             () => _http.GetStringAsync(console),
             page => page.Contains("of 1 in the cluster", StringComparison.Ordinal));
-        Assert.Equal(HttpStatusCode.NotFound, await StatusAsync($"http://{health}/drain"));
+        Assert.Equal(HttpStatusCode.NotFound, await GetStatusAsync($"http://{health}/drain"));
         Assert.Contains("process_", await _http.GetStringAsync($"http://{health}/metrics"), StringComparison.Ordinal);
 
         // Stop all nodes except the REST proxy, whose health port the caller may still use.
@@ -108,7 +108,7 @@ public sealed class NodeWithoutBrokerTests : IDisposable
     }
 
     /// <returns>The totals, or the error message if the query fails, as it can during a rebalance.</returns>
-    private static async Task<string> TotalsAsync(SqlClient server)
+    private static async Task<string> QueryTotalsAsync(SqlClient server)
     {
         try
         {
@@ -131,7 +131,7 @@ public sealed class NodeWithoutBrokerTests : IDisposable
         return $"http://{address}";
     }
 
-    private async Task<HttpStatusCode> StatusAsync(string url)
+    private async Task<HttpStatusCode> GetStatusAsync(string url)
     {
         using var response = await _http.GetAsync(url);
         return response.StatusCode;

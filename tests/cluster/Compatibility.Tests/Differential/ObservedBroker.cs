@@ -39,7 +39,7 @@ public sealed class ObservedBroker(int port, int processId) : IDisposable
     /// <summary>Appends copies of a batch to the partitions in turn.</summary>
     public void Append(string topic, int partitions, byte[] batch, int count)
     {
-        Admin.Topic(topic, partitions);
+        Admin.EnsureTopic(topic, partitions);
         for (var index = 0; index < count; index++)
         {
             var response = Admin.Prepare<ProduceResponse>(
@@ -95,7 +95,7 @@ public sealed class ObservedBroker(int port, int processId) : IDisposable
     /// </summary>
     private void AwaitMetadata()
     {
-        Admin.Topic($"barrier-{Guid.NewGuid():N}");
-        Admin.Topic($"barrier-{Guid.NewGuid():N}");
+        Admin.EnsureTopic($"barrier-{Guid.NewGuid():N}");
+        Admin.EnsureTopic($"barrier-{Guid.NewGuid():N}");
     }
 }

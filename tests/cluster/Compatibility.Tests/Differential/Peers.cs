@@ -181,7 +181,7 @@ public sealed class Session(string host, int port) : IDisposable
         where TResponse : class, IResponseMessage => (TResponse)_client.Ask(key, version, request)!;
 
     /// <summary>Creates the topic if needed, waits for its leaders and returns its id. The id is cached.</summary>
-    public Guid Topic(string name, int partitions = 1, params (string Key, string Value)[] configs)
+    public Guid EnsureTopic(string name, int partitions = 1, params (string Key, string Value)[] configs)
     {
         if (_topicIds.TryGetValue(name, out var known))
         {

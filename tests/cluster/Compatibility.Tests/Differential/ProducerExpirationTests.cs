@@ -11,7 +11,7 @@ public sealed class ProducerExpirationTests
 {
     [SkippableTheory]
     [InlineData(293)]
-    public void Both_fence_producers_alike_while_retention_is_checked(int seed)
+    public void Milena_fences_producers_as_Kafka_does_despite_frequent_retention_checks(int seed)
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts both brokers for one seed; PROFILE=nightly has it");
         using var peers = new CheckingPeers();

@@ -13,7 +13,7 @@ namespace Milena.Compatibility.Tests.Differential;
 public static class Rendering
 {
     /// <summary>Ids, times and addresses, which differ from run to run, and human-readable messages.</summary>
-    private static readonly HashSet<string> FreeFields =
+    private static readonly HashSet<string> MaskedFields =
     [
         "TopicId", "ClusterId", "Port", "ErrorMessage", "LogAppendTimeMs", "ProducerId", "MemberId", "Leader",
         "ThrottleTimeMs",
@@ -22,7 +22,7 @@ public static class Rendering
     ];
 
     /// <summary>Quorum progress fields, which are masked unless they are unset (-1 or an empty id).</summary>
-    private static readonly HashSet<string> FreeWhenKnown =
+    private static readonly HashSet<string> MaskedWhenSet =
         [
             .. new[]
             {
@@ -52,7 +52,7 @@ public static class Rendering
             if (property.GetIndexParameters().Length == 0)
             {
                 var value = property.GetValue(message);
-                var isMasked = FreeWhenKnown.Contains($"{message.GetType().DeclaringType?.Name}.{property.Name}")
+                var isMasked = MaskedWhenSet.Contains($"{message.GetType().DeclaringType?.Name}.{property.Name}")
                     && value is not -1L
                     && !Guid.Empty.Equals(value);
                 if (property.Name == "ErrorMessage")
@@ -85,7 +85,7 @@ public static class Rendering
     {
         switch (value)
         {
-            case not (null or "") when FreeFields.Contains(name):
+            case not (null or "") when MaskedFields.Contains(name):
                 lines.Add($"{path} = *");
                 break;
             case null:

@@ -26,7 +26,7 @@ public sealed class ReplicationThrottleTests(ITestOutputHelper output) : IDispos
     [InlineData("leader.replication.throttled.rate", 1)]
     [InlineData("follower.replication.throttled.rate", 2)]
     [InlineData(DirectoryThrottle, 1)]
-    public async Task A_throttle_lets_as_many_bytes_pass(string setting, int brokerId)
+    public async Task Milena_copies_about_as_many_bytes_as_Kafka_under_a_throttle(string setting, int brokerId)
     {
         Skip.IfNot(TestProfile.IsNightly, "it watches four brokers for a minute; PROFILE=nightly has it");
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");

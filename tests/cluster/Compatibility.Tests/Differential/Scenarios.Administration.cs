@@ -5,13 +5,13 @@ namespace Milena.Compatibility.Tests.Differential;
 
 public static partial class Scenarios
 {
-    private static readonly int[] NoTime = [0, -1];
+    private static readonly int[] NonPositiveTimeoutsMs = [0, -1];
 
     private static IEnumerable<Func<Session, IRequestMessage>> ElectLeaders(short version)
     {
         yield return session =>
         {
-            session.Topic($"elected-{version}");
+            session.EnsureTopic($"elected-{version}");
             return new ElectLeadersRequest
             {
                 TopicPartitions = [new() { Topic = $"elected-{version}", Partitions = [0, 4] }],
@@ -27,7 +27,7 @@ public static partial class Scenarios
         {
             yield return session =>
             {
-                session.Topic($"reassigned-{version}");
+                session.EnsureTopic($"reassigned-{version}");
                 return new AlterPartitionReassignmentsRequest
                 {
                     Topics = [new() { Name = $"reassigned-{version}", Partitions = [new() { Replicas = replicas }] }],
@@ -37,7 +37,7 @@ public static partial class Scenarios
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> DeleteRecordsAtOnce(short version) =>
-        NoTime.Select(timeoutMs => (Func<Session, IRequestMessage>)(session =>
+        NonPositiveTimeoutsMs.Select(timeoutMs => (Func<Session, IRequestMessage>)(session =>
         {
             var topic = $"cut-at-once-{version}-{timeoutMs}";
             FillTopic(session, topic);
@@ -49,11 +49,11 @@ public static partial class Scenarios
         }));
 
     private static IEnumerable<Func<Session, IRequestMessage>> ProduceAtOnce(short version) =>
-        NoTime.Select(timeoutMs => (Func<Session, IRequestMessage>)(session =>
+        NonPositiveTimeoutsMs.Select(timeoutMs => (Func<Session, IRequestMessage>)(session =>
         {
             const short topicIdVersion = 13;
             var topic = $"written-at-once-{version}-{timeoutMs}";
-            var id = session.Topic(topic);
+            var id = session.EnsureTopic(topic);
             using var builder = new RecordBatchBuilder();
             builder.Add(Now, null, "value"u8.ToArray());
             var nameInRequest = version < topicIdVersion ? topic : "";

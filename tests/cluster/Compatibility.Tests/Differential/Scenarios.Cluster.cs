@@ -13,7 +13,7 @@ public static partial class Scenarios
     private const sbyte SafeDowngrade = 2;
     private const sbyte UnsafeDowngrade = 3;
 
-    private static readonly Guid Unknown = new("11111111-2222-3333-4444-555555555555");
+    private static readonly Guid UnknownDirectoryId = new("11111111-2222-3333-4444-555555555555");
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeQuorum(short version)
     {
@@ -56,16 +56,16 @@ public static partial class Scenarios
                     })],
             };
         (string, string, ushort) controllerListener = ("CONTROLLER", "127.0.0.1", 1);
-        yield return _ => Add(1, Unknown, controllerListener);
+        yield return _ => Add(1, UnknownDirectoryId, controllerListener);
         yield return _ => Add(1, Guid.Empty, controllerListener);
-        yield return _ => Add(-1, Unknown, controllerListener);
-        yield return _ => Add(7, Unknown);
-        yield return _ => Add(7, Unknown, ("OTHER", "127.0.0.1", 1));
-        yield return _ => Add(7, Unknown, controllerListener);
-        yield return _ => Add(7, Unknown, controllerListener, ("OTHER", "127.0.0.1", 2));
+        yield return _ => Add(-1, UnknownDirectoryId, controllerListener);
+        yield return _ => Add(7, UnknownDirectoryId);
+        yield return _ => Add(7, UnknownDirectoryId, ("OTHER", "127.0.0.1", 1));
+        yield return _ => Add(7, UnknownDirectoryId, controllerListener);
+        yield return _ => Add(7, UnknownDirectoryId, controllerListener, ("OTHER", "127.0.0.1", 2));
         yield return _ =>
         {
-            var wrongClusterRequest = Add(-1, Unknown, controllerListener);
+            var wrongClusterRequest = Add(-1, UnknownDirectoryId, controllerListener);
             wrongClusterRequest.ClusterId = "another";
             return wrongClusterRequest;
         };
@@ -73,11 +73,11 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> RemoveRaftVoter(short version)
     {
-        yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = Unknown };
-        yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 7, VoterDirectoryId = Unknown };
+        yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = UnknownDirectoryId };
+        yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 7, VoterDirectoryId = UnknownDirectoryId };
         yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = Guid.Empty };
-        yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = -1, VoterDirectoryId = Unknown };
-        yield return _ => new RemoveRaftVoterRequest { ClusterId = "another", VoterId = 1, VoterDirectoryId = Unknown };
+        yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = -1, VoterDirectoryId = UnknownDirectoryId };
+        yield return _ => new RemoveRaftVoterRequest { ClusterId = "another", VoterId = 1, VoterDirectoryId = UnknownDirectoryId };
         yield return session => new RemoveRaftVoterRequest
         {
             ClusterId = null,

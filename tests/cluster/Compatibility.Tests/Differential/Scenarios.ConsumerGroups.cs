@@ -13,7 +13,7 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            session.Topic(topic, 3);
+            session.EnsureTopic(topic, 3);
             foreach (var groupId in (string[])[group, $"static-{version}", $"regex-{version}"])
             {
                 AwaitTopicAtCoordinator(session, groupId, topic);
@@ -22,14 +22,14 @@ public static partial class Scenarios
             return CreateJoinHeartbeat(group, "one", topic);
         };
         yield return session =>
-            CreateHeartbeat(group, "one", GetLastMemberEpoch(session), [0, 1, 2], session.Topic(topic));
+            CreateHeartbeat(group, "one", GetLastMemberEpoch(session), [0, 1, 2], session.EnsureTopic(topic));
 
         // A second member joins, and the first member gives up a partition.
         yield return _ => CreateJoinHeartbeat(group, "two", topic);
         yield return _ => CreateHeartbeat(group, "one", 2);
-        yield return session => CreateHeartbeat(group, "one", 2, [0, 1], session.Topic(topic));
+        yield return session => CreateHeartbeat(group, "one", 2, [0, 1], session.EnsureTopic(topic));
         yield return _ => CreateHeartbeat(group, "two", 3);
-        yield return session => CreateHeartbeat(group, "one", 3, [0, 1], session.Topic(topic));
+        yield return session => CreateHeartbeat(group, "one", 3, [0, 1], session.EnsureTopic(topic));
 
         // The second member leaves (epoch -1). Then come wrong epochs, unknown ids and other edge cases.
         yield return _ => CreateHeartbeat(group, "two", -1);
@@ -73,7 +73,7 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            session.Topic(topic, 2);
+            session.EnsureTopic(topic, 2);
             AwaitTopicAtCoordinator(session, group, topic);
             session.Prepare<ConsumerGroupHeartbeatResponse>(
                 ApiKey.ConsumerGroupHeartbeat, 1, CreateJoinHeartbeat(group, "one", topic));

@@ -113,7 +113,7 @@ public static partial class Scenarios
             return (unknownTopic ?? topic, Guid.Empty);
         }
 
-        var id = unknownTopic is null ? session.Topic(topic) : Guid.NewGuid();
+        var id = unknownTopic is null ? session.EnsureTopic(topic) : Guid.NewGuid();
         return ("", id);
     }
 
@@ -159,7 +159,7 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            session.Topic(topic);
+            session.EnsureTopic(topic);
             return Commit(session, $"commit-{version}", 5);
         };
         yield return session => Commit(session, $"commit-{version}", 6, metadata: null);
@@ -288,7 +288,7 @@ public static partial class Scenarios
 
     internal static void CommitOffset(Session session, string group, string topic)
     {
-        session.Topic(topic, 2);
+        session.EnsureTopic(topic, 2);
         var committed = session.Prepare<OffsetCommitResponse>(ApiKey.OffsetCommit, 8, new OffsetCommitRequest
         {
             GroupId = group,

@@ -31,11 +31,11 @@ public static partial class Scenarios
         }
 
         Func<Session, IRequestMessage> ProduceBatch(Func<byte[]> make) =>
-            session => ProduceTo(topic, session.Topic(topic), 0, make());
-        yield return ProduceBatch(() => Wrong.Batch());
+            session => ProduceTo(topic, session.EnsureTopic(topic), 0, make());
+        yield return ProduceBatch(() => Wrong.ValidBatch());
         foreach (var codec in Enum.GetValues<CompressionCodec>())
         {
-            yield return ProduceBatch(() => Wrong.Batch(codec));
+            yield return ProduceBatch(() => Wrong.ValidBatch(codec));
         }
 
         foreach (var (_, make) in Wrong.All)
@@ -43,24 +43,24 @@ public static partial class Scenarios
             yield return ProduceBatch(make);
         }
 
-        yield return session => ProduceTo(topic, session.Topic(topic), 5, Wrong.Batch());
-        yield return session => ProduceTo(topic, session.Topic(topic), -1, Wrong.Batch());
-        yield return _ => ProduceTo("no-such-topic", Guid.NewGuid(), 0, Wrong.Batch());
-        yield return session => ProduceTo(topic, session.Topic(topic), 0, Wrong.Batch(), acks: 2);
-        yield return session => ProduceTo(topic, session.Topic(topic), 0, []);
+        yield return session => ProduceTo(topic, session.EnsureTopic(topic), 5, Wrong.ValidBatch());
+        yield return session => ProduceTo(topic, session.EnsureTopic(topic), -1, Wrong.ValidBatch());
+        yield return _ => ProduceTo("no-such-topic", Guid.NewGuid(), 0, Wrong.ValidBatch());
+        yield return session => ProduceTo(topic, session.EnsureTopic(topic), 0, Wrong.ValidBatch(), acks: 2);
+        yield return session => ProduceTo(topic, session.EnsureTopic(topic), 0, []);
         yield return session => ProduceTo(
             $"compacted-{version}",
-            session.Topic($"compacted-{version}", 1, ("cleanup.policy", "compact")),
+            session.EnsureTopic($"compacted-{version}", 1, ("cleanup.policy", "compact")),
             0,
-            Wrong.Batch());
+            Wrong.ValidBatch());
         yield return session => ProduceTo(
-            $"small-{version}", session.Topic($"small-{version}", 1, ("max.message.bytes", "100")), 0, Wrong.Batch());
+            $"small-{version}", session.EnsureTopic($"small-{version}", 1, ("max.message.bytes", "100")), 0, Wrong.ValidBatch());
         yield return session =>
-            ProduceTo($"stamped-{version}", session.Topic(
-                $"stamped-{version}", 1, ("message.timestamp.type", "LogAppendTime")), 0, Wrong.Batch());
+            ProduceTo($"stamped-{version}", session.EnsureTopic(
+                $"stamped-{version}", 1, ("message.timestamp.type", "LogAppendTime")), 0, Wrong.ValidBatch());
         yield return session =>
-            ProduceTo($"young-{version}", session.Topic(
-                $"young-{version}", 1, ("message.timestamp.before.max.ms", "1000")), 0, Wrong.Batch());
+            ProduceTo($"young-{version}", session.EnsureTopic(
+                $"young-{version}", 1, ("message.timestamp.before.max.ms", "1000")), 0, Wrong.ValidBatch());
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> Fetch(short version)
@@ -82,7 +82,7 @@ public static partial class Scenarios
             if (version >= 13)
             {
                 topicName = "";
-                topicId = id ?? session.Topic(topic);
+                topicId = id ?? session.EnsureTopic(topic);
             }
 
             var fetchPartition = new FetchRequest.FetchPartition
@@ -221,7 +221,7 @@ public static partial class Scenarios
         {
             yield return session =>
             {
-                session.Topic($"cut-{name}-{version}", 1, ("cleanup.policy", policy));
+                session.EnsureTopic($"cut-{name}-{version}", 1, ("cleanup.policy", policy));
                 return DeleteBelow(0, name: $"cut-{name}-{version}");
             };
         }

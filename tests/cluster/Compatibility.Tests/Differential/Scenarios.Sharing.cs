@@ -104,8 +104,8 @@ public static partial class Scenarios
         };
         yield return session =>
         {
-            topic = session.Topic($"states-{version}");
-            FindShareCoordinator(session, $"states-{version}", topic);
+            topic = session.EnsureTopic($"states-{version}");
+            AwaitShareCoordinator(session, $"states-{version}", topic);
             return CreateRequest(0, 0, 0);
         };
     }
@@ -150,7 +150,7 @@ public static partial class Scenarios
     }
 
     /// <summary>Waits until the coordinator of the topic's share partition 0 serves requests.</summary>
-    private static void FindShareCoordinator(Session session, string group, Guid topic)
+    private static void AwaitShareCoordinator(Session session, string group, Guid topic)
     {
         var key = $"{group}:{Uuid.ToText(topic)}:0";
         Session.Await("a share coordinator", () =>

@@ -23,7 +23,7 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            session.Topic(group);
+            session.EnsureTopic(group);
             AwaitTopicAtCoordinator(session, group, group);
             return CreateStreamsJoin(group, "one", CreateSubtopology());
         };
@@ -61,8 +61,8 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            session.Topic($"{group}-log", 2);
-            session.Topic(group, 2);
+            session.EnsureTopic($"{group}-log", 2);
+            session.EnsureTopic(group, 2);
             AwaitTopicAtCoordinator(session, group, group);
             var subtopology = new Subtopology
             {

@@ -9,11 +9,11 @@ public static partial class Scenarios
     {
         yield return session =>
         {
-            session.Topic($"metadata-{version}", 3);
+            session.EnsureTopic($"metadata-{version}", 3);
             return Describe($"metadata-{version}");
         };
         yield return _ => Describe("no-such-topic");
-        foreach (var name in WrongNames)
+        foreach (var name in InvalidTopicNames)
         {
             yield return _ => Describe(name);
         }
@@ -99,7 +99,7 @@ public static partial class Scenarios
         yield return _ => Create($"create-config-x-{version}", configs: [("retention.ms", null)]);
         yield return _ => Create($"create-config-x-{version}", configs: [("cleanup.policy", "shred")]);
         yield return _ => Create("__consumer_offsets-like");
-        foreach (var name in WrongNames)
+        foreach (var name in InvalidTopicNames)
         {
             yield return _ => Create(name);
         }
@@ -174,7 +174,7 @@ public static partial class Scenarios
             };
         yield return session =>
         {
-            session.Topic(topic, 2);
+            session.EnsureTopic(topic, 2);
             return GrowTo(3);
         };
         yield return _ => GrowTo(3);
@@ -198,12 +198,12 @@ public static partial class Scenarios
             : new() { TimeoutMs = 60_000, TopicNames = [.. names] };
         yield return session =>
         {
-            session.Topic($"delete-{version}");
+            session.EnsureTopic($"delete-{version}");
             return DeleteByName($"delete-{version}", "no-such-topic");
         };
         yield return session =>
         {
-            session.Topic($"delete-again-{version}");
+            session.EnsureTopic($"delete-again-{version}");
             return DeleteByName($"delete-again-{version}", $"delete-again-{version}");
         };
         if (version >= 6)
@@ -212,7 +212,7 @@ public static partial class Scenarios
                 new DeleteTopicsRequest
                 {
                     TimeoutMs = 60_000,
-                    Topics = [new() { TopicId = session.Topic($"delete-id-{version}") }],
+                    Topics = [new() { TopicId = session.EnsureTopic($"delete-id-{version}") }],
                 };
             yield return _ =>
                 new DeleteTopicsRequest { TimeoutMs = 60_000, Topics = [new() { TopicId = Guid.NewGuid() }] };
@@ -223,7 +223,7 @@ public static partial class Scenarios
     {
         yield return session =>
         {
-            session.Topic("paged", 5);
+            session.EnsureTopic("paged", 5);
             return new DescribeTopicPartitionsRequest
             {
                 Topics = [new() { Name = "paged" }],
@@ -267,7 +267,7 @@ public static partial class Scenarios
         };
         yield return session =>
         {
-            session.Topic(
+            session.EnsureTopic(
                 topic,
                 1,
                 ("retention.ms", " 777 "),
@@ -308,7 +308,7 @@ public static partial class Scenarios
             };
         yield return session =>
         {
-            session.Topic(topic);
+            session.EnsureTopic(topic);
             return Alter(topic, 0, "retention.ms", "1000");
         };
         yield return _ => Alter(topic, 0, "retention.ms", "never");
@@ -338,7 +338,7 @@ public static partial class Scenarios
         };
         yield return session =>
         {
-            session.Topic(topic, 1, ("retention.ms", "5"));
+            session.EnsureTopic(topic, 1, ("retention.ms", "5"));
             return Alter(topic, "segment.ms", "100000");
         };
         yield return _ => Alter(topic, "segment.ms", "-3");

@@ -82,7 +82,7 @@ public static partial class Scenarios
 
         yield return session =>
         {
-            session.Topic(topic);
+            session.EnsureTopic(topic);
             var producer = InitTransactionalProducer(session, $"add-{version}");
             return Add($"add-{version}", producer.ProducerId, producer.ProducerEpoch, topics: topic);
         };
@@ -176,7 +176,7 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            session.Topic($"positions-{version}");
+            session.EnsureTopic($"positions-{version}");
             var producer = InitTransactionalProducer(session, $"positions-{version}");
             session.Prepare<AddOffsetsToTxnResponse>(ApiKey.AddOffsetsToTxn, 3, new AddOffsetsToTxnRequest
             {
@@ -209,7 +209,7 @@ public static partial class Scenarios
     {
         yield return session =>
         {
-            session.Topic("without-producers");
+            session.EnsureTopic("without-producers");
             return new DescribeProducersRequest
             {
                 Topics =
@@ -243,7 +243,7 @@ public static partial class Scenarios
     /// <summary>As <see cref="InitTransactionalProducer"/>, with a partition in its transaction.</summary>
     private static InitProducerIdResponse BeginTransaction(Session session, string id)
     {
-        session.Topic(id);
+        session.EnsureTopic(id);
         var producer = InitTransactionalProducer(session, id);
         session.Prepare<AddPartitionsToTxnResponse>(ApiKey.AddPartitionsToTxn, 3, new AddPartitionsToTxnRequest
         {

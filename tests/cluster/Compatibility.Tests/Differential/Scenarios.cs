@@ -87,7 +87,7 @@ public static partial class Scenarios
     ];
 
     /// <summary>Empty, reserved, with illegal characters, or too long.</summary>
-    private static readonly string[] WrongNames = ["", ".", "..", "a/b", "späße", new('x', 250)];
+    private static readonly string[] InvalidTopicNames = ["", ".", "..", "a/b", "späße", new('x', 250)];
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeCluster(short version)
     {
@@ -143,7 +143,7 @@ public static partial class Scenarios
     /// <summary>Creates the topic and writes two batches of three records, with timestamps 1 ms apart.</summary>
     private static void FillTopic(Session session, string topic)
     {
-        var id = session.Topic(topic);
+        var id = session.EnsureTopic(topic);
         for (var first = 0; first < 6; first += 3)
         {
             using var builder = new RecordBatchBuilder();

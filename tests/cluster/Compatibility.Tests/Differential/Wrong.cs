@@ -44,18 +44,18 @@ public static class Wrong
         ("record length", () => CreateEditedBatch(batch => batch[RecordBatchHeader.Size] = 0x7e)),
         ("record length negative", () => CreateEditedBatch(batch => batch[RecordBatchHeader.Size] = 0x01)),
         ("key length beyond the record", () => CreateEditedBatch(batch => batch[RecordBatchHeader.Size + 4] = 0x7e)),
-        ("far future", () => Batch(CompressionCodec.None, 4_000_000_000_000)),
+        ("far future", () => ValidBatch(CompressionCodec.None, 4_000_000_000_000)),
         ("max timestamp",
             () => CreateEditedBatch(
                 batch => BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(RecordBatchHeader.MaxTimestampAt), 5))),
-        ("two batches", () => [.. Batch(), .. Batch()]),
-        ("a batch and half of another", () => [.. Batch(), .. Batch().AsSpan(0, 40)]),
-        ("half a batch", () => Batch()[..40]),
-        ("a header alone", () => Batch()[..RecordBatchHeader.Size]),
-        ("eleven bytes", () => Batch()[..11]),
+        ("two batches", () => [.. ValidBatch(), .. ValidBatch()]),
+        ("a batch and half of another", () => [.. ValidBatch(), .. ValidBatch().AsSpan(0, 40)]),
+        ("half a batch", () => ValidBatch()[..40]),
+        ("a header alone", () => ValidBatch()[..RecordBatchHeader.Size]),
+        ("eleven bytes", () => ValidBatch()[..11]),
     ];
 
-    public static byte[] Batch(CompressionCodec codec = CompressionCodec.None, long timestamp = Now)
+    public static byte[] ValidBatch(CompressionCodec codec = CompressionCodec.None, long timestamp = Now)
     {
         using var builder = new RecordBatchBuilder { Codec = codec };
         for (var i = 0; i < 3; i++)
@@ -68,7 +68,7 @@ public static class Wrong
 
     private static byte[] CreateEditedBatch(Action<byte[]> change, bool fixCrc = true)
     {
-        var batch = Batch();
+        var batch = ValidBatch();
         change(batch);
         if (fixCrc)
         {

@@ -6,7 +6,7 @@ namespace Milena.Faults.Tests.Bench;
 public sealed class BenchOptionsTests
 {
     [Fact]
-    public void Options_come_with_a_space_or_an_equals_sign_and_lists_with_commas()
+    public void Options_accept_a_space_or_an_equals_sign_and_comma_separated_lists()
     {
         var options = BenchOptions.Parse(
             ["all", "--bootstrap=a:1,b:2", "--sizes", "100, 1024,100", "--partitions=1,8", "--codecs", "none,zstd", "--acks", "1", "--rate", "2500.5",
@@ -26,7 +26,7 @@ public sealed class BenchOptionsTests
     }
 
     [Fact]
-    public void Idle_needs_no_broker_and_counts_upwards_and_without_a_topic_by_default()
+    public void Idle_needs_no_bootstrap_address_sorts_node_counts_and_defaults_to_zero_partitions()
     {
         var options = BenchOptions.Parse(["idle", "--nodes", "9,3"]);
         Assert.Equal(Milena.Bench.Command.Idle, options.Command);
@@ -67,7 +67,7 @@ public sealed class BenchOptionsTests
     }
 
     [Fact]
-    public void No_arguments_ask_for_help() => Assert.Equal(Milena.Bench.Command.Help, BenchOptions.Parse([]).Command);
+    public void An_empty_command_line_selects_help() => Assert.Equal(Milena.Bench.Command.Help, BenchOptions.Parse([]).Command);
 
     [Fact]
     public void Every_option_is_in_the_help()

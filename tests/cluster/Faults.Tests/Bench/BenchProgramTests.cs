@@ -26,7 +26,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     private readonly NodeProcess _node = running.Node;
 
     [Fact]
-    public void The_table_has_a_line_for_each_run_with_what_its_columns_promise()
+    public void The_table_has_one_row_per_run_with_plausible_values()
     {
         var (_, exitCode, output, error) = Run(
             BuildArguments(
@@ -64,7 +64,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     [InlineData("snappy", "all")]
     [InlineData("lz4", "all")]
     [InlineData("zstd", "all")]
-    public void The_json_says_what_was_run_and_its_numbers_agree_with_each_other(string codec, string acks)
+    public void The_json_output_echoes_the_options_and_has_consistent_numbers(string codec, string acks)
     {
         using var json = RunJson(
             "produce", "--records", "500", "--warm-up", "0", "--sizes", "200", "--partitions", "3", "--codecs", codec,
@@ -123,7 +123,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     }
 
     [Fact]
-    public void At_a_rate_a_time_is_a_number_of_records()
+    public void With_a_fixed_rate_the_duration_determines_the_record_count()
     {
         using var json = RunJson(
             "produce", "--seconds", "0.25", "--rate", "200", "--warm-up", "0.1", "--sizes", "100", "--partitions", "1");
@@ -132,7 +132,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     }
 
     [Fact]
-    public async Task Stopped_in_the_middle_it_deletes_its_topic_first()
+    public async Task An_interrupted_run_deletes_its_topic_before_exiting()
     {
         AwaitNoTopics();
         using var process =
@@ -169,7 +169,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     }
 
     [Fact]
-    public void A_broker_that_is_not_there_gives_one_line_and_exit_code_2()
+    public void An_unreachable_broker_gives_one_line_and_exit_code_2()
     {
         // Bind without listening: no other process can take the port, and connections to it are refused.
         using var reservedSocket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

@@ -17,7 +17,7 @@ public sealed class CompareCommandTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [SkippableFact]
-    public void The_chosen_rows_are_measured_on_each_system_that_has_them()
+    public void The_selected_rows_are_measured_on_each_system_that_supports_them()
     {
         var output = RunTrial("--systems", "floor,milena", "--rows", "durable,fetch-1m,waiting,commits")
             .EnsureSuccess();
@@ -43,7 +43,7 @@ public sealed class CompareCommandTests : IDisposable
     [SkippableTheory]
     [InlineData("durable")]
     [InlineData("memory")]
-    public void A_node_that_ends_gives_an_error_and_no_figure(string row)
+    public void A_node_that_exits_fails_the_run_without_a_result(string row)
     {
         var result = RunTrial("--systems", "milena", "--baseline", "/bin/false", "--rows", row);
 

@@ -9,7 +9,7 @@ public sealed class CompareOptionsTests
     [InlineData("--write")]
     [InlineData("--write --nodes 3")]
     [InlineData("--rounds 5 --seconds=10 --warm-up 60 --baseline old --write")]
-    public void A_full_or_longer_run_may_write_the_pages(string arguments) =>
+    public void Write_is_allowed_for_a_run_of_at_least_the_default_length(string arguments) =>
         Assert.True(CompareOptions.Parse(arguments.Split(' ')).WritesPages);
 
     [Theory]

@@ -11,7 +11,7 @@ public sealed class IdleNodeTests
     private static readonly Dictionary<int, Channel> Ports = new() { [11234] = Channel.Kafka, [11235] = Channel.Akka };
 
     [Fact]
-    public void A_connection_belongs_to_the_port_that_is_known_at_either_end()
+    public void A_connection_is_classified_by_the_known_port_at_either_end()
     {
         const string line = "ESTAB 0 0 127.0.0.1:40000 127.0.0.1:11235 users:((\"milena\",pid=77,fd=310)) cubic rto:204 bytes_sent:1500 bytes_acked:1501 segs_out:20 segs_in:18";
         Assert.Equal(
@@ -28,11 +28,11 @@ public sealed class IdleNodeTests
     [InlineData(
         "ESTAB 0 0 127.0.0.1:40000 127.0.0.1:9 users:((\"other\",pid=77,fd=310)) cubic bytes_sent:1500 segs_out:20")]
     [InlineData("TIME-WAIT 0 0 127.0.0.1:40000 127.0.0.1:11235")]
-    public void Connections_of_others_and_of_nobody_do_not_count(string line) =>
+    public void Connections_without_a_known_port_or_an_owning_process_are_ignored(string line) =>
         Assert.Null(SocketCounters.TryParse(line, Ports));
 
     [SkippableFact]
-    public void A_cluster_that_grows_has_three_voters_and_the_others_cost_something_too()
+    public void Idle_costs_are_reported_for_the_leader_voters_and_observers()
     {
         Skip.IfNot(TestProfile.IsNightly, "it watches idle nodes for 20 s; PROFILE=nightly has it");
         Skip.IfNot(OperatingSystem.IsLinux(), "what a process sends is read with Linux's ss");

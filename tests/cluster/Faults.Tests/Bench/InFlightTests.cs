@@ -7,7 +7,7 @@ namespace Milena.Faults.Tests.Bench;
 public sealed class InFlightTests
 {
     [Fact]
-    public void A_full_bound_lets_nobody_in()
+    public void TryEnter_fails_while_the_limit_is_reached()
     {
         using var inFlight = new InFlight(2);
         Assert.True(inFlight.TryEnter(TimeSpan.Zero));
@@ -19,7 +19,7 @@ public sealed class InFlightTests
     }
 
     [Fact]
-    public void It_is_empty_only_when_all_have_left()
+    public void WaitUntilEmpty_succeeds_only_after_every_entry_has_left()
     {
         using var inFlight = new InFlight(2);
         Assert.True(inFlight.WaitUntilEmpty(TimeSpan.Zero));
@@ -30,7 +30,7 @@ public sealed class InFlightTests
     }
 
     [Fact]
-    public async Task A_sender_and_an_acknowledger_never_wait_for_each_other_for_ever()
+    public async Task A_sender_and_an_acknowledger_never_deadlock()
     {
         var records = Support.TestProfile.IsNightly ? 200_000 : 20_000;
         const int bound = 16;

@@ -7,7 +7,7 @@ public sealed class LatencyHistogramTests
     private readonly LatencyHistogram _histogram = new(TimeProvider.System);
 
     [Fact]
-    public void Nothing_recorded_has_no_percentiles() => Assert.Null(_histogram.Summary());
+    public void An_empty_histogram_has_no_summary() => Assert.Null(_histogram.Summary());
 
     [Theory]
     [InlineData(1)]
@@ -34,7 +34,7 @@ public sealed class LatencyHistogramTests
     }
 
     [Fact]
-    public void What_lies_outside_its_range_counts_at_the_edge()
+    public void Values_outside_the_range_are_clamped()
     {
         Record(-5);
         Record(TimeSpan.FromDays(2).TotalMilliseconds);

@@ -9,7 +9,7 @@ public sealed class PacerTests
     private readonly FakeTimeProvider _clock = new(DateTimeOffset.MinValue);
 
     [Fact]
-    public void Records_are_due_at_even_distances()
+    public void Records_are_due_at_even_intervals()
     {
         var pacer = new Pacer(_clock, rate: 1000, _clock.Advance);
         Assert.Equal([0, 1, 2, 3], Enumerable.Range(0, 4).Select(_ => Milliseconds(pacer.Next())));
@@ -17,7 +17,7 @@ public sealed class PacerTests
     }
 
     [Fact]
-    public void A_stall_does_not_move_when_the_records_after_it_were_due()
+    public void A_stall_does_not_shift_the_due_times_of_later_records()
     {
         var pacer = new Pacer(_clock, rate: 1000, _clock.Advance);
         var waited = new LatencyHistogram(_clock);
@@ -41,7 +41,7 @@ public sealed class PacerTests
     }
 
     [Fact]
-    public void A_sleep_that_comes_back_early_is_taken_up_again()
+    public void The_pacer_sleeps_again_after_an_early_wakeup()
     {
         var pacer = new Pacer(_clock, rate: 10, time => _clock.Advance(time / 2 + TimeSpan.FromTicks(1)));
         pacer.Next();
@@ -51,7 +51,7 @@ public sealed class PacerTests
     }
 
     [Fact]
-    public void Without_a_rate_a_record_is_due_when_it_is_asked_for()
+    public void Without_a_rate_each_record_is_due_immediately()
     {
         var pacer =
             new Pacer(_clock, rate: null, _ => throw new InvalidOperationException("There is nothing to wait for."));

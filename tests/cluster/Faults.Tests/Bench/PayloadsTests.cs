@@ -12,7 +12,7 @@ public sealed class PayloadsTests
     [InlineData(8)]
     [InlineData(100)]
     [InlineData(1_000_000)]
-    public void Values_have_the_size_asked_for_and_are_the_same_every_time(int bytes)
+    public void Values_have_the_requested_size_and_are_deterministic(int bytes)
     {
         var values = Payloads.Make(bytes);
         Assert.All(values, value => Assert.Equal(bytes, value.Length));
@@ -21,7 +21,7 @@ public sealed class PayloadsTests
     }
 
     [Fact]
-    public void Values_pack_neither_like_noise_nor_like_zeros()
+    public void Values_have_a_realistic_compression_ratio()
     {
         using var compressed = new MemoryStream();
         using (var gzip = new GZipStream(compressed, CompressionLevel.Optimal, leaveOpen: true))

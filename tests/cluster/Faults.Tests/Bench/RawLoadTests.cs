@@ -23,7 +23,7 @@ public sealed class RawLoadTests : IClassFixture<RunningNode>
     [InlineData(1, 1, 1, 100)]
     [InlineData(64, 5, 1, 100)]
     [InlineData(2, 40, 500, 1000)] // Exceeds the socket's send buffer.
-    public void The_counted_requests_equal_the_offsets_of_the_broker(
+    public void The_request_count_matches_the_high_watermarks_of_the_broker(
         int connections, int inFlight, int records, int valueBytes)
     {
         var partitions = CreatePartitions(2);
@@ -37,7 +37,7 @@ public sealed class RawLoadTests : IClassFixture<RunningNode>
     }
 
     [SkippableFact]
-    public void Fetches_count_whole_batches_and_start_again_at_the_end()
+    public void Fetches_count_whole_batches_and_wrap_around_at_the_log_end()
     {
         var partitions = CreatePartitions(1);
         var topic = new LoadTopic(partitions, Wait.Token());

@@ -8,21 +8,21 @@ namespace Milena.Faults.Tests.Bench;
 public sealed class ThreadSchedulingTests
 {
     // The values of SCHED_OTHER, SCHED_BATCH and SCHED_RR.
-    private const string Usual = "0";
+    private const string DefaultPolicy = "0";
     private const string Batch = "3";
     private const string RoundRobin = "2";
 
     [SkippableFact]
-    public void No_thread_of_a_node_in_a_cluster_interrupts_others() =>
+    public void All_threads_of_a_clustered_node_use_SCHED_BATCH() =>
         Assert.Equal([Batch], StartNodeAndReadPolicies([], CreateClusterArguments()));
 
     [SkippableFact]
-    public void A_sole_node_does_not_wait_behind_its_clients() =>
-        Assert.Equal([Usual], StartNodeAndReadPolicies([], []));
+    public void A_standalone_node_keeps_the_default_policy() =>
+        Assert.Equal([DefaultPolicy], StartNodeAndReadPolicies([], []));
 
     /// <remarks>SCHED_IDLE would test the same, but parallel tests could then starve the node.</remarks>
     [SkippableFact]
-    public void A_policy_that_it_was_started_with_stays()
+    public void A_node_keeps_the_policy_that_it_was_started_with()
     {
         Skip.IfNot(
             TestProfile.IsNightly,
@@ -44,11 +44,11 @@ public sealed class ThreadSchedulingTests
         using var node = new NodeProcess { Launcher = launcher }.Start(arguments);
         var threads = Directory.GetDirectories(
             string.Create(CultureInfo.InvariantCulture, $"/proc/{node.ProcessId}/task"));
-        return threads.Select(PolicyOf).OfType<string>().Distinct().ToList();
+        return threads.Select(ReadPolicy).OfType<string>().Distinct().ToList();
     }
 
     /// <returns>Null if the thread has ended.</returns>
-    private static string? PolicyOf(string thread)
+    private static string? ReadPolicy(string thread)
     {
         try
         {

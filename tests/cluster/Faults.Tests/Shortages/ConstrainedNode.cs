@@ -31,7 +31,7 @@ internal sealed class ConstrainedNode : IDisposable
     private const int HeapBytes = 256 << 20;
 
     /// <summary>The limit of threads does not apply to root. The node keeps the right to use root's files.</summary>
-    private static readonly string[] AsNobody =
+    private static readonly string[] RunAsNobodyCommand =
         ["setpriv", "--reuid=65534", "--inh-caps=+dac_override", "--ambient-caps=+dac_override"];
 
     private readonly ShortResource _resource;
@@ -107,14 +107,14 @@ internal sealed class ConstrainedNode : IDisposable
     private string[] ChooseLauncher() => _resource switch
     {
         ShortResource.LogSpace => ["sh", "-c", "exec \"$@\" 2>>\"$0\"", LogFile],
-        ShortResource.Threads => AsNobody,
+        ShortResource.Threads => RunAsNobodyCommand,
         _ => ["prlimit", $"--nofile={MaxDescriptors}"],
     };
 
     private void SetLimit(string limit)
     {
         Assert.True(Process.IsRunning, "The node has ended.");
-        string[] asOwner = _resource == ShortResource.Threads ? AsNobody : [];
+        string[] asOwner = _resource == ShortResource.Threads ? RunAsNobodyCommand : [];
         ExternalProgram.Run("env", [.. asOwner, "prlimit", $"--pid={Process.ProcessId}", limit]).EnsureSuccess();
     }
 

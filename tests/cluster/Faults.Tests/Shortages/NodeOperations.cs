@@ -18,7 +18,7 @@ internal sealed class NodeOperations(ConstrainedNode node, Random random) : IAsy
     private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
     private readonly List<string> _acknowledged = [];
 
-    public Func<Task>[] OfBroker =>
+    public Func<Task>[] BrokerOperations =>
     [
         ProduceWithEachCodecAsync, CommitTransactionAsync, ConsumeInGroupAsync, CreateTopicAsync, DeleteTopicAsync,
         DeleteRecordsAsync,

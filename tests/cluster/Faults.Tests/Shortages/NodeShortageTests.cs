@@ -27,7 +27,7 @@ public sealed class NodeShortageTests(ITestOutputHelper output)
         try
         {
             await operations.PrepareAsync();
-            var brokerOperations = operations.OfBroker;
+            var brokerOperations = operations.BrokerOperations;
             random.Shuffle(brokerOperations);
             foreach (var operation in brokerOperations.Append(operations.RequestEachServiceAsync))
             {

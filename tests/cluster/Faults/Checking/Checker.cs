@@ -44,17 +44,17 @@ public sealed class Checker
         checker.FindLost();
         checker.FindReusedOffsets();
         checker.FindMissed();
-        checker.FindReturned();
+        checker.FindResurrectedRecords();
         checker.FindDifferences();
         foreach (var replica in replicas)
         {
-            checker.FindDisorder($"on node {replica.Node}", replica.Records);
+            checker.FindDuplicatesAndReordering($"on node {replica.Node}", replica.Records);
         }
 
         foreach (var (reader, reads) in history.Reads)
         {
             // A reader that goes back sees all of it again; what it saw at each offset counts once.
-            checker.FindDisorder(
+            checker.FindDuplicatesAndReordering(
                 $"for {reader}", [.. reads.DistinctBy(read => read.Offset).OrderBy(read => read.Offset)]);
         }
 
@@ -136,7 +136,7 @@ public sealed class Checker
     /// No replica holds a record of an earlier topic, and no reader is given a deleted one. The bytes of deleted
     /// records stay on a disk as long as their segment.
     /// </summary>
-    private void FindReturned()
+    private void FindResurrectedRecords()
     {
         foreach (var replica in _replicas)
         {
@@ -165,7 +165,7 @@ public sealed class Checker
 
     private bool IsDeleted(Placed placed) => placed.Offset != Placed.Unknown && placed.Offset < _history.StartOffset;
 
-    private void FindDisorder(string where, IReadOnlyList<Placed> records)
+    private void FindDuplicatesAndReordering(string where, IReadOnlyList<Placed> records)
     {
         if (!_ordered)
         {

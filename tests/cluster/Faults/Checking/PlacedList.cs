@@ -12,10 +12,10 @@ namespace Milena.Faults.Checking;
 /// </remarks>
 public sealed class PlacedList : IReadOnlyCollection<Placed>
 {
-    private const int PerChunk = 1 << 12;
+    private const int RunsPerChunk = 1 << 12;
 
     private readonly List<Run[]> _chunks = [];
-    private int _runs;
+    private int _runCount;
 
     public int Count { get; private set; }
 
@@ -29,27 +29,27 @@ public sealed class PlacedList : IReadOnlyCollection<Placed>
             checked((uint)placed.At.TotalMilliseconds),
             Length: 1);
         Count++;
-        if (_runs > 0)
+        if (_runCount > 0)
         {
-            var last = RunAt(_runs - 1);
+            var last = RunAt(_runCount - 1);
             if (last.IsFollowedBy(run))
             {
-                RunAt(_runs - 1) = last with { Length = last.Length + 1 };
+                RunAt(_runCount - 1) = last with { Length = last.Length + 1 };
                 return;
             }
         }
 
-        if (_runs == _chunks.Count * PerChunk)
+        if (_runCount == _chunks.Count * RunsPerChunk)
         {
-            _chunks.Add(new Run[PerChunk]);
+            _chunks.Add(new Run[RunsPerChunk]);
         }
 
-        RunAt(_runs++) = run;
+        RunAt(_runCount++) = run;
     }
 
     public IEnumerator<Placed> GetEnumerator()
     {
-        for (var index = 0; index < _runs; index++)
+        for (var index = 0; index < _runCount; index++)
         {
             var (offset, writer, number, at, length) = RunAt(index);
             for (var next = 0; next < length; next++)
@@ -61,7 +61,7 @@ public sealed class PlacedList : IReadOnlyCollection<Placed>
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    private ref Run RunAt(int index) => ref _chunks[index / PerChunk][index % PerChunk];
+    private ref Run RunAt(int index) => ref _chunks[index / RunsPerChunk][index % RunsPerChunk];
 
     [StructLayout(LayoutKind.Sequential, Pack = sizeof(int))]
     private readonly record struct Run(long Offset, int Writer, long Number, uint AtMs, int Length)

@@ -6,7 +6,7 @@ namespace Milena.Faults.Checking;
 /// <remarks>For one thread at a time.</remarks>
 public sealed class SeenNumbers
 {
-    private const int PerWord = 64;
+    private const int BitsPerWord = 64;
 
     private readonly Dictionary<(int Partition, int Writer), List<ulong>> _seen = [];
 
@@ -18,24 +18,24 @@ public sealed class SeenNumbers
             _seen.Add((partition, value.Writer), words);
         }
 
-        var word = checked((int)(value.Number / PerWord));
+        var word = checked((int)(value.Number / BitsPerWord));
         while (words.Count <= word)
         {
             words.Add(0);
         }
 
-        words[word] |= 1UL << (int)(value.Number % PerWord);
+        words[word] |= 1UL << (int)(value.Number % BitsPerWord);
     }
 
     public bool Has(int partition, Value value)
     {
-        var word = value.Number / PerWord;
+        var word = value.Number / BitsPerWord;
         if (!_seen.TryGetValue((partition, value.Writer), out var words) || word >= words.Count)
         {
             return false;
         }
 
-        var mask = 1UL << (int)(value.Number % PerWord);
+        var mask = 1UL << (int)(value.Number % BitsPerWord);
         return (words[(int)word] & mask) != 0;
     }
 }

@@ -29,7 +29,7 @@ public sealed record DamageTarget(string Path, DirectoryPart Part, string Kind, 
 /// <param name="topic">The topic under load.</param>
 public sealed class DamageTargets(string topic, Random random)
 {
-    private readonly Dictionary<(DirectoryPart Part, string Kind), int> _chosen = [];
+    private readonly Dictionary<(DirectoryPart Part, string Kind), int> _timesChosen = [];
 
     public IReadOnlyList<DamageTarget> Choose(
         IEnumerable<string> directories, IReadOnlyCollection<DirectoryPart> parts) =>
@@ -43,8 +43,8 @@ public sealed class DamageTargets(string topic, Random random)
     private DamageTarget ChooseOne(List<DamageTarget> targets)
     {
         var kind = targets.GroupBy(target => (target.Part, target.Kind))
-            .MinBy(sameKind => _chosen.GetValueOrDefault(sameKind.Key) + random.NextDouble())!;
-        _chosen[kind.Key] = _chosen.GetValueOrDefault(kind.Key) + 1;
+            .MinBy(sameKind => _timesChosen.GetValueOrDefault(sameKind.Key) + random.NextDouble())!;
+        _timesChosen[kind.Key] = _timesChosen.GetValueOrDefault(kind.Key) + 1;
         return kind.ElementAt(random.Next(kind.Count()));
     }
 

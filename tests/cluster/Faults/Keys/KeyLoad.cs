@@ -25,8 +25,8 @@ internal sealed class KeyLoad : IDisposable
     private readonly Action<ViolationKind, string> _reportViolation;
     private readonly KeyWorker[] _workers;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Task[] _working;
-    private int _filled;
+    private readonly Task[] _workerTasks;
+    private int _fillCount;
 
     /// <param name="clock">Time since the campaign began.</param>
     public KeyLoad(
@@ -41,7 +41,7 @@ internal sealed class KeyLoad : IDisposable
             new Dictionary<string, string> { [KeyIndexes.Setting] = "true", ["segment.ms"] = "1500" });
         cluster.WaitUntilAllInSync(Topic);
         _workers = [.. Enumerable.Range(0, writers + Readers).Select(NewWorker)];
-        _working = Array.ConvertAll(_workers, worker => Task.Run(() => worker.RunAsync(_stopping.Token)));
+        _workerTasks = Array.ConvertAll(_workers, worker => Task.Run(() => worker.RunAsync(_stopping.Token)));
         for (var partition = 0; partition < Partitions; partition++)
         {
             FillAsync().GetAwaiter().GetResult();
@@ -78,7 +78,7 @@ internal sealed class KeyLoad : IDisposable
 
         FillAsync().GetAwaiter().GetResult();
 
-        bool HasFailed() => Array.Exists(_working, task => task.IsFaulted);
+        bool HasFailed() => Array.Exists(_workerTasks, task => task.IsFaulted);
     }
 
     /// <summary>Stops the clients, and checks the history of each key.</summary>
@@ -95,7 +95,7 @@ internal sealed class KeyLoad : IDisposable
     public void Dispose()
     {
         _stopping.Cancel();
-        Task.WhenAll(_working).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+        Task.WhenAll(_workerTasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
         Task.WhenAll(_workers.Select(worker => worker.DisposeAsync().AsTask())).GetAwaiter().GetResult();
         _stopping.Dispose();
     }
@@ -110,7 +110,7 @@ internal sealed class KeyLoad : IDisposable
     private async Task FillAsync()
     {
         await using var client = MilenaClient.Connect(_cluster.Bootstrap);
-        foreach (var key in KeysOf(_filled++ % Partitions, prefix: "").Take(FillerRecords))
+        foreach (var key in KeysOf(_fillCount++ % Partitions, prefix: "").Take(FillerRecords))
         {
             await client.PostAsync(Topic, key, 0L);
         }
@@ -123,7 +123,7 @@ internal sealed class KeyLoad : IDisposable
         _stopping.Cancel();
         try
         {
-            Task.WaitAll(_working);
+            Task.WaitAll(_workerTasks);
         }
         catch (AggregateException e)
         {

@@ -11,7 +11,7 @@ internal static class CopyFaults
     /// The maximum number of records copied before the kill. A random count lets the kill occur during a rebalance,
     /// before a commit, or after one.
     /// </summary>
-    private const int MaxBefore = 5000;
+    private const int MaxRecordsBeforeKill = 5000;
 
     /// <summary>The application's session, a node's start and all that waits meanwhile.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
@@ -26,7 +26,7 @@ internal static class CopyFaults
     private static void Kill(Scene scene)
     {
         scene.Copying.Begin();
-        WaitForMore(scene, 1 + scene.Random.Next(MaxBefore));
+        WaitForMore(scene, 1 + scene.Random.Next(MaxRecordsBeforeKill));
         var instance = scene.Random.Next(CopyLoad.Instances);
         var downtime = scene.DownTime();
         var node = scene.Random.Next(2) == 0 ? default : scene.SomeLeader();

@@ -38,8 +38,8 @@ internal static class DamageFaults
         new("damaged-all-stopped", "the same, after SIGTERM of all nodes", null, Needs.Nothing, scene =>
             DamageOneOfAll(scene, StopAll)),
         new("damaged-power-cut", "the same, after a power cut of all nodes", null, Needs.PowerCuts, scene =>
-            DamageOneOfAll(scene, CutAll)),
-        new("power-cut", "a node is killed and loses what it has not synced", null, Needs.PowerCuts, CutOne),
+            DamageOneOfAll(scene, CutPowerOfAllNodes)),
+        new("power-cut", "a node is killed and loses what it has not synced", null, Needs.PowerCuts, CutPowerOfOneNode),
         new("power-cut-all", "the same for all nodes at once; loses records without milena.durable-acks=true", null, Needs.PowerCuts, CutAllAndStart),
     ];
 
@@ -126,7 +126,7 @@ internal static class DamageFaults
         CheckRepair(scene, damage);
     }
 
-    private static void CutOne(Scene scene)
+    private static void CutPowerOfOneNode(Scene scene)
     {
         var id = ChooseVictim(scene);
         Kill(scene, id);
@@ -137,7 +137,7 @@ internal static class DamageFaults
     private static void CutAllAndStart(Scene scene)
     {
         scene.Print(scene.Everybody);
-        CutAll(scene);
+        CutPowerOfAllNodes(scene);
         scene.Cluster.Start();
     }
 
@@ -164,7 +164,7 @@ internal static class DamageFaults
     private static void StopAll(Scene scene) =>
         Parallel.ForEach(scene.Cluster.Ids, id => ProcessFaults.Stop(scene, id));
 
-    private static void CutAll(Scene scene)
+    private static void CutPowerOfAllNodes(Scene scene)
     {
         KillAll(scene);
         Parallel.ForEach(scene.Cluster.PowerCutDisks!, disk => disk.Cut());

@@ -14,7 +14,7 @@ internal static class ProcessFaults
     private const int MinPauseSeconds = 5;
     private const int MaxPauseSeconds = 20;
 
-    private static readonly TimeSpan Moment = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ShortWait = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     public static IReadOnlyList<FaultKind> All { get; } =
@@ -83,7 +83,7 @@ internal static class ProcessFaults
         followers.ForEach(node => node.Pause(true));
         // With acks=1, the leader acknowledges unreplicated records. With acks=all, it doesn't, and the wait times out.
         var goal = scene.Acknowledged + RecordsAhead;
-        Wait.TryUntil(() => scene.Acknowledged >= goal, scene.LeadersAcknowledgeAlone ? Timeout : Moment);
+        Wait.TryUntil(() => scene.Acknowledged >= goal, scene.LeadersAcknowledgeAlone ? Timeout : ShortWait);
         scene.Cluster.Node(id).Pause(true);
         followers.ForEach(node => node.Pause(false));
         Scene.Hold(time);

@@ -34,7 +34,7 @@ internal static class Reassignments
         Reassign(scene, targets);
         if (shouldCancel)
         {
-            HoldAMoment(scene);
+            PauseBriefly(scene);
             // Cancel the reassignments. Those that have already completed aren't reverted.
             scene.Cluster.Reassign(
                 scene.Topic, targets.ToDictionary(target => target.Key, _ => (IReadOnlyList<int>?)null));
@@ -59,7 +59,7 @@ internal static class Reassignments
         foreach (var step in killFirst ? steps : [.. steps.Reverse()])
         {
             step();
-            HoldAMoment(scene);
+            PauseBriefly(scene);
         }
 
         Scene.Hold(time);
@@ -67,7 +67,7 @@ internal static class Reassignments
         WaitUntilReassigned(scene, targets);
     }
 
-    private static void HoldAMoment(Scene scene) =>
+    private static void PauseBriefly(Scene scene) =>
         Scene.Hold(TimeSpan.FromMilliseconds(scene.Random.Next(MaxMomentMs)));
 
     /// <summary>Chooses three random nodes for each partition. The first is the preferred leader.</summary>

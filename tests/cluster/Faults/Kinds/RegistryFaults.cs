@@ -10,7 +10,7 @@ internal static class RegistryFaults
     /// <summary>
     /// The maximum number of schemas registered before the kill, which can occur at any step of a registration.
     /// </summary>
-    private const int MaxBefore = 20;
+    private const int MaxSchemasBeforeKill = 20;
     private const int MaxStepMs = 50;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);
@@ -35,7 +35,7 @@ internal static class RegistryFaults
     {
         var registries = scene.Registries;
         registries.Begin();
-        WaitForMore(scene, 1 + scene.Random.Next(MaxBefore));
+        WaitForMore(scene, 1 + scene.Random.Next(MaxSchemasBeforeKill));
         var id = choose();
         var time = scene.DownTime();
         scene.Print($"node {id} for {time.TotalSeconds} s, after {registries.Registered} schemas");

@@ -35,7 +35,7 @@ internal static class RemadeFaults
             "SIGTERM of a node, whose next starts are ended by SIGTERM or kill -9 after up to 6 s, before it starts for good",
             null,
             Needs.Nothing,
-            EndStarts),
+            InterruptStartups),
         new("waits-alone", "SIGTERM of all nodes; one time in two one starts, waits for the others and is stopped; all but one start, and have to serve everything before the last one comes", null, Needs.Nothing, WaitAlone),
     ];
 
@@ -88,7 +88,7 @@ internal static class RemadeFaults
             });
     }
 
-    private static void EndStarts(Scene scene)
+    private static void InterruptStartups(Scene scene)
     {
         _ = scene.Remade;
         var id = scene.AnyNode();

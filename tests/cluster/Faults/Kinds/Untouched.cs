@@ -8,8 +8,8 @@ namespace Milena.Faults.Kinds;
 /// <summary>No fault is inflicted, so a node that is declared dead under the load alone is a false alarm.</summary>
 internal static class Untouched
 {
-    private const int PassingPartitions = 6;
-    private const int PassingRecords = 100_000;
+    private const int TemporaryTopicPartitions = 6;
+    private const int TemporaryTopicRecords = 100_000;
     private const int RecordBytes = 10_000;
 
     private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(30);
@@ -32,7 +32,7 @@ internal static class Untouched
         "the same, while topics are made, get a GB of records each, and are deleted",
         null,
         Needs.Nothing,
-        CheckWhileTopicsPass);
+        CheckLeadershipDuringTopicChurn);
 
     private static void CheckLeadershipIsStable(Scene scene)
     {
@@ -40,7 +40,7 @@ internal static class Untouched
         ReportLeadershipChanges(scene, () => Scene.Hold(ObservationTime));
     }
 
-    private static void CheckWhileTopicsPass(Scene scene)
+    private static void CheckLeadershipDuringTopicChurn(Scene scene)
     {
         scene.Print($"for {ObservationTime.TotalSeconds} s, while topics come and go");
         var clock = Stopwatch.StartNew();
@@ -50,7 +50,7 @@ internal static class Untouched
             {
                 var topic = string.Create(
                     CultureInfo.InvariantCulture, $"passing-{Interlocked.Increment(ref _lastTopic)}");
-                scene.Cluster.CreateTopic(topic, PassingPartitions);
+                scene.Cluster.CreateTopic(topic, TemporaryTopicPartitions);
                 FillTopic(scene.Cluster.Bootstrap, topic);
                 scene.Cluster.DeleteTopic(topic);
             }
@@ -86,7 +86,7 @@ internal static class Untouched
             new ProducerConfig { BootstrapServers = bootstrap, Acks = Acks.All, LingerMs = 5 })
             .Build();
         var message = new Message<Null, byte[]> { Value = new byte[RecordBytes] };
-        for (var sent = 0; sent < PassingRecords;)
+        for (var sent = 0; sent < TemporaryTopicRecords;)
         {
             try
             {

@@ -9,7 +9,7 @@ namespace Milena.Faults.Load;
 internal sealed class LoadOnTopic : IDisposable
 {
     /// <summary>How far the reader that looks again goes back after each fault: some seconds of load.</summary>
-    private const long RecordsSeenAgain = 1000;
+    private const long RewindRecordCount = 1000;
     private const int FirstAcknowledgements = 20;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);
@@ -18,8 +18,8 @@ internal sealed class LoadOnTopic : IDisposable
     private readonly LoadWriter[] _writers;
     private readonly LoadReader _rewindingReader;
     private readonly GroupMember _member;
-    private readonly List<SharingGroup> _sharing;
-    private readonly ShareLedger _shares;
+    private readonly List<SharingGroup> _sharingGroups;
+    private readonly ShareLedger _shareLedger;
     private readonly List<LoadConsumer> _consumers;
 
     /// <summary>Starts all, and waits until each partition took some records.</summary>
@@ -29,18 +29,18 @@ internal sealed class LoadOnTopic : IDisposable
         _writers = [.. Enumerable.Range(0, settings.Writers).Select(_ => new LoadWriter(settings))];
         _rewindingReader = new LoadReader(settings, "the reader that looks again");
         _member = new GroupMember(settings);
-        _sharing = [new SharingGroup(settings, GroupProtocol.Classic)];
-        _shares = new ShareLedger(settings.Histories.Count);
+        _sharingGroups = [new SharingGroup(settings, GroupProtocol.Classic)];
+        _shareLedger = new ShareLedger(settings.Histories.Count);
         _consumers = [new LoadReader(settings, "the reader"), _rewindingReader, _member];
         if (settings.HasAllGroups)
         {
-            _sharing.Add(new SharingGroup(settings, GroupProtocol.Consumer));
+            _sharingGroups.Add(new SharingGroup(settings, GroupProtocol.Consumer));
             ShareGroupMember.PrepareGroupAsync(settings).GetAwaiter().GetResult();
             _consumers.AddRange(
-                [new ShareGroupMember(settings, _shares, 1), new ShareGroupMember(settings, _shares, 2)]);
+                [new ShareGroupMember(settings, _shareLedger, 1), new ShareGroupMember(settings, _shareLedger, 2)]);
         }
 
-        _consumers.AddRange(_sharing.SelectMany(group => group.Consumers));
+        _consumers.AddRange(_sharingGroups.SelectMany(group => group.Consumers));
         _consumers.ForEach(consumer => consumer.Start());
         WaitForMore();
     }
@@ -58,14 +58,14 @@ internal sealed class LoadOnTopic : IDisposable
     public CommitLedger Commits => _member.Ledger;
 
     /// <summary>How often a member of the other groups was given partitions.</summary>
-    public int Assignments => _sharing.Sum(group => group.Assignments);
+    public int Assignments => _sharingGroups.Sum(group => group.Assignments);
 
     /// <summary>Records that the share group has accepted. To be read when all has finished.</summary>
-    public int Accepted => _shares.Accepted;
+    public int Accepted => _shareLedger.Accepted;
 
     /// <summary>Impossible responses to groups about their commits. To be read when all has finished.</summary>
     public IEnumerable<Violation> CommitViolations =>
-        [.. _member.Ledger.Violations, .. _sharing.SelectMany(group => group.Ledger.Violations), .. _shares.Violations];
+        [.. _member.Ledger.Violations, .. _sharingGroups.SelectMany(group => group.Ledger.Violations), .. _shareLedger.Violations];
 
     public int Failed => _writers.Sum(writer => writer.Failed);
 
@@ -83,7 +83,7 @@ internal sealed class LoadOnTopic : IDisposable
                         .Select(pair => Math.Max(0, pair.Second - pair.First.AcknowledgedCount))));
     }
 
-    public void CheckAgain() => _rewindingReader.GoBack(RecordsSeenAgain);
+    public void CheckAgain() => _rewindingReader.GoBack(RewindRecordCount);
 
     /// <summary>
     /// Ends the writers, then the readers when they have seen all that was acknowledged, and the group when it has

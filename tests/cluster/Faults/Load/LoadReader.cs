@@ -9,8 +9,8 @@ namespace Milena.Faults.Load;
 internal sealed class LoadReader : LoadConsumer
 {
     private readonly LoadSettings _settings;
-    private readonly long[] _next;
-    private long _goBack;
+    private readonly long[] _nextOffsets;
+    private long _pendingRewind;
 
     public LoadReader(LoadSettings settings, string name)
         : this(settings, name, new long[settings.Histories.Count])
@@ -21,18 +21,18 @@ internal sealed class LoadReader : LoadConsumer
         : base(name)
     {
         _settings = settings;
-        _next = from;
+        _nextOffsets = from;
     }
 
     /// <summary>Goes back by so many records in each partition, to see whether they are still the same.</summary>
-    public void GoBack(long records) => Volatile.Write(ref _goBack, records);
+    public void GoBack(long records) => Volatile.Write(ref _pendingRewind, records);
 
-    protected override string Progress => string.Join(", ", _next);
+    protected override string Progress => string.Join(", ", _nextOffsets);
 
     protected override bool HasAll(IReadOnlyList<long> last) =>
-        Enumerable.Range(0, last.Count).All(partition => Volatile.Read(ref _next[partition]) > last[partition]);
+        Enumerable.Range(0, last.Count).All(partition => Volatile.Read(ref _nextOffsets[partition]) > last[partition]);
 
-    protected override LoadConsumer Successor() => new LoadReader(_settings, Name, [.. _next]);
+    protected override LoadConsumer Successor() => new LoadReader(_settings, Name, [.. _nextOffsets]);
 
     protected override void Run()
     {
@@ -41,7 +41,7 @@ internal sealed class LoadReader : LoadConsumer
         Assign(consumer, back: 0);
         while (!IsStopping)
         {
-            var back = Interlocked.Exchange(ref _goBack, 0);
+            var back = Interlocked.Exchange(ref _pendingRewind, 0);
             if (back > 0)
             {
                 Assign(consumer, back);
@@ -56,7 +56,7 @@ internal sealed class LoadReader : LoadConsumer
     /// <summary>Not a seek, which librdkafka refuses in a partition that an error has stopped.</summary>
     private void Assign(IConsumer<Ignore, byte[]> consumer, long back) =>
         consumer.Assign(
-            _next.Select(
+            _nextOffsets.Select(
                 (next, partition) => new TopicPartitionOffset(_settings.Topic, partition, Math.Max(0, next - back))));
 
     private void ReadOne(IConsumer<Ignore, byte[]> consumer)
@@ -68,7 +68,7 @@ internal sealed class LoadReader : LoadConsumer
                 var partition = read.Partition.Value;
                 _settings.Histories[partition].Read(
                     Name, new(read.Offset.Value, Value.From(read.Message.Value), _settings.Clock.Elapsed));
-                Volatile.Write(ref _next[partition], read.Offset.Value + 1);
+                Volatile.Write(ref _nextOffsets[partition], read.Offset.Value + 1);
             }
         }
         catch (ConsumeException e) when (e.Error.Code is ErrorCode.Local_AutoOffsetReset or ErrorCode.OffsetOutOfRange)
@@ -76,7 +76,7 @@ internal sealed class LoadReader : LoadConsumer
             // Record the error and retry from the same position.
             var partition = e.ConsumerRecord.Partition.Value;
             _settings.Histories[partition].Reject(
-                Name, _settings.Clock.Elapsed, $"offset {_next[partition]}: {e.Error.Reason}");
+                Name, _settings.Clock.Elapsed, $"offset {_nextOffsets[partition]}: {e.Error.Reason}");
             Thread.Sleep(PollTime);
             Assign(consumer, back: 0);
         }

@@ -24,7 +24,7 @@ internal sealed class LoadWriter : IDisposable
 
     private readonly LoadSettings _settings;
     private readonly LoadThread _thread;
-    private Error? _fatal;
+    private Error? _fatalError;
     private int _restarts;
     private int _failed;
     private int _newEpochs;
@@ -67,10 +67,10 @@ internal sealed class LoadWriter : IDisposable
     {
         while (!_thread.IsStopping)
         {
-            _fatal = null;
+            _fatalError = null;
             using var producer = CreateProducer();
             WriteUntilStoppedOrFailed(producer, Interlocked.Increment(ref _lastWriter));
-            if (_fatal is { } error)
+            if (_fatalError is { } error)
             {
                 _restarts++;
                 _settings.Print($"a producer restarts after a fatal error: {error.Reason}");
@@ -87,7 +87,7 @@ internal sealed class LoadWriter : IDisposable
         var interval = TimeSpan.FromSeconds(partitions * _settings.Writers / _settings.Rate);
         var next = new long[partitions];
         var clock = Stopwatch.StartNew();
-        for (var round = 0; !_thread.IsStopping && _fatal is null; round++)
+        for (var round = 0; !_thread.IsStopping && _fatalError is null; round++)
         {
             for (var partition = 0; partition < partitions; partition++)
             {
@@ -120,7 +120,7 @@ internal sealed class LoadWriter : IDisposable
         }
         catch (KafkaException e) when (e.Error.IsFatal)
         {
-            _fatal = e.Error;
+            _fatalError = e.Error;
             return false;
         }
     }
@@ -151,7 +151,7 @@ internal sealed class LoadWriter : IDisposable
         QueueBufferingMaxMessages = MaxWaitingRecords,
         Debug = "eos",
     })
-        .SetErrorHandler((_, error) => _fatal = error.IsFatal ? error : _fatal)
+        .SetErrorHandler((_, error) => _fatalError = error.IsFatal ? error : _fatalError)
         .SetLogHandler((_, line) => HandleLogLine(line))
         .Build();
 

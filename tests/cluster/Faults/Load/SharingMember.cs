@@ -17,12 +17,12 @@ internal sealed class SharingMember : LoadConsumer
     private static readonly TimeSpan CommitInterval = TimeSpan.FromMilliseconds(300);
 
     /// <summary>How long a member that comes and goes stays, and is away.</summary>
-    private static readonly TimeSpan Stay = TimeSpan.FromSeconds(7), Away = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan MembershipDuration = TimeSpan.FromSeconds(7), AbsenceDuration = TimeSpan.FromSeconds(1.5);
 
     private readonly LoadSettings _settings;
     private readonly SharingGroup _group;
     private readonly int _number;
-    private readonly Dictionary<int, long> _next = [];
+    private readonly Dictionary<int, long> _nextOffsets = [];
     private readonly Dictionary<int, long> _uncommitted = [];
     private readonly Dictionary<int, (string Name, TimeSpan At)> _assignments = [];
 
@@ -59,13 +59,13 @@ internal sealed class SharingMember : LoadConsumer
         var sinceCommit = Stopwatch.StartNew();
         while (!IsStopping)
         {
-            if (!isMember && sinceMembershipChange.Elapsed >= (_number == 1 ? TimeSpan.Zero : Away))
+            if (!isMember && sinceMembershipChange.Elapsed >= (_number == 1 ? TimeSpan.Zero : AbsenceDuration))
             {
                 consumer.Subscribe(_settings.Topic);
                 isMember = true;
                 sinceMembershipChange = Stopwatch.StartNew();
             }
-            else if (isMember && _number > 1 && sinceMembershipChange.Elapsed >= Stay)
+            else if (isMember && _number > 1 && sinceMembershipChange.Elapsed >= MembershipDuration)
             {
                 consumer.Unsubscribe();
                 isMember = false;
@@ -106,7 +106,7 @@ internal sealed class SharingMember : LoadConsumer
     {
         foreach (var partition in partitions)
         {
-            _next.Remove(partition.Partition.Value);
+            _nextOffsets.Remove(partition.Partition.Value);
             _uncommitted.Remove(partition.Partition.Value);
         }
     }
@@ -122,7 +122,7 @@ internal sealed class SharingMember : LoadConsumer
         var offset = read.Offset.Value;
         var at = _settings.Clock.Elapsed;
         var assignment = _assignments[partition];
-        if (!_next.TryGetValue(partition, out var next))
+        if (!_nextOffsets.TryGetValue(partition, out var next))
         {
             _group.Ledger.See(partition, offset == 0 ? null : offset, assignment.At, at);
         }
@@ -134,7 +134,7 @@ internal sealed class SharingMember : LoadConsumer
 
         _settings.Histories[partition].Read(assignment.Name, new(offset, Value.From(read.Message.Value), at));
         _uncommitted[partition] = offset + 1;
-        _next[partition] = offset + 1;
+        _nextOffsets[partition] = offset + 1;
     }
 
     private void Commit(IConsumer<Ignore, byte[]> consumer)

@@ -11,16 +11,16 @@ namespace Milena.Faults.Mirrors;
 /// </summary>
 internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, Action<string> print)
 {
-    private const string Data = "data";
-    private const string Calm = "calm";
+    private const string ThroughputTopic = "data";
+    private const string LatencyTopic = "calm";
     private const int Turns = 3;
 
     /// <summary>The part of each copy that is not measured: it pays for connections and for compilation.</summary>
-    private const double WarmUp = 0.25;
+    private const double WarmUpFraction = 0.25;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(20);
 
-    private long _bytes;
+    private long _totalBytes;
 
     private IEnumerable<int> Partitions => Enumerable.Range(0, options.Partitions);
 
@@ -51,7 +51,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
 
     private async Task FillAsync()
     {
-        var topic = new NewTopic(Data)
+        var topic = new NewTopic(ThroughputTopic)
         {
             Replicas = [.. Partitions.Select(_ => new[] { 1 })],
             Configs = new Dictionary<string, string> { ["min.insync.replicas"] = "1", ["file.delete.delay.ms"] = "0" },
@@ -62,18 +62,18 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         for (var record = 0; record < options.Records; record++)
         {
             random.NextBytes(value);
-            await source.Client.Producer.PostAsync(Data, null, value, partition: record % options.Partitions);
+            await source.Client.Producer.PostAsync(ThroughputTopic, null, value, partition: record % options.Partitions);
         }
 
         await source.Client.Producer.FlushAsync();
-        _bytes = BytesOn(source, 1);
-        print($"{options.Records} records, {_bytes / 1e6:F0} MB, are on one node of the source");
+        _totalBytes = BytesOn(source, 1);
+        print($"{options.Records} records, {_totalBytes / 1e6:F0} MB, are on one node of the source");
     }
 
     private async Task<Cost> MeasureReplicationAsync()
     {
         var measuring = MeasureAsync(
-            () => Task.FromResult((double)BytesOn(source, 2) / _bytes), source.Nodes.Node(2).ProcessId);
+            () => Task.FromResult((double)BytesOn(source, 2) / _totalBytes), source.Nodes.Node(2).ProcessId);
         await PlaceAsync(1, 2);
         var cost = await measuring;
         await PlaceAsync(1);
@@ -84,14 +84,14 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
             Task.WhenAll(
                 Partitions.Select(
                     partition =>
-                        source.Client.Admin.ReassignPartitionAsync(new TopicPartition(Data, partition), nodes)));
+                        source.Client.Admin.ReassignPartitionAsync(new TopicPartition(ThroughputTopic, partition), nodes)));
     }
 
     private async Task<Cost> MeasureMirrorAsync()
     {
         var measuring = MeasureAsync(
-            () => Task.FromResult((double)BytesOn(own, 1) / _bytes), own.Nodes.Node(1).ProcessId);
-        await own.StartMirrorAsync(source, [Data], print);
+            () => Task.FromResult((double)BytesOn(own, 1) / _totalBytes), own.Nodes.Node(1).ProcessId);
+        await own.StartMirrorAsync(source, [ThroughputTopic], print);
         var cost = await measuring;
         own.Command(print, "stop", "--delete-topics", "--yes");
         Wait.Until(() => BytesOn(own, 1) == 0, Site.Timeout, () => "the mirrored topic is deleted");
@@ -106,7 +106,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
     {
         var alias = $"turn{turn}";
         var file = Path.Combine(own.Nodes.Node(1).Data, "mm2.properties");
-        var copy = $"{alias}.{Data}";
+        var copy = $"{alias}.{ThroughputTopic}";
         string[] settingPrefixes =
             [
                 "", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic.", "offset.storage.",
@@ -118,7 +118,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
             $"{alias}.bootstrap.servers={source.Bootstrap}",
             $"own.bootstrap.servers={own.Bootstrap}",
             $"{alias}->own.enabled=true",
-            $"{alias}->own.topics={Data}",
+            $"{alias}->own.topics={ThroughputTopic}",
             "emit.heartbeats.enabled=false",
             "emit.checkpoints.enabled=false",
             "sync.topic.acls.enabled=false",
@@ -155,9 +155,9 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
     private Task<Cost> MeasureAsync(Func<Task<double>> part, params int[] processes) => Task.Run(async () =>
     {
         var clock = Stopwatch.StartNew();
-        var from = await WaitForProgressAsync(WarmUp);
+        var from = await WaitForProgressAsync(WarmUpFraction);
         var to = await WaitForProgressAsync(1);
-        var bytes = (to.Part - from.Part) * _bytes;
+        var bytes = (to.Part - from.Part) * _totalBytes;
         if (bytes > 0)
         {
             return new Cost(bytes / 1e6 / (to.Time - from.Time).TotalSeconds, (to.Cpu - from.Cpu) / (bytes / 1e9));
@@ -190,9 +190,9 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
     {
         const int ticksPerSecond = 50;
         const int warmUpSeconds = 3;
-        await source.Client.Admin.CreateTopicAsync(Calm, options.Partitions);
-        await own.StartMirrorAsync(source, [Calm], print);
-        await using var consumer = own.Client.CreateConsumer<byte[], byte[]>([Calm], group: null);
+        await source.Client.Admin.CreateTopicAsync(LatencyTopic, options.Partitions);
+        await own.StartMirrorAsync(source, [LatencyTopic], print);
+        await using var consumer = own.Client.CreateConsumer<byte[], byte[]>([LatencyTopic], group: null);
         var ticks = (options.Seconds + warmUpSeconds) * ticksPerSecond;
         var recordsPerTick = Math.Max(1, options.Rate / ticksPerSecond);
         var writing = Task.Run(async () =>
@@ -209,7 +209,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
                 var sent = BitConverter.GetBytes(
                     record < warmUpSeconds * ticksPerSecond * recordsPerTick ? 0 : Stopwatch.GetTimestamp());
                 await source.Client.Producer.PostAsync(
-                    Calm, sent, new byte[options.ValueBytes], partition: record % options.Partitions);
+                    LatencyTopic, sent, new byte[options.ValueBytes], partition: record % options.Partitions);
             }
 
             await source.Client.Producer.FlushAsync();
@@ -237,7 +237,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
             return site.Nodes.LogDirectoriesOf(node)
                 .SelectMany(
                     directory => Partitions.Select(
-                        partition => new DirectoryInfo(Path.Combine(directory, $"{Data}-{partition}"))))
+                        partition => new DirectoryInfo(Path.Combine(directory, $"{ThroughputTopic}-{partition}"))))
                 .Where(folder => folder.Exists).SelectMany(folder => folder.GetFiles("*.log")).Sum(file => file.Length);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)

@@ -14,7 +14,7 @@ namespace Milena.Faults.Mirrors;
 internal sealed class MovingCampaign(
     FaultsOptions options, Site source, Site own, Stopwatch clock, Action<string> print)
 {
-    private const string Load = "orders";
+    private const string LoadTopic = "orders";
 
     private readonly Random _random = new(options.Seed);
     private readonly PartitionHistory[] _histories =
@@ -23,7 +23,7 @@ internal sealed class MovingCampaign(
     private MovedCopier[] _copiers = [];
     private int _kills;
 
-    private string[] Topics => [Load, .. _copiers.Select(copier => copier.Topic)];
+    private string[] Topics => [LoadTopic, .. _copiers.Select(copier => copier.Topic)];
 
     /// <returns>What was lost, duplicated or otherwise wrong.</returns>
     public async Task<IReadOnlyList<string>> RunAsync()
@@ -47,7 +47,7 @@ internal sealed class MovingCampaign(
         await using (var writers = StartWriters(own))
         {
             await AwaitCommitsAsync();
-            own.Command(print, "back", Load);
+            own.Command(print, "back", LoadTopic);
             print("the writers' records flow back to the source");
             await KillDuringAsync(() => Task.CompletedTask);
             await KillForAsync(options.Seconds / 2);
@@ -83,7 +83,7 @@ internal sealed class MovingCampaign(
         }
 
         await writers.StopAsync();
-        await KillDuringAsync(() => Task.Run(() => own.Command(print, "switch", Load)));
+        await KillDuringAsync(() => Task.Run(() => own.Command(print, "switch", LoadTopic)));
         print("the writers move");
     }
 
@@ -111,7 +111,7 @@ internal sealed class MovingCampaign(
 
     private async Task<IReadOnlyList<string>> CheckAsync()
     {
-        var ends = await source.OffsetsAsync(Load, OffsetSpec.Latest);
+        var ends = await source.OffsetsAsync(LoadTopic, OffsetSpec.Latest);
         foreach (var copier in _copiers)
         {
             await copier.AwaitOffsetsAsync(source, () => Task.FromResult(ends));
@@ -144,7 +144,7 @@ internal sealed class MovingCampaign(
     }
 
     private static List<ReplicaLog> ReplicasOf(Site site, int partition) =>
-        [.. site.FoldersOf(Load, partition).Select((folder, index) => ReplicaReader.Read(index + 1, folder, []))];
+        [.. site.FoldersOf(LoadTopic, partition).Select((folder, index) => ReplicaReader.Read(index + 1, folder, []))];
 
     private async Task KillForAsync(int seconds)
     {
@@ -177,11 +177,11 @@ internal sealed class MovingCampaign(
     private Task AwaitCommitsAsync() => Task.WhenAll(_copiers.Select(copier => copier.AwaitCommitsAsync()));
 
     private MovedCopier CreateCopier(string client, Func<CopyTopics, TransactionLedger, ICopier> create) =>
-        new(client, Load, options.Partitions, () => clock.Elapsed, create);
+        new(client, LoadTopic, options.Partitions, () => clock.Elapsed, create);
 
     private MovedWriters StartWriters(Site site) =>
         new(new LoadSettings(
-            site.Bootstrap, Load, -1, MovedWriters.Count, options.Rate, options.ValueBytes, _histories, clock, print,
+            site.Bootstrap, LoadTopic, -1, MovedWriters.Count, options.Rate, options.ValueBytes, _histories, clock, print,
             _ => { }, null));
 
     private void ReportViolation(ViolationKind kind, string what) => _reportedViolations.Add($"{kind}: {what}");

@@ -21,19 +21,19 @@ public sealed class NodeNetwork : IDisposable
     private const int ClientsHost = 254;
 
     /// <summary>A subnet counts as free until the bridge has its address.</summary>
-    private static readonly Lock ChoosingSubnet = new();
+    private static readonly Lock SubnetLock = new();
 
     /// <summary>
     /// Gives each network in a process a unique name, so that disposing one doesn't affect another.
     /// </summary>
-    private static int _last;
+    private static int _lastNetworkNumber;
 
     private readonly int _nodes;
     private readonly string _name = string.Create(
-        CultureInfo.InvariantCulture, $"mf{Environment.ProcessId:x}x{Interlocked.Increment(ref _last)}");
+        CultureInfo.InvariantCulture, $"mf{Environment.ProcessId:x}x{Interlocked.Increment(ref _lastNetworkNumber)}");
     private readonly string _subnet;
-    private readonly HashSet<(int From, int To)> _cut = [];
-    private readonly HashSet<int> _slow = [];
+    private readonly HashSet<(int From, int To)> _cutLinks = [];
+    private readonly HashSet<int> _throttledNodes = [];
 
     /// <exception cref="InvalidOperationException">
     /// It is not permitted here; the message has the system's reason.
@@ -44,7 +44,7 @@ public sealed class NodeNetwork : IDisposable
         try
         {
             Shell.Run("ip", "link", "add", Bridge, "type", "bridge");
-            lock (ChoosingSubnet)
+            lock (SubnetLock)
             {
                 _subnet = FreeSubnet();
                 Shell.Run("ip", "addr", "add", $"{HostOf(Clients)}/24", "dev", Bridge);
@@ -76,7 +76,7 @@ public sealed class NodeNetwork : IDisposable
     public void Cut(int from, int to)
     {
         ChangeNeighbourEntry("replace", from, to, "lladdr", UnusedMacAddress, "nud", "permanent");
-        _cut.Add((from, to));
+        _cutLinks.Add((from, to));
     }
 
     public void CutBothWays(int one, int other)
@@ -97,18 +97,18 @@ public sealed class NodeNetwork : IDisposable
     /// <summary>Restores all cut and throttled links.</summary>
     public void Heal()
     {
-        foreach (var (from, to) in _cut)
+        foreach (var (from, to) in _cutLinks)
         {
             ChangeNeighbourEntry("del", from, to);
         }
 
-        foreach (var id in _slow)
+        foreach (var id in _throttledNodes)
         {
             Shell.Run("tc", "-n", Namespace(id), "qdisc", "del", "dev", NodesInterface, "root");
         }
 
-        _cut.Clear();
-        _slow.Clear();
+        _cutLinks.Clear();
+        _throttledNodes.Clear();
     }
 
     /// <summary>Deletes the namespaces and the bridge, if they exist.</summary>
@@ -136,15 +136,15 @@ public sealed class NodeNetwork : IDisposable
 
     private string Namespace(int id) => string.Create(CultureInfo.InvariantCulture, $"{_name}n{id}");
 
-    private string BridgesEnd(int id) => string.Create(CultureInfo.InvariantCulture, $"{_name}v{id}");
+    private string GetBridgePortName(int id) => string.Create(CultureInfo.InvariantCulture, $"{_name}v{id}");
 
     private void AddNode(int id)
     {
         Shell.Run("ip", "netns", "add", Namespace(id));
         Shell.Run(
-            "ip", "link", "add", BridgesEnd(id), "type", "veth", "peer", "name", NodesInterface, "netns",
+            "ip", "link", "add", GetBridgePortName(id), "type", "veth", "peer", "name", NodesInterface, "netns",
             Namespace(id));
-        Shell.Run("ip", "link", "set", BridgesEnd(id), "master", Bridge, "up");
+        Shell.Run("ip", "link", "set", GetBridgePortName(id), "master", Bridge, "up");
         Shell.Run("ip", "-n", Namespace(id), "addr", "add", $"{HostOf(id)}/24", "dev", NodesInterface);
         Shell.Run("ip", "-n", Namespace(id), "link", "set", NodesInterface, "up");
         Shell.Run("ip", "-n", Namespace(id), "link", "set", "lo", "up");
@@ -162,7 +162,7 @@ public sealed class NodeNetwork : IDisposable
         string[] link = ["dev", NodesInterface];
         string[] tc = ["-n", Namespace(from)];
         Shell.Run("tc", [.. tc, "qdisc", "add", .. link, "root", "handle", "1:", "htb", "default", "10"]);
-        _slow.Add(from);
+        _throttledNodes.Add(from);
         Shell.Run("tc", [.. tc, "class", "add", .. link, "parent", "1:", "classid", "1:10", "htb", "rate", "10gbit"]);
         Shell.Run(
             "tc", [.. tc, "class", "add", .. link, "parent", "1:", "classid", "1:20", "htb", "rate", $"{kbit}kbit"]);

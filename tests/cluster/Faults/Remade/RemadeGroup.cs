@@ -18,14 +18,14 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
 {
     private const int Partition = 0;
 
-    private long _next;
+    private long _lastOffset;
 
     public CommitLedger Ledger { get; } = new(name);
 
     /// <summary>Commits a later offset than before.</summary>
     public void Commit()
     {
-        var offset = ++_next;
+        var offset = ++_lastOffset;
         SendAndRecordChange(
             offset,
             coordinator => client.TryRequest<OffsetCommitResponse>(

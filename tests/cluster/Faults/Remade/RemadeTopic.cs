@@ -68,12 +68,12 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
     /// <summary>Deletes some of the records, or all that are left.</summary>
     private void DeleteRecords()
     {
-        if (_history.StartOffset == End)
+        if (_history.StartOffset == EndOffset)
         {
             return;
         }
 
-        var before = random.NextInt64(_history.StartOffset, End) + 1;
+        var before = random.NextInt64(_history.StartOffset, EndOffset) + 1;
         Wait.Until(
             () => _client.DeleteRecords(before),
             Timeout,
@@ -111,7 +111,7 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
     }
 
     /// <summary>The offset behind the last acknowledged record.</summary>
-    private long End => _history.Acknowledged.Max(placed => placed.Offset) + 1;
+    private long EndOffset => _history.Acknowledged.Max(placed => placed.Offset) + 1;
 
     private void Write()
     {

@@ -14,7 +14,7 @@ public sealed class RemadeTopics
     private const int Count = 16;
 
     /// <summary>The number of topics recreated in parallel, so that even short startup phases are hit.</summary>
-    private const int AtOnce = 4;
+    private const int TopicsPerRound = 4;
 
     /// <summary>
     /// The number of topics that require all replicas to be in sync. With one node down, they reject writes but must
@@ -27,7 +27,7 @@ public sealed class RemadeTopics
     private readonly RealCluster _cluster;
     private readonly Action<ViolationKind, string> _reportViolation;
     private readonly List<RemadeTopic> _topics;
-    private readonly List<RemadeTopic> _strict;
+    private readonly List<RemadeTopic> _strictTopics;
     private int _next;
 
     /// <summary>Makes all topics.</summary>
@@ -38,7 +38,7 @@ public sealed class RemadeTopics
         _cluster = cluster;
         _reportViolation = reportViolation;
         _topics = [.. Enumerable.Range(0, Count).Select(index => Topic("remade", index, minInSync: 2))];
-        _strict = [.. Enumerable.Range(0, StrictCount).Select(index => Topic("strict", index, RealCluster.Replicas))];
+        _strictTopics = [.. Enumerable.Range(0, StrictCount).Select(index => Topic("strict", index, RealCluster.Replicas))];
         Parallel.ForEach(All, topic => topic.Remake());
 
         RemadeTopic Topic(string kind, int index, int minInSync) =>
@@ -46,13 +46,13 @@ public sealed class RemadeTopics
                 random.Next()));
     }
 
-    private List<RemadeTopic> All => [.. _topics, .. _strict];
+    private List<RemadeTopic> All => [.. _topics, .. _strictTopics];
 
     /// <summary>Deletes the next topics and makes them again.</summary>
     public void RemakeNext()
     {
-        Parallel.ForEach(_topics.GetRange(_next, AtOnce), topic => topic.RemakeAndDeleteRecords());
-        _next = (_next + AtOnce) % Count;
+        Parallel.ForEach(_topics.GetRange(_next, TopicsPerRound), topic => topic.RemakeAndDeleteRecords());
+        _next = (_next + TopicsPerRound) % Count;
     }
 
     /// <summary>Every topic shows all that is acknowledged, in time, also while a node is away.</summary>

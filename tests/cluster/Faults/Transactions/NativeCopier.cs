@@ -24,7 +24,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
     /// <summary>
     /// librdkafka may wait for ever in this call when the group's coordinator goes away (its issues 5456 and 5511).
     /// </summary>
-    private static readonly TimeSpan HangsAfter = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan SendOffsetsHangTimeout = TimeSpan.FromSeconds(60);
 
     private readonly List<ConsumeResult<Ignore, byte[]>> _records = [];
     private bool _isHanging;
@@ -155,7 +155,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
             var sending = Task.Run(
                 () => RetryWhileRetriable(
                     () => producer.SendOffsetsToTransaction(offsets, consumer.ConsumerGroupMetadata, CallTimeout)));
-            _isHanging = Task.WaitAny([sending], HangsAfter) < 0;
+            _isHanging = Task.WaitAny([sending], SendOffsetsHangTimeout) < 0;
             if (_isHanging)
             {
                 throw new KafkaException(Confluent.Kafka.ErrorCode.Local_TimedOut);

@@ -14,23 +14,23 @@ namespace Milena.Faults.Transactions;
 /// <param name="clock">Time since the campaign began.</param>
 public sealed class TransactionLedger(Func<TimeSpan> clock)
 {
-    private readonly ConcurrentDictionary<long, (bool IsCommitted, TimeSpan At)> _ends = new();
-    private long _last;
+    private readonly ConcurrentDictionary<long, (bool IsCommitted, TimeSpan At)> _outcomes = new();
+    private long _lastTransaction;
     private int _committed;
 
     public int Committed => Volatile.Read(ref _committed);
 
-    public int Aborted => _ends.Count - Committed;
+    public int Aborted => _outcomes.Count - Committed;
 
     /// <returns>The number of a new transaction.</returns>
-    public long Begin() => Interlocked.Increment(ref _last);
+    public long Begin() => Interlocked.Increment(ref _lastTransaction);
 
     /// <summary>
     /// The cluster has acknowledged the end of a transaction. Those whose clients got no response are not to be noted.
     /// </summary>
     public void End(long transaction, bool isCommitted)
     {
-        if (!_ends.TryAdd(transaction, (isCommitted, clock())))
+        if (!_outcomes.TryAdd(transaction, (isCommitted, clock())))
         {
             throw new InvalidOperationException($"Transaction {transaction} has ended already.");
         }
@@ -82,7 +82,7 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
                 transaction => (Count: transaction.Count(), First: transaction.First()));
         foreach (var (transaction, (count, first)) in found)
         {
-            if (_ends.TryGetValue(transaction, out var end) && !end.IsCommitted)
+            if (_outcomes.TryGetValue(transaction, out var end) && !end.IsCommitted)
             {
                 yield return new(
                     ViolationKind.AbortedRead,
@@ -100,7 +100,7 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
             }
         }
 
-        foreach (var (transaction, end) in _ends.Where(end => end.Value.IsCommitted && !found.ContainsKey(end.Key)))
+        foreach (var (transaction, end) in _outcomes.Where(end => end.Value.IsCommitted && !found.ContainsKey(end.Key)))
         {
             yield return new(
                 ViolationKind.Lost,
@@ -162,5 +162,5 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
                 $"{reader} was given the copy of offset {pair.Second.Record.Offset} of partition {pair.Second.Record.Partition} at {pair.Second.Offset}, after that of {pair.First.Record.Offset}"));
 
     private TimeSpan GetEndTime(long transaction) =>
-        _ends.TryGetValue(transaction, out var end) ? end.At : TimeSpan.MaxValue;
+        _outcomes.TryGetValue(transaction, out var end) ? end.At : TimeSpan.MaxValue;
 }

@@ -28,14 +28,14 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
     public async Task A_user_logs_in_with_its_exact_account_name_and_its_password(
         string user, string passwordOf, bool isRight)
     {
-        Assert.True(isRight == await DirectoryWith().VerifyAsync(user, SambaDomain.PasswordOf(passwordOf)), Log);
+        Assert.True(isRight == await CreateDirectory().VerifyAsync(user, SambaDomain.PasswordOf(passwordOf)), Log);
         Assert.Empty(Log);
     }
 
     [SkippableFact]
     public async Task A_disabled_account_is_refused()
     {
-        Assert.False(await DirectoryWith().VerifyAsync("carol", SambaDomain.PasswordOf("carol")));
+        Assert.False(await CreateDirectory().VerifyAsync("carol", SambaDomain.PasswordOf("carol")));
         Assert.Empty(Log);
     }
 
@@ -44,9 +44,9 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
     [InlineData(0)]
     [InlineData(2)]
     [InlineData(1000)]
-    public async Task Users_have_the_groups_that_list_them_and_neither_nested_ones_nor_the_primary_one(int pageSize)
+    public async Task A_user_gets_direct_groups_but_not_nested_groups_or_the_primary_group(int pageSize)
     {
-        var groups = DirectoryWith($"ldap.search.page.size={pageSize}").Groups!;
+        var groups = CreateDirectory($"ldap.search.page.size={pageSize}").Groups!;
 
         Assert.True(await groups.ReadAsync(CancellationToken.None), Log);
 
@@ -58,7 +58,7 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
     [SkippableFact]
     public async Task Groups_list_their_members_by_common_name_and_not_by_account_name()
     {
-        var groups = DirectoryWith(
+        var groups = CreateDirectory(
             "ldap.search.mode=GROUPS",
             "ldap.group.search.base=dc=example,dc=test",
             "ldap.group.search.scope=2",
@@ -75,7 +75,7 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
     [SkippableFact]
     public async Task The_log_says_that_the_server_refuses_a_login_in_clear_text()
     {
-        var directory = DirectoryWith($"ldap.java.naming.provider.url={domain.ClearTextUrl}");
+        var directory = CreateDirectory($"ldap.java.naming.provider.url={domain.ClearTextUrl}");
 
         Assert.False(await directory.VerifyAsync("alice", SambaDomain.PasswordOf("alice")));
 
@@ -88,7 +88,7 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
     [InlineData("ldap.java.naming.security.authentication=none", "cannot be read")]
     public async Task A_search_that_fails_leaves_the_groups_unknown(string setting, string reason)
     {
-        var groups = DirectoryWith(setting).Groups!;
+        var groups = CreateDirectory(setting).Groups!;
 
         Assert.False(await groups.ReadAsync(CancellationToken.None));
 
@@ -96,7 +96,7 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
         Assert.Contains(reason, Log, StringComparison.Ordinal);
     }
 
-    private LdapDirectory DirectoryWith(params string[] settings)
+    private LdapDirectory CreateDirectory(params string[] settings)
     {
         var time = new FakeTimeProvider();
         string[] arguments =

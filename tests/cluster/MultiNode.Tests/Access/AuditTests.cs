@@ -25,7 +25,7 @@ public sealed class AuditTests : IDisposable
     public void Dispose() => _certificates.Dispose();
 
     [Fact]
-    public async Task The_topic_has_changes_rejections_and_failed_logins_and_nothing_about_itself()
+    public async Task The_audit_topic_records_changes_denials_and_failed_logins_but_not_its_own_traffic()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
@@ -52,12 +52,12 @@ public sealed class AuditTests : IDisposable
         using var http = new HttpClient { Timeout = Wait.Timeout };
         Assert.Equal(
             HttpStatusCode.Unauthorized,
-            await StatusAsync(http, node.AddressOf(RestModule.Port)!, HttpMethod.Get, "/topics", "alice:a wrong one"));
-        Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(
+            await SendAndGetStatusAsync(http, node.AddressOf(RestModule.Port)!, HttpMethod.Get, "/topics", "alice:a wrong one"));
+        Assert.Equal(HttpStatusCode.Forbidden, await SendAndGetStatusAsync(
             http, node.AddressOf(RestModule.Port)!, HttpMethod.Post, "/topics/orders", "alice:a secret"));
         Assert.Equal(
             HttpStatusCode.Forbidden,
-            await StatusAsync(
+            await SendAndGetStatusAsync(
                 http,
                 node.AddressOf(ConnectModule.Port)!,
                 HttpMethod.Delete,
@@ -112,7 +112,7 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
-    public async Task Events_that_cannot_be_written_wait_for_the_right_and_those_before_a_stop_are_written()
+    public async Task Audit_events_are_queued_until_writing_is_allowed_and_are_flushed_on_stop()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
@@ -175,7 +175,7 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
-    public async Task A_certificate_makes_the_same_user_over_http_as_at_a_listener()
+    public async Task A_client_certificate_maps_to_the_same_principal_over_http_as_on_a_Kafka_listener()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
@@ -216,7 +216,7 @@ public sealed class AuditTests : IDisposable
         return response.StatusCode;
     }
 
-    private static async Task<HttpStatusCode> StatusAsync(
+    private static async Task<HttpStatusCode> SendAndGetStatusAsync(
         HttpClient http, Uri address, HttpMethod method, string path, string login)
     {
         using var request = new HttpRequestMessage(method, new Uri(address, path));

@@ -127,7 +127,7 @@ public sealed partial class AuthorizationTests
             rules.AddRange(rights.SelectMany(right => new[] { Rule(right, "right"), Rule(right, "denied") }));
             rules.Add(Rule(rights[0], "denied") with { Permission = RulePermission.Deny });
             var byId = rules.ToDictionary(_ => Guid.NewGuid());
-            _rules.Instead = new RuleAuthorizer(() => byId, ["User:administrator"], allowWithoutRule: false);
+            _rules.OverridingAuthorizer = new RuleAuthorizer(() => byId, ["User:administrator"], allowWithoutRule: false);
             foreach (var (client, expected)
                 in new[]
                 {
@@ -191,7 +191,7 @@ public sealed partial class AuthorizationTests
             ListGroupsResponse => GetVisibility(Resource.Group(Group)),
             ListTransactionsResponse => GetVisibility(Resource.TransactionalId(Secret)),
             DescribeClusterResponse cluster => cluster.ClusterAuthorizedOperations == 0 ? Hidden : Allowed,
-            _ => ErrorsIn(response)
+            _ => CollectErrorCodes(response)
                 .Where(AuthorizationErrors.Contains)
                 .Select(error => $"{error}")
                 .FirstOrDefault(Allowed),
@@ -200,13 +200,13 @@ public sealed partial class AuthorizationTests
         string GetVisibility(Resource resource) => context.Allows(Operation.Describe, resource) ? Allowed : Hidden;
     }
 
-    private static IEnumerable<ErrorCode> ErrorsIn(object message) =>
+    private static IEnumerable<ErrorCode> CollectErrorCodes(object message) =>
         message.GetType().GetProperties().Where(property => property.GetIndexParameters().Length == 0)
         .Select(property => property.GetValue(message)).SelectMany(value => value switch
         {
             ErrorCode error => [error],
             string => [],
-            IEnumerable parts => parts.Cast<object>().Where(part => part.GetType().IsClass).SelectMany(ErrorsIn),
+            IEnumerable parts => parts.Cast<object>().Where(part => part.GetType().IsClass).SelectMany(CollectErrorCodes),
             _ => Enumerable.Empty<ErrorCode>(),
         });
 }

@@ -24,7 +24,7 @@ public sealed partial class AuthorizationTests : IDisposable
     /// <summary>
     /// Kafka's table "Operations and Resources on Protocols", plus the additional checks that Kafka's broker makes.
     /// </summary>
-    private const string Table = """
+    private const string ExpectedPermissions = """
         Produce: Write Topic, Write TransactionalId
         Fetch: Read Topic, ClusterAction Cluster
         FetchCompressed: Read Topic
@@ -284,18 +284,18 @@ public sealed partial class AuthorizationTests : IDisposable
     public void Dispose() => _broker.Dispose();
 
     [Fact]
-    public void Every_api_but_those_of_all_clients_declares_the_permissions_that_Kafka_asks_for()
+    public void Every_restricted_api_declares_the_same_permissions_as_Kafka()
     {
         var declared = _broker.Dispatcher.Handlers.Where(handler => !UnrestrictedApis.Contains(handler.Key))
             .Select(handler =>
                 $"{handler.Key}: {string.Join(", ", handler.Permissions.Select(permission => $"{permission.Operation} {permission.Resource}"))}");
         Assert.Equal(
-            Table.ReplaceLineEndings("\n").Split('\n').Order(StringComparer.Ordinal),
+            ExpectedPermissions.ReplaceLineEndings("\n").Split('\n').Order(StringComparer.Ordinal),
             declared.Order(StringComparer.Ordinal));
     }
 
     [Fact]
-    public void Every_api_serves_versions_that_there_are_codecs_for() =>
+    public void Every_supported_api_version_has_a_codec() =>
         Assert.All(_broker.Dispatcher.Handlers, handler =>
         {
             var codecs = ApiCatalog.Find((short)handler.Key)!;
@@ -304,18 +304,18 @@ public sealed partial class AuthorizationTests : IDisposable
         });
 
     [Fact]
-    public async Task Every_api_asks_for_a_permission_that_it_declares_and_refuses_a_client_without_any()
+    public async Task Every_api_checks_only_declared_permissions_and_rejects_a_client_without_permissions()
     {
         Assert.Equal(_broker.Dispatcher.Handlers.Select(handler => handler.Key).Except(UnrestrictedApis).Order(),
             Requests.Select(request => request.Key).Order());
         _rules.Allows = (_, _) => false;
         foreach (var (key, version, request) in Requests)
         {
-            _rules.Asked.Clear();
+            _rules.CheckedPermissions.Clear();
             var response = await RequestAsync<IResponseMessage>(key, version, request);
-            Assert.True(_rules.Asked.Count > 0, $"{key} asks for no permission.");
+            Assert.True(_rules.CheckedPermissions.Count > 0, $"{key} asks for no permission.");
             Assert.Empty(
-                _rules.Asked.Except(_broker.Dispatcher.Handlers.Single(handler => handler.Key == key).Permissions));
+                _rules.CheckedPermissions.Except(_broker.Dispatcher.Handlers.Single(handler => handler.Key == key).Permissions));
             Assert.True(IsRejection(response), $"{key} is answered as if the client were allowed to ask.");
         }
     }
@@ -356,7 +356,7 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_follower_fetches_with_the_permission_of_a_broker_and_no_other()
+    public async Task A_follower_fetch_requires_ClusterAction_instead_of_Read()
     {
         _rules.Allows = (operation, _) => operation == Operation.Read;
         var request = new FetchRequest
@@ -374,7 +374,7 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
-    public async Task Metadata_hides_whether_a_topic_exists_that_the_client_may_not_describe()
+    public async Task Metadata_hides_the_existence_of_topics_without_Describe_permission()
     {
         _rules.Allows = (_, resource) => resource.Name == Open;
         var named = await RequestAsync<MetadataResponse>(
@@ -398,7 +398,7 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_page_of_topics_names_none_that_the_client_may_not_describe_as_the_next_one()
+    public async Task The_DescribeTopicPartitions_cursor_does_not_reveal_an_unauthorized_topic()
     {
         _rules.Allows = (_, resource) => resource.Name == Open;
         var page = await RequestAsync<DescribeTopicPartitionsResponse>(
@@ -408,7 +408,7 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_topic_that_a_client_may_describe_and_not_create_is_not_made_when_it_asks_for_it()
+    public async Task A_topic_is_not_auto_created_without_Create_permission()
     {
         _rules.Allows = (operation, _) => operation == Operation.Describe;
         var response = await RequestAsync<MetadataResponse>(
@@ -435,7 +435,7 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_topic_is_deleted_by_clients_that_may_and_named_to_those_that_may_describe_it()
+    public async Task DeleteTopics_requires_Delete_and_reveals_whether_a_topic_exists_only_with_Describe()
     {
         _rules.Allows = (operation, _) => operation == Operation.Describe;
         var response = await RequestAsync<DeleteTopicsResponse>(
@@ -454,7 +454,7 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_topic_that_this_broker_has_yet_to_hear_of_is_deleted_only_by_a_name_that_the_client_may_delete()
+    public async Task Deleting_a_topic_unknown_to_the_broker_requires_Delete_permission_on_its_name()
     {
         // The test broker has no controller, so NotController means that authorization succeeded.
         _rules.Allows = (operation, resource) =>
@@ -471,7 +471,7 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
-    public async Task An_offset_commit_needs_the_group_and_each_topic()
+    public async Task An_offset_commit_requires_permission_on_the_group_and_on_each_topic()
     {
         _rules.Allows = (_, resource) => resource.Type != ResourceType.Group;
         Assert.Equal(ErrorCode.GroupAuthorizationFailed, await CommitAsync());
@@ -501,7 +501,7 @@ public sealed partial class AuthorizationTests : IDisposable
     [InlineData(ConfigResourceType.Topic, Secret, ErrorCode.TopicAuthorizationFailed)]
     [InlineData(ConfigResourceType.Broker, "1", ErrorCode.ClusterAuthorizationFailed)]
     [InlineData(ConfigResourceType.Group, Group, ErrorCode.GroupAuthorizationFailed)]
-    public async Task Settings_are_described_with_the_permission_of_their_resource(
+    public async Task DescribeConfigs_requires_permission_on_the_described_resource(
         ConfigResourceType type, string name, ErrorCode expected)
     {
         _rules.Allows = (operation, _) => operation != Operation.DescribeConfigs;
@@ -515,7 +515,7 @@ public sealed partial class AuthorizationTests : IDisposable
     [Theory]
     [InlineData(ErrorCode.None, "milena.forks")]
     [InlineData(ErrorCode.TopicAuthorizationFailed, "milena.forks", "retention.ms")]
-    public async Task A_client_that_may_describe_a_topic_gets_its_forks_and_no_other_setting(
+    public async Task Describe_permission_on_a_topic_allows_reading_only_the_milena_forks_setting(
         ErrorCode expected, params string[] names)
     {
         _rules.Allows = (operation, _) => operation == Operation.Describe;
@@ -539,7 +539,7 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
-    public async Task The_operations_that_a_client_is_sent_are_those_that_the_authorizer_allows()
+    public async Task The_authorized_operations_in_a_response_match_the_authorizer()
     {
         _rules.Allows = (operation, _) => operation is Operation.Describe or Operation.Read;
         var topics = await RequestAsync<MetadataResponse>(
@@ -557,7 +557,7 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
-    public void Services_that_need_no_rules_change_neither_rules_nor_users()
+    public void Built_in_service_principals_cannot_alter_the_cluster()
     {
         var authorizer = NodeAuthorizer.Of(
             new StaticSettings(
@@ -571,14 +571,14 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_that_has_not_said_which_user_it_is_is_anonymous()
+    public async Task An_unauthenticated_client_is_anonymous()
     {
         await RequestAsync<JoinGroupResponse>(ApiKey.JoinGroup, 9, new JoinGroupRequest { GroupId = Group });
         Assert.Equal(("User:ANONYMOUS", "10.0.0.1"), (_rules.Client.Principal?.ToString(), _rules.Client.Host));
     }
 
     [Fact]
-    public void Where_everything_is_allowed_a_request_allocates_nothing()
+    public void A_check_with_the_allow_all_authorizer_does_not_allocate()
     {
         var context = CreateRequestContext(ApiKey.Produce, 12);
         context.Authorizer = AllowAllAuthorizer.Instance;
@@ -651,24 +651,24 @@ public sealed partial class AuthorizationTests : IDisposable
     {
         public Func<Operation, Resource, bool> Allows { get; set; } = (_, _) => true;
 
-        public HashSet<Permission> Asked { get; } = [];
+        public HashSet<Permission> CheckedPermissions { get; } = [];
 
         public (Principal? Principal, string Host) Client { get; private set; }
 
         /// <summary>Decides instead of <see cref="Allows"/> where it is set.</summary>
-        public IAuthorizer? Instead { get; set; }
+        public IAuthorizer? OverridingAuthorizer { get; set; }
 
         public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource)
         {
             Client = (principal, host);
-            Asked.Add(new(operation, resource.Type));
-            return Instead?.IsAllowed(principal, host, operation, resource) ?? Allows(operation, resource);
+            CheckedPermissions.Add(new(operation, resource.Type));
+            return OverridingAuthorizer?.IsAllowed(principal, host, operation, resource) ?? Allows(operation, resource);
         }
 
         public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type)
         {
-            Asked.Add(new(operation, type));
-            return Instead?.IsAllowedOnAny(principal, host, operation, type) ?? Allows(operation, new(type, ""));
+            CheckedPermissions.Add(new(operation, type));
+            return OverridingAuthorizer?.IsAllowedOnAny(principal, host, operation, type) ?? Allows(operation, new(type, ""));
         }
     }
 }

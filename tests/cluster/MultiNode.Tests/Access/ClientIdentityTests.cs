@@ -16,19 +16,19 @@ namespace Milena.MultiNode.Tests.Access;
 [Trait("Set", "Full")]
 public sealed class ClientIdentityTests : IDisposable
 {
-    private readonly TestCertificates _clients = new();
-    private readonly TestCertificates _nodes = new("CA of the nodes");
+    private readonly TestCertificates _clientCertificates = new();
+    private readonly TestCertificates _nodeCertificates = new("CA of the nodes");
 
     public void Dispose()
     {
-        _clients.Dispose();
-        _nodes.Dispose();
+        _clientCertificates.Dispose();
+        _nodeCertificates.Dispose();
     }
 
     [Theory]
     [InlineData("Service:audit")]
     [InlineData("From:10.0.0.7/User:bob")]
-    public async Task Without_rules_too_a_client_acts_as_nobody_else(string actAs)
+    public async Task A_client_cannot_impersonate_another_principal_even_without_an_authorizer(string actAs)
     {
         const string login = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"among brokers\" user_broker=\"among brokers\" user_alice=\"secret\";";
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
@@ -51,7 +51,7 @@ public sealed class ClientIdentityTests : IDisposable
     }
 
     [Fact]
-    public async Task The_audit_of_a_cluster_that_grows_is_on_three_nodes()
+    public async Task The_audit_topic_grows_to_three_replicas_as_nodes_join()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         string[] settings = ["--set", "milena.audit.topic=audit"];
@@ -64,15 +64,15 @@ public sealed class ClientIdentityTests : IDisposable
     }
 
     [Fact]
-    public async Task A_consumer_over_http_is_found_from_another_address_of_its_user()
+    public async Task A_user_can_access_their_REST_consumer_from_another_address()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(
             1, join: "", more: ["--rest-listen", "127.0.0.1:0", "--set", "milena.http.authentication=basic"]);
         await using var client = node.CreateClient();
         await client.Admin.SetScramPasswordAsync("alice", "secret");
-        using var firstClient = ClientFrom("127.0.0.1");
-        using var secondClient = ClientFrom("127.0.0.2");
+        using var firstClient = CreateHttpClientBoundTo("127.0.0.1");
+        using var secondClient = CreateHttpClientBoundTo("127.0.0.2");
         using var settings =
             new StringContent("""{"name":"one","format":"json"}""", Encoding.UTF8, "application/vnd.kafka.v2+json");
         using var created =
@@ -91,15 +91,15 @@ public sealed class ClientIdentityTests : IDisposable
         [
             "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
             "--set", "milena.http.tls=true",
-            "--set", $"ssl.keystore.location={_nodes.IssueFile("node.pem", "CN=node")}",
+            "--set", $"ssl.keystore.location={_nodeCertificates.IssueFile("node.pem", "CN=node")}",
             // Nodes and clients have different CAs, as when nodes use a public CA and clients use a company CA.
-            "--set", $"ssl.truststore.location={_clients.Authority}",
+            "--set", $"ssl.truststore.location={_clientCertificates.Authority}",
             "--set", "ssl.client.auth=required",
             "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
             "--set", $"ksql.connect.request.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ]);
-        _nodes.IssueFile("node.pem", "CN=renewed");
-        using var certificate = _clients.Issue("CN=alice");
+        _nodeCertificates.IssueFile("node.pem", "CN=renewed");
+        using var certificate = _clientCertificates.Issue("CN=alice");
         await Wait.UntilAsync(
             () => ExecuteStatement("SHOW STREAMS;") is (HttpStatusCode.OK, "CN=renewed"),
             () => "SQL has started, and shows the new certificate");
@@ -127,7 +127,7 @@ public sealed class ClientIdentityTests : IDisposable
         }
     }
 
-    private static HttpClient ClientFrom(string address)
+    private static HttpClient CreateHttpClientBoundTo(string address)
     {
         var http = new HttpClient(new SocketsHttpHandler
         {

@@ -19,7 +19,7 @@ public sealed class ClusterTlsTests : IDisposable
     public void Dispose() => _certificates.Dispose();
 
     [Fact]
-    public async Task They_found_a_cluster_replicate_and_keep_strangers_out()
+    public async Task Nodes_bootstrap_and_replicate_over_TLS_and_reject_an_untrusted_node()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3, SettingsWith(_certificates));
         await using var client = MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions
@@ -47,7 +47,7 @@ public sealed class ClusterTlsTests : IDisposable
 
     /// <remarks>Akka terminates its actor system when an outgoing handshake fails, for whatever reason.</remarks>
     [Fact]
-    public async Task They_found_a_cluster_after_a_handshake_was_cut_off()
+    public async Task Nodes_bootstrap_a_cluster_after_an_interrupted_TLS_handshake()
     {
         var settings = SettingsWith(_certificates);
         await using var cluster = new InProcessCluster(1, 2);
@@ -72,7 +72,7 @@ public sealed class ClusterTlsTests : IDisposable
     [InlineData(
         "the metadata quorum at 0.0.0.0:0 gives every client the cluster's metadata", "--quorum-listen", "0.0.0.0:0")]
     [InlineData("every client at 0.0.0.0:0 (metrics) can drain this node", "--metrics-listen", "0.0.0.0:0")]
-    public async Task An_address_without_a_login_can_be_refused(string what, string option, string address)
+    public async Task An_unauthenticated_listener_fails_startup_when_open_listeners_are_disallowed(string what, string option, string address)
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(
@@ -82,7 +82,7 @@ public sealed class ClusterTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_mechanism_that_is_missing_ends_the_start_and_commas_between_super_users_are_reported()
+    public async Task An_unsupported_SASL_mechanism_fails_startup_and_commas_between_super_users_cause_a_warning()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(

@@ -13,14 +13,14 @@ namespace Milena.MultiNode.Tests.Access;
 [Trait("Set", "Full")]
 public sealed class ConnectorFolderTests : IAsyncLifetime
 {
-    private const string Outside = "is outside the folders that connectors may use";
-    private const string PathName = @"(^|\.)(file|filename|path|dir|directory|folder|location|(trust|key)store|ssl\.?(key|cert|rootcert|ca\.cert))$";
+    private const string OutsideFoldersError = "is outside the folders that connectors may use";
+    private const string PathSettingNamePattern = @"(^|\.)(file|filename|path|dir|directory|folder|location|(trust|key)store|ssl\.?(key|cert|rootcert|ca\.cert))$";
 
     /// <summary>Settings that only look like local paths (bucket folders, a part of a record), or are always rejected.</summary>
-    private static readonly string[] NoLocalPaths =
+    private static readonly string[] ExcludedSettings =
         ["topics.dir", "milena.iceberg.dir", "metadata.location", "kerberos.keytab.path"];
 
-    private static readonly string[] Secured =
+    private static readonly string[] BasicAuthSettings =
     [
         "milena.http.authentication=basic",
         "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ada=\"wonderland\";",
@@ -54,7 +54,7 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
         File.CreateSymbolicLink(PathOf("allowed/dangling"), "../other/new");
         File.CreateSymbolicLink(PathOf("allowed/up"), "out/../new");
         File.CreateSymbolicLink(PathOf("allowed/loop"), "loop");
-        await StartAsync([.. Secured, $"milena.connect.files.folders={PathOf("alias")}"]);
+        await StartAsync([.. BasicAuthSettings, $"milena.connect.files.folders={PathOf("alias")}"]);
         string[] inside = ["allowed", "allowed/new/a", "alias/a", "allowed/..a", "other/../allowed/a"];
         string[] outside =
             ["", "allowed-too/a", "allowed/../a", "allowed/out/a", "allowed/dangling", "allowed/up", "allowed/loop"];
@@ -67,7 +67,7 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
                 .SelectMany(assembly => assembly.GetExportedTypes())
             where type.IsSubclassOf(typeof(Connector)) && !type.IsAbstract
             from key in ((Connector)Activator.CreateInstance(type)!).Config
-            where key.Type == ConfigType.String && Regex.IsMatch(key.Name, PathName) && !NoLocalPaths.Contains(key.Name)
+            where key.Type == ConfigType.String && Regex.IsMatch(key.Name, PathSettingNamePattern) && !ExcludedSettings.Contains(key.Name)
             select (Class: type.Name, key.Name)).ToList();
         Assert.Contains(("FileStreamSinkConnector", "file"), keys);
         foreach (var (plugin, key) in keys)
@@ -78,7 +78,7 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
                     await SendAsync("PUT", $"connector-plugins/{plugin}/config/validate", $"{key}={PathOf(path)}");
                 Assert.Equal(
                     (plugin, key, path, outside.Contains(path)),
-                    (plugin, key, path, text.Contains(Outside, StringComparison.Ordinal)));
+                    (plugin, key, path, text.Contains(OutsideFoldersError, StringComparison.Ordinal)));
             }
         }
 
@@ -95,7 +95,7 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
         })
         {
             Assert.Contains(
-                Outside, await SendAsync("PUT", Jdbc, $"connection.url=jdbc:sqlite:{file}"), StringComparison.Ordinal);
+                OutsideFoldersError, await SendAsync("PUT", Jdbc, $"connection.url=jdbc:sqlite:{file}"), StringComparison.Ordinal);
         }
 
         await File.WriteAllTextAsync(PathOf("allowed/a"), "a line\n");
@@ -108,7 +108,7 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stored_connector_keeps_its_path_until_the_node_is_strict()
+    public async Task An_existing_connector_may_keep_a_forbidden_path_unless_strict_mode_is_on()
     {
         const string Config = "connectors/old/config";
         string[] source = ["connector.class=FileStreamSource", "topic=lines", $"file={PathOf("lines")}"];
@@ -119,8 +119,8 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
         await _cluster.StopAsync(1);
 
         // With authentication on, the connector keeps running, but a new path, class or connector is rejected.
-        await StartAsync(Secured);
-        await WhenStatusAsync("RUNNING", Outside);
+        await StartAsync(BasicAuthSettings);
+        await WhenStatusAsync("RUNNING", OutsideFoldersError);
         await using (var client = _cluster[1].CreateClient())
         {
             await client.Admin.EnsureTopicsAsync([new NewTopic("lines")]);
@@ -135,13 +135,13 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
         await AssertRefusedAsync("PUT", "connectors/new/config", source);
         await _cluster.StopAsync(1);
 
-        await StartAsync([.. Secured, "milena.connect.files.strict=true"]);
-        await WhenStatusAsync("FAILED", Outside);
+        await StartAsync([.. BasicAuthSettings, "milena.connect.files.strict=true"]);
+        await WhenStatusAsync("FAILED", OutsideFoldersError);
         await AssertRefusedAsync("PATCH", Config, "batch.size=8");
     }
 
     private async Task AssertRefusedAsync(string method, string path, params string[] settings) =>
-        Assert.Matches($"\"error_code\":400.*{Outside}", await SendAsync(method, path, settings));
+        Assert.Matches($"\"error_code\":400.*{OutsideFoldersError}", await SendAsync(method, path, settings));
 
     /// <summary>Waits until the connector and its task are both in the state, and the status contains the text.</summary>
     private async Task WhenStatusAsync(string state, string text) => await Wait.UntilAsync(

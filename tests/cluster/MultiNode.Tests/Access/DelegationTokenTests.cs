@@ -26,7 +26,7 @@ public sealed class DelegationTokenTests
     ];
 
     [Fact]
-    public async Task A_token_logs_in_as_its_owner_at_all_brokers_until_it_ends()
+    public async Task A_token_authenticates_as_its_owner_on_all_brokers_until_it_expires()
     {
         await using var cluster = await InProcessCluster.StartedAsync(2, Settings);
         var create = new CreateDelegationTokenRequest
@@ -35,10 +35,10 @@ public sealed class DelegationTokenTests
             OwnerPrincipalName = null,
             MaxLifetimeMs = -1,
         };
-        await using var admin = Connect(UserOf("broker"));
-        await using var alice = Connect(UserOf("alice"));
-        await using var bob = Connect(UserOf("bob"));
-        await using var carol = Connect(UserOf("carol"));
+        await using var admin = Connect(CreatePlainLogin("broker"));
+        await using var alice = Connect(CreatePlainLogin("alice"));
+        await using var bob = Connect(CreatePlainLogin("bob"));
+        await using var carol = Connect(CreatePlainLogin("carol"));
         await admin.Admin.CreateTopicAsync("orders", replicationFactor: 1);
         await admin.Admin.CreateTopicAsync("salaries", replicationFactor: 1);
         (await admin.Admin.CreateAclsAsync([new(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read)]))
@@ -102,7 +102,7 @@ public sealed class DelegationTokenTests
                 OwnerPrincipalName = "sql",
                 MaxLifetimeMs = 1,
             };
-            Assert.Equal(error, (await CreateTokenAsync(cluster[2], UserOf(user), forAnother)).ErrorCode);
+            Assert.Equal(error, (await CreateTokenAsync(cluster[2], CreatePlainLogin(user), forAnother)).ErrorCode);
         }
 
         await alice.Admin.ExpireDelegationTokenAsync(token.Hmac);
@@ -113,7 +113,7 @@ public sealed class DelegationTokenTests
             MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions { Security = new() { Sasl = sasl } });
     }
 
-    private static SaslOptions UserOf(string name) => new() { Mechanism = "PLAIN", User = name, Password = "secret" };
+    private static SaslOptions CreatePlainLogin(string name) => new() { Mechanism = "PLAIN", User = name, Password = "secret" };
 
     private static async Task<ErrorCode> GetRejectionCodeAsync(Task call) =>
         (await Assert.ThrowsAsync<ClientException>(() => call)).Code;

@@ -231,11 +231,11 @@ public sealed partial class HttpAuthorizationTests
         sql GET /is_valid_property/{property} | -
         """;
 
-    private const string Nothing = "nothing";
+    private const string UserWithoutPermissions = "nothing";
     private const string Administrator = "admin";
 
     /// <summary>Values for route parameters. Unlisted parameters get the name of a nonexistent resource.</summary>
-    private static readonly Dictionary<string, string> Names = new()
+    private static readonly Dictionary<string, string> RouteValues = new()
     {
         ["topic"] = "orders",
         ["topic_name"] = "orders",
@@ -249,7 +249,7 @@ public sealed partial class HttpAuthorizationTests
     };
 
     [Fact]
-    public async Task Every_route_needs_a_login_and_the_right_in_its_row()
+    public async Task Every_route_requires_the_login_and_permissions_listed_in_the_table()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
@@ -279,7 +279,7 @@ public sealed partial class HttpAuthorizationTests
         var rights = rows.Select(row => row[1]).Where(right => right.Contains(' ')).Distinct().ToList();
         await Task.WhenAll(
             rights.SelectMany(right => new[] { GetAllowedUser(right), GetDeniedUser(right) })
-                .Concat([Nothing, Administrator])
+                .Concat([UserWithoutPermissions, Administrator])
                 .Select(user => client.Admin.SetScramPasswordAsync(user, "secret")));
         await client.Admin.CreateAclsAsync(rights.SelectMany(CreateAclRules));
         using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false })
@@ -300,7 +300,7 @@ public sealed partial class HttpAuthorizationTests
         foreach (var userOf in new Func<string, string?>[]
         {
             _ => null,
-            _ => Nothing,
+            _ => UserWithoutPermissions,
             GetDeniedUser,
             GetAllowedUser,
             _ => Administrator,
@@ -309,7 +309,7 @@ public sealed partial class HttpAuthorizationTests
             foreach (var row in rows)
             {
                 var user = userOf(row[1]);
-                var isUserOfRow = user is not (null or Nothing or Administrator);
+                var isUserOfRow = user is not (null or UserWithoutPermissions or Administrator);
                 if (isUserOfRow && !row[1].Contains(' '))
                 {
                     // The row names no right, so this user does not exist.
@@ -348,7 +348,7 @@ public sealed partial class HttpAuthorizationTests
                     parts[2],
                     name => name.Groups[1].Value == "cluster_id"
                         ? clusterId
-                        : Names.GetValueOrDefault(name.Groups[1].Value, "none"));
+                        : RouteValues.GetValueOrDefault(name.Groups[1].Value, "none"));
             path = parts[1] == "DELETE" && path.EndsWith("/topics/orders", StringComparison.Ordinal)
                 ? path.Replace("/orders", "/old", StringComparison.Ordinal)
                 : path;

@@ -16,10 +16,10 @@ namespace Milena.MultiNode.Tests.Access;
 /// <summary>Long-running requests end when their login is no longer valid.</summary>
 public sealed class HttpLoginExpiryTests
 {
-    private const string Changes = """{"ksql":"SELECT * FROM orders EMIT CHANGES;"}""";
+    private const string PushQuery = """{"ksql":"SELECT * FROM orders EMIT CHANGES;"}""";
 
     [Fact]
-    public async Task The_streams_and_sockets_of_a_deleted_user_end_and_those_of_others_go_on()
+    public async Task Deleting_a_user_closes_only_that_users_streams_and_WebSockets()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
@@ -39,12 +39,12 @@ public sealed class HttpLoginExpiryTests
         using var created = await alice.RequestAsync(node.AddressOf(SqlModule.Port)!, "/ksql", Create);
 
         var records = $"/v3/clusters/{node.ClusterId}/topics/orders/records";
-        using var aliceStream = await alice.RequestAsync(node.AddressOf(SqlModule.Port)!, "/query", Changes);
-        using var changes = await bob.RequestAsync(node.AddressOf(SqlModule.Port)!, "/query", Changes);
+        using var aliceStream = await alice.RequestAsync(node.AddressOf(SqlModule.Port)!, "/query", PushQuery);
+        using var changes = await bob.RequestAsync(node.AddressOf(SqlModule.Port)!, "/query", PushQuery);
         using var events =
             await bob.RequestAsync(node.AddressOf(RestModule.Port)!, records, body: null, accept: "text/event-stream");
         using var rows = await bob.ConnectAsync(
-            node.AddressOf(SqlModule.Port)!, $"/ws/query?request={Uri.EscapeDataString(Changes)}");
+            node.AddressOf(SqlModule.Port)!, $"/ws/query?request={Uri.EscapeDataString(PushQuery)}");
         using var tab = await bob.OpenConsoleAsync();
         Task[] bobConnections =
         [

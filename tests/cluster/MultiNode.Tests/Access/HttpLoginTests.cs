@@ -50,7 +50,7 @@ public sealed class HttpLoginTests
     ];
 
     [Fact]
-    public async Task Each_request_needs_a_login_and_the_right_for_it()
+    public async Task Each_request_requires_authentication_and_its_permission()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more: Settings);
@@ -138,7 +138,7 @@ public sealed class HttpLoginTests
             () => http.SendAsync(request()), response => response.StatusCode != HttpStatusCode.ServiceUnavailable);
 
     [Fact]
-    public async Task A_user_of_the_proxy_has_its_own_rights_at_the_brokers_of_other_nodes()
+    public async Task Brokers_on_other_nodes_enforce_the_permissions_of_the_REST_proxy_user()
     {
         const string login = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"among brokers\" user_broker=\"among brokers\" user_alice=\"secret\" user_carol=\"secret\" user_dave=\"secret\";";
         string[] settings =
@@ -182,7 +182,7 @@ public sealed class HttpLoginTests
         await cluster.WhenLeadersServeAsync(1, "orders");
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
-        using var httpFromAllowedHost = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromAsync })
+        using var httpFromAllowedHost = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromSecondLoopbackAddressAsync })
         {
             Timeout = Wait.Timeout,
         };
@@ -201,7 +201,7 @@ public sealed class HttpLoginTests
     }
 
     [Fact]
-    public async Task A_node_that_cannot_act_for_its_users_at_other_brokers_does_not_start()
+    public async Task A_node_that_cannot_impersonate_its_http_users_on_other_brokers_fails_to_start()
     {
         await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: Settings));
@@ -209,7 +209,7 @@ public sealed class HttpLoginTests
             "would have the permissions of this node at the other brokers", error.Message, StringComparison.Ordinal);
     }
 
-    private static async ValueTask<Stream> ConnectFromAsync(
+    private static async ValueTask<Stream> ConnectFromSecondLoopbackAddressAsync(
         SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);

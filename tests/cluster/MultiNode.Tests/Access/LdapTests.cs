@@ -18,7 +18,7 @@ namespace Milena.MultiNode.Tests.Access;
 [Trait("Set", "Full")]
 public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposable
 {
-    private const string Missing = "slapd is not installed.";
+    private const string SkipReason = "slapd is not installed.";
 
     private readonly CapturedLogs _logs = new();
     private readonly FakeTimeProvider _time = new();
@@ -69,7 +69,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     [InlineData("ldap.java.naming.security.credentials=wrong", "it refuses ldap.java.naming.security.principal")]
     [InlineData("ldap.group.search.filter=cn=none", "finds 0 entries")]
     [InlineData("ldap.group.search.base=ou=none", "does not exist")]
-    public async Task A_search_that_is_not_whole_leaves_the_groups_unknown(string setting, string reason)
+    public async Task A_failed_or_incomplete_search_leaves_the_groups_unknown(string setting, string reason)
     {
         var groups = CreateDirectory(setting).Groups!;
         Assert.False(await groups.ReadAsync(CancellationToken.None));
@@ -92,7 +92,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     }
 
     [SkippableFact]
-    public async Task A_silent_server_is_given_up_and_a_closed_one_passed_over()
+    public async Task An_unresponsive_server_times_out_and_a_closed_port_fails_over_to_the_next_server()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
@@ -105,7 +105,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     }
 
     [SkippableFact]
-    public async Task The_last_groups_count_for_a_while_when_the_directory_is_away()
+    public async Task Cached_groups_remain_valid_until_the_retry_timeout_while_the_directory_is_down()
     {
         using var server = new OpenLdap();
         var groups = CreateDirectory($"ldap.java.naming.provider.url={server.Url}", "ldap.retry.timeout.ms=60000").Groups!;
@@ -120,16 +120,16 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     }
 
     [SkippableFact]
-    public async Task Clients_of_kafka_and_http_have_the_rights_of_their_groups_and_no_more_without_the_directory()
+    public async Task Kafka_and_http_clients_get_their_group_permissions_and_are_denied_while_the_directory_is_down()
     {
-        Skip.IfNot(OpenLdap.IsInstalled, Missing);
+        Skip.IfNot(OpenLdap.IsInstalled, SkipReason);
         using var server = new OpenLdap();
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             .. server.Arguments,
             "--rest-listen", "127.0.0.1:0",
-            .. Set(
+            .. ToSetArguments(
                 "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
                 "sasl.enabled.mechanisms=PLAIN",
                 "sasl.server.callback.handler.class=io.confluent.security.auth.provider.ldap.LdapAuthenticateCallbackHandler",
@@ -200,15 +200,15 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     }
 
     [SkippableFact]
-    public async Task An_account_of_the_directory_does_not_take_the_place_of_a_user_that_another_listener_has()
+    public async Task An_LDAP_account_cannot_log_in_as_a_user_configured_on_another_listener()
     {
-        Skip.IfNot(OpenLdap.IsInstalled, Missing);
+        Skip.IfNot(OpenLdap.IsInstalled, SkipReason);
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             .. ldap.Arguments,
             "--rest-listen", "127.0.0.1:0",
-            .. Set(
+            .. ToSetArguments(
                 "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
                 "sasl.enabled.mechanisms=PLAIN",
                 "listener.name.plaintext.plain.sasl.jaas.config=PlainLoginModule required user_admin=\"configured\";",
@@ -229,9 +229,9 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     [InlineData("ldap.java.naming.security.credentials=", "needs a password")]
     [InlineData("ldap.group.member.attribute.pattern=uid=.*", "needs brackets around the name")]
     [InlineData("ldap.java.naming.security.authentication=GSSAPI", "must be one of")]
-    public void A_setting_that_cannot_work_ends_the_start(string setting, string reason)
+    public void An_invalid_setting_fails_startup(string setting, string reason)
     {
-        Skip.IfNot(OpenLdap.IsInstalled, Missing);
+        Skip.IfNot(OpenLdap.IsInstalled, SkipReason);
         Assert.Contains(
             reason, Assert.Throws<StartupException>(() => CreateDirectory(setting)).Message, StringComparison.Ordinal);
     }
@@ -245,14 +245,14 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         return response.StatusCode;
     }
 
-    private static IEnumerable<string> Set(params string[] settings) =>
+    private static IEnumerable<string> ToSetArguments(params string[] settings) =>
         settings.SelectMany(setting => new[] { "--set", setting });
 
     private LdapDirectory CreateDirectory(params string[] settings)
     {
-        Skip.IfNot(OpenLdap.IsInstalled, Missing);
+        Skip.IfNot(OpenLdap.IsInstalled, SkipReason);
         var configuration = NodeConfiguration.Load(
-            CommandLine.Parse(NodeModules.All, ["start", .. ldap.Arguments, .. Set(settings)]), []);
+            CommandLine.Parse(NodeModules.All, ["start", .. ldap.Arguments, .. ToSetArguments(settings)]), []);
         return new LdapDirectory(LdapSettings.Read(configuration.Kafka, _time)!, _time, _logs);
     }
 }

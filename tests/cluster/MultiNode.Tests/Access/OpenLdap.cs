@@ -87,7 +87,7 @@ public sealed class OpenLdap : IDisposable
             Certificates.Write("data.ldif", string.Join("\n\n", entries) + "\n"));
         _server = Process.Start(
             Program, ["-d", "0", "-f", settings, "-h", $"ldap://127.0.0.1:{_port} ldaps://127.0.0.1:{_port + 1}"]);
-        Wait.Until(() => Listens(_port) && Listens(_port + 1), () => "slapd listens");
+        Wait.Until(() => IsListening(_port) && IsListening(_port + 1), () => "slapd listens");
 
         static string GetDistinguishedName(string user) =>
             $"uid={user.Replace(",", @"\,", StringComparison.Ordinal)},ou=users,dc=example";
@@ -107,7 +107,7 @@ public sealed class OpenLdap : IDisposable
         Certificates.Dispose();
     }
 
-    private static bool Listens(int port)
+    private static bool IsListening(int port)
     {
         try
         {

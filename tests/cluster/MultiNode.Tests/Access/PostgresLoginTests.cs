@@ -26,7 +26,7 @@ public sealed class PostgresLoginTests : IDisposable
     public void Dispose() => _certificates.Dispose();
 
     [Fact]
-    public async Task Users_log_in_by_SCRAM_over_TLS_and_may_do_what_their_rules_allow()
+    public async Task Users_authenticate_with_SCRAM_over_TLS_and_are_subject_to_ACLs()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await StartAsync(
@@ -103,7 +103,7 @@ public sealed class PostgresLoginTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task Passwords_tokens_and_certificates_log_in_and_a_running_query_ends_with_its_login()
+    public async Task Passwords_tokens_and_certificates_authenticate_and_deleting_a_user_ends_their_query()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts one more node");
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

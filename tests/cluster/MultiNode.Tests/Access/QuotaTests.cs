@@ -24,19 +24,19 @@ public sealed class QuotaTests : IDisposable
     public void Dispose() => _broker.Dispose();
 
     [Fact]
-    public async Task A_producer_beyond_its_quota_gets_a_throttle_time_and_its_connection_keeps_to_it()
+    public async Task A_producer_over_its_quota_gets_a_throttle_time_and_its_connection_is_paused()
     {
-        var (client, response) = await RequestAsync<ProduceResponse>(Alice, ApiKey.Produce, 12, Produce(acks: -1));
+        var (client, response) = await RequestAsync<ProduceResponse>(Alice, ApiKey.Produce, 12, CreateProduceRequest(acks: -1));
         Assert.Equal((Batches.Plain().Length - 10) * 1000, response!.ThrottleTimeMs);
         Assert.True(client.Throttle.WasPaused);
 
         // Another user has no quota.
-        (client, response) = await RequestAsync<ProduceResponse>(Bob, ApiKey.Produce, 12, Produce(acks: -1));
+        (client, response) = await RequestAsync<ProduceResponse>(Bob, ApiKey.Produce, 12, CreateProduceRequest(acks: -1));
         Assert.Equal((0, false), (response!.ThrottleTimeMs, client.Throttle.WasPaused));
     }
 
     [Fact]
-    public async Task A_producer_that_wants_no_response_is_held_back_all_the_same()
+    public async Task A_producer_with_acks_0_is_also_throttled()
     {
         var quotas = ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty
             .Add(new(new(Alice.Name), null, null), ImmutableSortedDictionary<string, double>.Empty.Add(
@@ -46,19 +46,19 @@ public sealed class QuotaTests : IDisposable
             AllowAllAuthorizer.Instance,
             new(new ClientQuotas(() => quotas, TimeSpan.FromSeconds(10), TimeProvider.System)));
         var (client, response) = await RequestAsync<ProduceResponse>(
-            dispatcher, Alice, ApiKey.Produce, 12, Produce(acks: 0));
+            dispatcher, Alice, ApiKey.Produce, 12, CreateProduceRequest(acks: 0));
         Assert.Null(response);
         Assert.True(client.Throttle.WasPaused);
     }
 
     [Fact]
-    public async Task Topics_beyond_the_quota_are_refused_to_clients_that_know_the_error_and_cost_others_a_pause()
+    public async Task CreateTopics_over_the_quota_is_rejected_in_version_7_and_only_throttled_in_version_5()
     {
-        var (_, strict) = await RequestAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 7, Create("a", "b"));
+        var (_, strict) = await RequestAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 7, BuildCreateTopicsRequest("a", "b"));
         // Topic "a" passes the quota check, and then fails because the test broker has no controller.
         Assert.Equal([("a", ErrorCode.NotController), ("b", ErrorCode.ThrottlingQuotaExceeded)], Errors(strict!));
         Assert.InRange(strict!.ThrottleTimeMs, 1, 89_000);
-        var (client, old) = await RequestAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 5, Create("c"));
+        var (client, old) = await RequestAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 5, BuildCreateTopicsRequest("c"));
         Assert.Equal([("c", ErrorCode.NotController)], Errors(old!));
         Assert.InRange(old!.ThrottleTimeMs, 1, 189_000);
         Assert.True(client.Throttle.WasPaused);
@@ -67,14 +67,14 @@ public sealed class QuotaTests : IDisposable
             response.Topics.Select(topic => (topic.Name, topic.ErrorCode));
     }
 
-    private static ProduceRequest Produce(short acks) =>
+    private static ProduceRequest CreateProduceRequest(short acks) =>
         new()
         {
             Acks = acks,
             TopicData = [new() { Name = Topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }],
         };
 
-    private static CreateTopicsRequest Create(params string[] names) =>
+    private static CreateTopicsRequest BuildCreateTopicsRequest(params string[] names) =>
         new()
         {
             Topics =

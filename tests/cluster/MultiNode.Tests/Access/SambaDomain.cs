@@ -108,8 +108,8 @@ public sealed class SambaDomain : IDisposable
             () => File.Exists($"{folder}/samba.pid")
                 && File.ReadAllText($"/proc/{_samba.Id}/net/tcp")
                     .Contains(":027C 00000000:0000 0A", StringComparison.Ordinal));
-        Relay(_relay, _port, 389);
-        Relay(_tlsRelay, _port + 1, 636);
+        StartRelay(_relay, _port, 389);
+        StartRelay(_tlsRelay, _port + 1, 636);
         return
         [
             .. File.ReadLines(Checkout.PathOf("docs/operate/roles.md"))
@@ -124,7 +124,7 @@ public sealed class SambaDomain : IDisposable
         ];
     }
 
-    private void Relay(ServerProcess relay, int port, int target) => relay.Start(
+    private void StartRelay(ServerProcess relay, int port, int target) => relay.Start(
         [
             "socat",
             $"TCP-LISTEN:{port},bind=127.0.0.1,fork,reuseaddr",

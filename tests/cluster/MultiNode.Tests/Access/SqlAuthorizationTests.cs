@@ -14,7 +14,7 @@ namespace Milena.MultiNode.Tests.Access;
 public sealed class SqlAuthorizationTests
 {
     [Fact]
-    public async Task A_user_reads_and_sees_by_sql_only_what_its_rights_on_topics_allow()
+    public async Task SQL_statements_are_limited_by_the_users_topic_permissions()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:

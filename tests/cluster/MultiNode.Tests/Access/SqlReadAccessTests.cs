@@ -57,7 +57,7 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
     [Theory]
     [InlineData(AclOperation.Read)]
     [InlineData(AclOperation.Describe)]
-    public async Task Whatever_was_opened_before_a_denial_returns_nothing_after_it(AclOperation denied)
+    public async Task Open_cursors_and_queries_return_no_more_rows_after_access_is_denied(AclOperation denied)
     {
         string[] queries =
         [
@@ -110,7 +110,7 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task No_error_names_what_its_reader_may_not_see()
+    public async Task Errors_do_not_reveal_names_that_the_user_may_not_see()
     {
         // The name MERGER must stay hidden from bob. In the templates below, # stands for a stream name.
         await CreateStreamAsync("wages", "MERGER-wages");
@@ -177,7 +177,7 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_consumer_of_the_REST_proxy_keeps_its_fetched_records_back_during_a_denial()
+    public async Task A_REST_consumer_withholds_prefetched_records_while_access_is_denied()
     {
         const string Records = "/instances/a/records?max_bytes=1";
         await _client.Admin.CreateAclsAsync([new(AclResourceType.Group, "readers", "User:bob", AclOperation.Read)]);

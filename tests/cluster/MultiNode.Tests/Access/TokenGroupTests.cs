@@ -16,12 +16,12 @@ namespace Milena.MultiNode.Tests.Access;
 public sealed class TokenGroupTests : IDisposable
 {
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-    private readonly string _keys = Path.GetTempFileName();
+    private readonly string _jwksFile = Path.GetTempFileName();
 
     public void Dispose()
     {
         _key.Dispose();
-        File.Delete(_keys);
+        File.Delete(_jwksFile);
     }
 
     /// <remarks>
@@ -29,12 +29,12 @@ public sealed class TokenGroupTests : IDisposable
     /// responses would be wrong.
     /// </remarks>
     [Fact]
-    public async Task The_groups_of_a_token_count_at_the_broker_of_another_node_and_for_that_token_only()
+    public async Task Token_groups_apply_on_other_brokers_and_only_to_that_token()
     {
         var point = _key.ExportParameters(false).Q;
         var x = Base64Url.EncodeToString(point.X);
         var y = Base64Url.EncodeToString(point.Y);
-        await File.WriteAllTextAsync(_keys, $$"""{"keys":[{"kty":"EC","crv":"P-256","x":"{{x}}","y":"{{y}}"}]}""");
+        await File.WriteAllTextAsync(_jwksFile, $$"""{"keys":[{"kty":"EC","crv":"P-256","x":"{{x}}","y":"{{y}}"}]}""");
         string[] settings =
         [
             "--rest-listen", "127.0.0.1:0",
@@ -45,7 +45,7 @@ public sealed class TokenGroupTests : IDisposable
             "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
             "--set",
             "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"secret\";",
-            "--set", $"sasl.oauthbearer.jwks.endpoint.url={new Uri(_keys).AbsoluteUri}",
+            "--set", $"sasl.oauthbearer.jwks.endpoint.url={new Uri(_jwksFile).AbsoluteUri}",
             "--set", "confluent.oauth.groups.claim.name=groups",
             "--set", "milena.http.authentication=bearer",
         ];

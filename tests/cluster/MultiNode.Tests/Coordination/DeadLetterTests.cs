@@ -10,7 +10,7 @@ namespace Milena.MultiNode.Tests.Coordination;
 public sealed class DeadLetterTests : IAsyncLifetime
 {
     private const string Jobs = "jobs";
-    private const string Queue = "dlq.jobs";
+    private const string DeadLetterTopic = "dlq.jobs";
 
     private readonly CancellationTokenSource _timeout = new(Wait.Timeout);
     private readonly InProcessCluster _cluster = new(1);
@@ -30,10 +30,10 @@ public sealed class DeadLetterTests : IAsyncLifetime
             ]);
         _client = node.CreateClient();
         _cluster.CreateTopic(1, Jobs, 1);
-        _cluster.CreateTopic(1, Queue, 1);
-        await SetAsync(ConfigResource.Topic(Queue), "errors.deadletterqueue.group.enable", "true");
+        _cluster.CreateTopic(1, DeadLetterTopic, 1);
+        await SetAsync(ConfigResource.Topic(DeadLetterTopic), "errors.deadletterqueue.group.enable", "true");
         await SetAsync(ConfigResource.Group(Jobs), "share.auto.offset.reset", "earliest");
-        await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.topic.name", Queue);
+        await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.topic.name", DeadLetterTopic);
         await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.copy.record.enable", "true");
     }
 
@@ -46,7 +46,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_rejected_record_is_delivered_again_while_the_disk_is_short()
+    public async Task A_rejected_record_is_redelivered_while_disk_space_is_low()
     {
         _cluster.CreateTopic(1, "probe", 1);
         await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
@@ -68,9 +68,9 @@ public sealed class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_record_that_is_too_large_for_the_queue_waits_and_those_before_it_are_written_once()
+    public async Task An_oversized_dead_letter_is_redelivered_and_earlier_ones_are_written_only_once()
     {
-        await SetAsync(ConfigResource.Topic(Queue), "max.message.bytes", "1000");
+        await SetAsync(ConfigResource.Topic(DeadLetterTopic), "max.message.bytes", "1000");
         string[] values = [new('a', 400), new('b', 400), new('c', 2000)];
         foreach (var value in values)
         {
@@ -87,7 +87,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
         await RejectAsync(consumer, records);
         var redelivered = await consumer.NextAsync(Cancellation);
         Assert.Equal(values[2], redelivered.Value);
-        await SetAsync(ConfigResource.Topic(Queue), "max.message.bytes", "5000");
+        await SetAsync(ConfigResource.Topic(DeadLetterTopic), "max.message.bytes", "5000");
         await RejectAsync(consumer, [redelivered]);
         // The replica applies the new limit slightly later than the broker, so keep rejecting redeliveries.
         var fetching = RejectAllAsync();
@@ -105,7 +105,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_record_that_fits_its_topic_only_when_compressed_fits_a_queue_with_the_same_limit()
+    public async Task A_record_that_fits_only_when_compressed_can_be_dead_lettered_under_the_same_size_limit()
     {
         var value = new string('a', 2 << 20);
         await using var producer = _client.CreateProducer(
@@ -122,7 +122,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
 
     /// <remarks>A move to another directory closes the log that a reader has just looked up.</remarks>
     [Fact]
-    public async Task A_closed_log_is_not_taken_for_one_without_the_record()
+    public async Task A_closed_log_is_not_mistaken_for_a_missing_record()
     {
         await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
         await using var consumer = CreateConsumer();
@@ -148,7 +148,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
 
     private async Task<List<string>> ReadDeadLettersAsync(int count)
     {
-        await using var reader = _client.CreateConsumer<string, string>([Queue], group: null);
+        await using var reader = _client.CreateConsumer<string, string>([DeadLetterTopic], group: null);
         var values = new List<string>();
         while (values.Count < count)
         {

@@ -11,7 +11,7 @@ public sealed class LostShareStateTests
     private const string Jobs = "jobs";
 
     [Fact]
-    public async Task A_group_whose_state_is_gone_begins_where_its_settings_say()
+    public async Task A_share_group_that_lost_its_state_falls_back_to_its_offset_reset_setting()
     {
         string[] settings =
             ["--set", "offsets.topic.num.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1"];

@@ -12,7 +12,7 @@ public sealed class RecreatedTopicOffsetTests
     private const string Topic = "orders";
 
     [Fact]
-    public async Task No_commit_is_confirmed_and_lost_and_no_offset_of_the_former_topic_is_reported()
+    public async Task Acknowledged_commits_are_kept_and_offsets_of_the_deleted_topic_are_not_returned()
     {
         // Node 1 is the only voter, so that the controller stays there.
         await using var cluster = new InProcessCluster(1);

@@ -15,10 +15,10 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
     private sealed record Producer(int Coordinator, string TransactionalId, long Id, short Epoch);
 
     [Fact]
-    public async Task A_new_cluster_gives_each_transaction_an_epoch_and_the_leader_adds_its_partition()
+    public async Task A_new_cluster_bumps_the_epoch_per_transaction_and_adds_partitions_implicitly()
     {
-        var topic = nodes.Topic(partitions: 1);
-        var producer = await InitiateAsync();
+        var topic = nodes.CreateTopic(partitions: 1);
+        var producer = await InitProducerAsync();
         Assert.Equal(ErrorCode.None, Produce(producer, topic, version: 12, sequence: 0));
         var described = Describe(producer);
         Assert.Equal(("Ongoing", topic), (described.TransactionState, Assert.Single(described.Topics).Topic));
@@ -40,10 +40,10 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
     [Theory]
     [InlineData(11, ErrorCode.TransactionAbortable)]
     [InlineData(9, ErrorCode.InvalidTxnState)]
-    public async Task A_partition_that_an_older_client_has_not_added_takes_nothing(short version, ErrorCode expected)
+    public async Task An_older_client_must_add_a_partition_before_producing_to_it(short version, ErrorCode expected)
     {
-        var topic = nodes.Topic(partitions: 1);
-        var producer = await InitiateAsync();
+        var topic = nodes.CreateTopic(partitions: 1);
+        var producer = await InitProducerAsync();
         Assert.Equal(expected, Produce(producer, topic, version, sequence: 0));
         Assert.Equal(ErrorCode.None, AddPartition(producer, topic));
         Assert.Equal(ErrorCode.None, Produce(producer, topic, version, sequence: 0));
@@ -52,8 +52,8 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
     [Fact]
     public async Task An_administrator_finds_a_transaction_that_hangs_and_ends_it()
     {
-        var topic = nodes.Topic(partitions: 1);
-        var producer = await InitiateAsync();
+        var topic = nodes.CreateTopic(partitions: 1);
+        var producer = await InitProducerAsync();
         Assert.Equal(ErrorCode.None, Produce(producer, topic, version: 12, sequence: 0));
         var leader = LeaderOf(topic);
         Assert.Equal(0, DescribeActiveProducer().CurrentTxnStartOffset);
@@ -93,7 +93,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
                 }).Topics[0].Partitions[0].ActiveProducers.Single();
     }
 
-    private async Task<Producer> InitiateAsync()
+    private async Task<Producer> InitProducerAsync()
     {
         var id = $"payer-{Guid.NewGuid():N}";
         var coordinator = -1;

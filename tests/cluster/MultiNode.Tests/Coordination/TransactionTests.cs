@@ -18,7 +18,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
             3, "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=3",
             "--set", "transaction.state.log.num.partitions=3");
 
-        public string Topic(int partitions = 3)
+        public string CreateTopic(int partitions = 3)
         {
             var topic = $"orders-{Guid.NewGuid():N}";
             Assert.Equal(
@@ -26,7 +26,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
             return topic;
         }
 
-        public IProducer<Null, string> Producer(string transactionalId) =>
+        public IProducer<Null, string> CreateProducer(string transactionalId) =>
             new ProducerBuilder<Null, string>(new ProducerConfig
             {
                 BootstrapServers = Cluster.BootstrapServers,
@@ -35,7 +35,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
                 TransactionTimeoutMs = 600_000,
             }).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
 
-        public ConsumerConfig Consumer(string group, IsolationLevel isolation = IsolationLevel.ReadCommitted) => new()
+        public ConsumerConfig CreateConsumerConfig(string group, IsolationLevel isolation = IsolationLevel.ReadCommitted) => new()
         {
             BootstrapServers = Cluster.BootstrapServers,
             GroupId = group,
@@ -48,7 +48,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         /// <summary>Reads a whole topic, and returns its values sorted and separated by spaces.</summary>
         public string Read(string topic, IsolationLevel isolation = IsolationLevel.ReadCommitted)
         {
-            using var consumer = new ConsumerBuilder<Ignore, string>(Consumer("readers", isolation)).Build();
+            using var consumer = new ConsumerBuilder<Ignore, string>(CreateConsumerConfig("readers", isolation)).Build();
             var partitions = Cluster.DescribeAll(1, topic).Count;
             consumer.Assign(
                 Enumerable.Range(0, partitions).Select(partition => new TopicPartitionOffset(topic, partition, 0)));
@@ -85,17 +85,17 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
     }
 
     [Fact]
-    public async Task What_is_committed_is_read_as_a_whole_and_what_is_aborted_never()
+    public async Task Read_committed_returns_all_committed_records_and_no_aborted_records()
     {
-        var topic = nodes.Topic();
-        using var producer = nodes.Producer($"writer-{topic}");
+        var topic = nodes.CreateTopic();
+        using var producer = nodes.CreateProducer($"writer-{topic}");
         producer.InitTransactions(Wait.Timeout);
-        Write(producer, topic, "a");
+        BeginTransactionAndProduce(producer, topic, "a");
         producer.CommitTransaction(Wait.Timeout);
-        Write(producer, topic, "b");
+        BeginTransactionAndProduce(producer, topic, "b");
         producer.Flush(Wait.Timeout);
         producer.AbortTransaction(Wait.Timeout);
-        Write(producer, topic, "c");
+        BeginTransactionAndProduce(producer, topic, "c");
         producer.CommitTransaction(Wait.Timeout);
         await nodes.WhenCommitIsCompleteAsync($"writer-{topic}");
         Assert.Equal("a0 a1 a2 c0 c1 c2", nodes.Read(topic));
@@ -103,38 +103,38 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_producer_fences_the_one_before_it_and_aborts_what_that_had_open()
+    public async Task A_new_producer_fences_its_predecessor_and_aborts_the_open_transaction()
     {
-        var topic = nodes.Topic();
-        using var zombie = nodes.Producer($"writer-{topic}");
+        var topic = nodes.CreateTopic();
+        using var zombie = nodes.CreateProducer($"writer-{topic}");
         zombie.InitTransactions(Wait.Timeout);
-        Write(zombie, topic, "zombie");
+        BeginTransactionAndProduce(zombie, topic, "zombie");
         zombie.Flush(Wait.Timeout);
-        using var producer = nodes.Producer($"writer-{topic}");
+        using var producer = nodes.CreateProducer($"writer-{topic}");
         producer.InitTransactions(Wait.Timeout);
         var failure = Assert.ThrowsAny<KafkaException>(() => zombie.CommitTransaction(Wait.Timeout));
         Assert.True(failure.Error.IsFatal, failure.Message);
-        Write(producer, topic, "a");
+        BeginTransactionAndProduce(producer, topic, "a");
         producer.CommitTransaction(Wait.Timeout);
         await nodes.WhenCommitIsCompleteAsync($"writer-{topic}");
         Assert.Equal("a0 a1 a2", nodes.Read(topic));
     }
 
     [Fact]
-    public async Task Offsets_are_committed_together_with_what_was_made_of_their_records()
+    public async Task Consumer_offsets_are_committed_atomically_with_the_output_records()
     {
-        var source = nodes.Topic();
-        var target = nodes.Topic();
-        using (var writer = nodes.Producer($"writer-{source}"))
+        var source = nodes.CreateTopic();
+        var target = nodes.CreateTopic();
+        using (var writer = nodes.CreateProducer($"writer-{source}"))
         {
             writer.InitTransactions(Wait.Timeout);
-            Write(writer, source, "r");
+            BeginTransactionAndProduce(writer, source, "r");
             writer.CommitTransaction(Wait.Timeout);
         }
 
-        using var producer = nodes.Producer($"copier-{source}");
+        using var producer = nodes.CreateProducer($"copier-{source}");
         producer.InitTransactions(Wait.Timeout);
-        using var consumer = new ConsumerBuilder<Ignore, string>(nodes.Consumer($"copiers-{source}")).Build();
+        using var consumer = new ConsumerBuilder<Ignore, string>(nodes.CreateConsumerConfig($"copiers-{source}")).Build();
         consumer.Subscribe(source);
         Copy("aborted-");
         producer.AbortTransaction(Wait.Timeout);
@@ -175,7 +175,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
     }
 
     /// <summary>Begins a transaction, with a record in each partition.</summary>
-    private static void Write(IProducer<Null, string> producer, string topic, string prefix)
+    private static void BeginTransactionAndProduce(IProducer<Null, string> producer, string topic, string prefix)
     {
         producer.BeginTransaction();
         for (var partition = 0; partition < 3; partition++)

@@ -15,7 +15,7 @@ public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<
     private InProcessCluster Cluster => node.Cluster;
 
     [Fact]
-    public async Task An_append_needs_the_right_to_write_and_a_read_the_right_to_read_seed_1()
+    public async Task An_append_requires_Write_and_a_read_requires_Read_seed_1()
     {
         var model = new KeyModel("guarded", seed: 1);
         await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
@@ -48,7 +48,7 @@ public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<
     [InlineData(ErrorCode.TopicAuthorizationFailed, AclOperation.Write)]
     [InlineData(ErrorCode.TopicAuthorizationFailed, AclOperation.AlterConfigs)]
     [InlineData(ErrorCode.None, AclOperation.Write, AclOperation.AlterConfigs)]
-    public async Task Restoring_records_needs_the_rights_to_write_and_to_change_settings(
+    public async Task RestoreRecords_requires_both_Write_and_AlterConfigs(
         ErrorCode expected, params AclOperation[] rights)
     {
         await using var client = MilenaClient.Connect(Cluster.BootstrapServers);

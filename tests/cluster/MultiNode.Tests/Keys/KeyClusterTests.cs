@@ -21,7 +21,7 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
         var model = new KeyModel("transports", seed: 1);
         await using var overTcp = MilenaClient.Connect(Cluster.BootstrapServers);
         await using var overAkka = MilenaClient.Connect($"akka.tcp://milena@127.0.0.1:{Cluster.ClusterPortOf(1)}");
-        await CreateAsync(overTcp, model, [1, 2], [2, 3], [3, 1]);
+        await CreateTopicAsync(overTcp, model, [1, 2], [2, 3], [3, 1]);
         foreach (var writer in new[] { overAkka, overTcp })
         {
             await model.WriteAsync(writer);
@@ -31,11 +31,11 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
     }
 
     [Fact]
-    public async Task A_follower_takes_over_all_keys_and_so_does_the_old_leader_after_its_restart_seed_2()
+    public async Task All_keys_survive_a_failover_and_the_return_of_the_old_leader_seed_2()
     {
         var model = new KeyModel("failover", seed: 2);
         await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
-        await CreateAsync(client, model, [3, 2]);
+        await CreateTopicAsync(client, model, [3, 2]);
         await model.WriteAsync(client);
 
         await Cluster.StopAsync(3);
@@ -59,7 +59,7 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
     {
         var model = new KeyModel("moved", seed: 3, isConditionalOnly: true);
         await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
-        await CreateAsync(client, model, [1]);
+        await CreateTopicAsync(client, model, [1]);
         await model.WriteAsync(client);
         foreach (var broker in new[] { 2, 1 })
         {
@@ -76,7 +76,7 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
             Settings = { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "1" },
         };
         await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
-        await CreateAsync(client, model, [1]);
+        await CreateTopicAsync(client, model, [1]);
         await model.WriteAsync(client);
         var tiered = await WhenAllIsTieredAsync(1, model);
         await model.CheckAsync(client);
@@ -94,11 +94,11 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
     }
 
     [Fact]
-    public async Task A_key_loses_its_records_only_when_the_followers_have_deleted_them_too()
+    public async Task A_key_is_reported_empty_only_after_the_followers_have_deleted_its_records()
     {
         var model = new KeyModel("expired", seed: 6);
         await using var client = Cluster[1].CreateClient();
-        await CreateAsync(client, model, [1, 2]);
+        await CreateTopicAsync(client, model, [1, 2]);
         var partition = new TopicPartition(model.Topic, 0);
         for (var round = 0; round < 20; round++)
         {
@@ -118,7 +118,7 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
     [Theory]
     [InlineData("conditional")]
     [InlineData("plain")]
-    public async Task A_leader_that_has_not_heard_of_its_removal_returns_no_old_version(string writer)
+    public async Task A_deposed_leader_with_stale_metadata_does_not_return_a_stale_version(string writer)
     {
         var controller = Cluster.Ask<DescribeQuorumResponse>(1, ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest
         {
@@ -127,7 +127,7 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
         var (oldLeader, newLeader) = controller == 1 ? (2, 1) : (1, controller);
         var model = new KeyModel($"deposed-{writer}", seed: 5);
         await using var client = Cluster[newLeader].CreateClient();
-        await CreateAsync(client, model, [oldLeader, newLeader]);
+        await CreateTopicAsync(client, model, [oldLeader, newLeader]);
         var version = await client.Keys.AppendAsync(model.Topic, "key", KeyVersion.None, "old");
         var topicId = Cluster[newLeader].Metadata.Current.FindTopic(model.Topic)!.Id;
 
@@ -166,7 +166,7 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
     }
 
     /// <param name="replicas">The replica assignment of each partition, with the leader first.</param>
-    private async Task CreateAsync(MilenaClient client, KeyModel model, params int[][] replicas)
+    private async Task CreateTopicAsync(MilenaClient client, KeyModel model, params int[][] replicas)
     {
         (await client.Admin.CreateTopicsAsync(
             [new NewTopic(model.Topic) { Replicas = replicas, Configs = model.Settings }])).ThrowIfFailed();

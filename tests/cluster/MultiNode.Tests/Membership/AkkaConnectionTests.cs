@@ -23,7 +23,7 @@ public sealed class AkkaConnectionTests
     /// connection attempts fail is random, so a single passing run proves little.
     /// </remarks>
     [Fact]
-    public async Task Two_nodes_whose_first_attempts_to_connect_come_to_nothing_find_each_other_when_the_machine_has_time()
+    public async Task Nodes_whose_first_connection_attempts_fail_connect_once_the_load_ends()
     {
         var systems = Enumerable.Range(0, 2 * Pairs).Select(_ => ActorSystem.Create("milena", Settings())).ToList();
         try

@@ -24,7 +24,7 @@ public sealed class ClusterFormationTests
     }
 
     [Fact]
-    public async Task A_node_that_was_downed_while_it_lives_asks_to_be_started_again_and_is_let_in()
+    public async Task A_running_node_that_is_downed_requests_a_restart_and_rejoins()
     {
         // Akka admits the node again only when the old member has become unreachable.
         await using var cluster = await InProcessCluster.StartedAsync(
@@ -40,7 +40,7 @@ public sealed class ClusterFormationTests
     }
 
     [Fact]
-    public async Task A_node_that_is_downed_while_it_starts_asks_to_be_started_again()
+    public async Task A_node_downed_during_startup_requests_a_restart()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
         await cluster.StopAsync(3);
@@ -71,7 +71,7 @@ public sealed class ClusterFormationTests
     }
 
     [Fact]
-    public async Task Nodes_that_were_all_stopped_are_the_same_cluster_again_with_all_they_held()
+    public async Task A_full_restart_preserves_the_cluster_id_and_the_topics()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
         var clusterId = cluster[1].ClusterId;
@@ -87,7 +87,7 @@ public sealed class ClusterFormationTests
     }
 
     [Fact]
-    public async Task Nodes_meet_at_IPv6_addresses_however_these_are_written()
+    public async Task Nodes_form_a_cluster_over_IPv6_regardless_of_address_notation()
     {
         await using var cluster = new InProcessCluster(1, 2);
         var first = cluster.ClusterPortOf(1);
@@ -103,7 +103,7 @@ public sealed class ClusterFormationTests
     }
 
     [Fact]
-    public async Task Two_of_three_nodes_that_were_all_stopped_go_on_without_the_third()
+    public async Task Two_of_three_nodes_resume_after_a_full_shutdown()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
         // With min.insync.replicas=1, node 3 could be the last in-sync replica, and then no other node could lead.
@@ -129,7 +129,7 @@ public sealed class ClusterFormationTests
     }
 
     [Fact]
-    public async Task A_node_whose_part_of_the_shared_state_is_mute_keeps_no_other_from_its_replicas()
+    public async Task An_unresponsive_sharding_replicator_does_not_prevent_another_node_from_starting_its_replicas()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "kept", replicationFactor: 3).ErrorCode);

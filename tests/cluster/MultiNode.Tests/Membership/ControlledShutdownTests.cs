@@ -32,11 +32,11 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.LongTimeouts
     public async Task DisposeAsync() => await _lifecycle.DisposeAsync();
 
     [Fact]
-    public async Task It_asks_nobody_when_it_is_the_only_broker() =>
+    public async Task The_only_broker_skips_the_leadership_handover() =>
         Assert.False(await _lifecycle.LeaveToOthersAsync(Timeout).InTime());
 
     [Fact]
-    public async Task It_waits_for_a_controller_that_does_not_respond_until_no_other_broker_is_left_that_could_lead()
+    public async Task Shutdown_waits_for_an_unavailable_controller_until_no_other_broker_could_lead()
     {
         Register(2);
         Register(3);
@@ -50,7 +50,7 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.LongTimeouts
     }
 
     [Fact]
-    public async Task It_gives_up_after_a_while_when_the_others_live_and_the_controller_does_not_respond()
+    public async Task Shutdown_times_out_when_other_brokers_are_alive_but_the_controller_is_unavailable()
     {
         Register(2);
         var leaving = _lifecycle.LeaveToOthersAsync(Timeout);

@@ -16,7 +16,7 @@ public sealed class EmptiedNodeTests
     private const sbyte Unclean = 1;
 
     [Fact]
-    public async Task What_only_it_held_has_no_leader_until_an_operator_accepts_the_loss()
+    public async Task A_partition_whose_only_replica_was_wiped_has_no_leader_until_an_unclean_election()
     {
         await using var cluster = new InProcessCluster(1, 2);
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
@@ -48,7 +48,7 @@ public sealed class EmptiedNodeTests
     }
 
     [Fact]
-    public async Task Its_old_vote_does_not_make_it_safe_to_stop_another_voter()
+    public async Task The_stale_voter_entry_of_a_wiped_node_does_not_make_it_safe_to_stop_another_voter()
     {
         await using var cluster = new InProcessCluster(1);
         await StartThreeVotersAsync(cluster);
@@ -73,7 +73,7 @@ public sealed class EmptiedNodeTests
     }
 
     [Fact]
-    public async Task It_votes_again_by_itself_and_another_voter_can_be_stopped_then()
+    public async Task A_wiped_node_rejoins_the_quorum_automatically_so_another_voter_can_be_stopped()
     {
         await using var cluster = new InProcessCluster(1);
         using var logs = new CapturedLogs();

@@ -13,7 +13,7 @@ public sealed class FailureDetectorTests
 {
     private const string Topic = "orders";
 
-    private static readonly string[] Lengthened =
+    private static readonly string[] LongTimeoutSettings =
     [
         "--set", "broker.session.timeout.ms=90000", "--set", "controller.quorum.fetch.timeout.ms=50000",
         "--set", "controller.quorum.election.timeout.ms=1500", "--set", "controller.quorum.request.timeout.ms=2000",
@@ -38,7 +38,7 @@ public sealed class FailureDetectorTests
         await Task.WhenAll(nodes.Select((node, index) => Task.Run(() => node.Start(
             [
                 "--node-id", $"{index}", "--cluster-listen", addresses[index], "--join", string.Join(',', addresses),
-                .. Lengthened,
+                .. LongTimeoutSettings,
             ]))));
         var topic = new CreateTopicsRequest
         {
@@ -72,21 +72,21 @@ public sealed class FailureDetectorTests
     }
 
     [Fact]
-    public void The_settings_lengthen_Akkas_timeouts_unless_these_are_set_themselves()
+    public void Broker_timeouts_extend_Akka_timeouts_that_are_not_set_explicitly()
     {
         const string pause = "akka.cluster.failure-detector.acceptable-heartbeat-pause";
-        var akka = AkkaSettings.Of(Configure([.. Lengthened, "--set", "broker.heartbeat.interval.ms=2000"]));
+        var akka = AkkaSettings.Of(Configure([.. LongTimeoutSettings, "--set", "broker.heartbeat.interval.ms=2000"]));
         Assert.Equal(TimeSpan.FromSeconds(90), akka.GetTimeSpan(pause));
         Assert.Equal(TimeSpan.FromSeconds(2), akka.GetTimeSpan("akka.cluster.failure-detector.heartbeat-interval"));
         Assert.Equal(TimeSpan.FromSeconds(90.5), akka.GetTimeSpan("akka.remote.dot-netty.tcp.connection-timeout"));
         Assert.Equal(TimeSpan.FromSeconds(1.5), AkkaSettings.Of(Configure([])).GetTimeSpan(pause));
         Assert.Equal(
             TimeSpan.FromSeconds(7),
-            AkkaSettings.Of(Configure([.. Lengthened, "--set", $"{pause}=7s"])).GetTimeSpan(pause));
+            AkkaSettings.Of(Configure([.. LongTimeoutSettings, "--set", $"{pause}=7s"])).GetTimeSpan(pause));
     }
 
     [Fact]
-    public void A_broker_without_a_controller_takes_records_for_as_long_as_its_session_allows()
+    public void The_session_timeout_determines_when_controller_contact_is_considered_lost()
     {
         var time = new FakeTimeProvider();
         var contact = new ControllerContact(time, Configure(["--set", "broker.session.timeout.ms=20000"]).Timeouts);

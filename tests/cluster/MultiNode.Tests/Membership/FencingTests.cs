@@ -14,7 +14,7 @@ namespace Milena.MultiNode.Tests.Membership;
 public sealed class FencingTests
 {
     [Fact]
-    public async Task A_broker_that_is_away_is_fenced_after_an_attempt_that_threw()
+    public async Task Fencing_an_absent_broker_is_retried_after_an_exception()
     {
         await using var cluster = new InProcessCluster(1);
         var node = await cluster.StartAsync(1);
@@ -44,13 +44,13 @@ public sealed class FencingTests
 
     private sealed class ThrowingController : ReceiveActor
     {
-        private int _asked;
+        private int _requestCount;
 
         public ThrowingController(TaskCompletionSource askedAgain) => Receive<ControllerActor.Decide>(decide =>
         {
             decide.Reply.SetException(new KeyNotFoundException("a bug"));
-            _asked++;
-            if (_asked > 1)
+            _requestCount++;
+            if (_requestCount > 1)
             {
                 askedAgain.TrySetResult();
             }

@@ -13,16 +13,16 @@ namespace Milena.MultiNode.Tests.Membership;
 /// <summary>Tests automatic node ids, and how the initial voters agree on the cluster id and feature levels.</summary>
 public sealed class NodeIdTests
 {
-    private static readonly string[] Auto = ["--node-id", "auto"];
+    private static readonly string[] AutoIdArguments = ["--node-id", "auto"];
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task Initial_voters_take_their_ids_and_chosen_feature_levels_and_nodes_that_join_get_new_ids_for_good()
+    public async Task Initial_voters_agree_on_ids_and_feature_levels_and_joining_nodes_get_permanent_ids()
     {
         // The numbers passed to the test cluster select folders and ports. They are not node ids.
         await using var cluster = new InProcessCluster(1, 2);
         string[] initialVoter =
-            [.. Auto, "--release-version", "4.1", "--feature", "share.version=1", "--feature", "transaction.version=1"];
+            [.. AutoIdArguments, "--release-version", "4.1", "--feature", "share.version=1", "--feature", "transaction.version=1"];
         var initialVoters =
             await Task.WhenAll(cluster.StartAsync(1, more: initialVoter), cluster.StartAsync(2, more: initialVoter));
         Assert.Equal([1, 2], initialVoters.Select(node => node.NodeId).Order());
@@ -30,7 +30,7 @@ public sealed class NodeIdTests
         Assert.Equal((27, 1, 1), (levels["metadata.version"], levels["share.version"], levels["transaction.version"]));
 
         // The joining node stays out of the quorum, so losing its data later does not lose a voter.
-        string[] joiner = [.. Auto, "--set", "controller.quorum.auto.join.enable=false"];
+        string[] joiner = [.. AutoIdArguments, "--set", "controller.quorum.auto.join.enable=false"];
         Assert.Equal(1001, (await cluster.StartAsync(3, more: joiner)).NodeId);
         await cluster.StopAsync(3);
         Assert.Equal(1001, (await cluster.StartAsync(3, more: joiner)).NodeId);
@@ -40,8 +40,8 @@ public sealed class NodeIdTests
         await Task.WhenAll(cluster[1].KillAsync(), cluster[2].KillAsync());
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         var restarted = await Task.WhenAll(
-            cluster.StartAsync(1, more: Auto),
-            cluster.StartAsync(2, more: Auto),
+            cluster.StartAsync(1, more: AutoIdArguments),
+            cluster.StartAsync(2, more: AutoIdArguments),
             cluster.StartAsync(3, folder: "emptied", more: joiner));
         Assert.Equal([initialVoters[0].NodeId, initialVoters[1].NodeId, 1002], restarted.Select(node => node.NodeId));
         await cluster[1].WhenBrokersAreAsync(1, 2, 1002);
@@ -59,11 +59,11 @@ public sealed class NodeIdTests
         Assert.Contains("metadata.version=27", (await Assert.ThrowsAsync<StartupException>(() => first)).Message);
 
         Task<MilenaNode> Start(int id, string release) =>
-            cluster.StartAsync(id, more: [.. Auto, "--release-version", release]);
+            cluster.StartAsync(id, more: [.. AutoIdArguments, "--release-version", release]);
     }
 
     [Fact]
-    public void Initial_voters_without_an_id_get_the_free_ones_whatever_order_they_respond_in()
+    public void Initial_voters_get_the_same_unused_ids_regardless_of_response_order()
     {
         var random = new Random(1);
         HandshakeResponse[] initialVoters =
@@ -81,7 +81,7 @@ public sealed class NodeIdTests
     }
 
     [Fact]
-    public void A_cluster_id_starts_with_a_dash_only_where_an_initial_voter_of_an_earlier_version_derives_that_one()
+    public void A_cluster_id_starts_with_a_dash_only_for_compatibility_with_an_older_initial_voter()
     {
         var random = new Random(1);
         var dashes = 0;

@@ -9,19 +9,19 @@ namespace Milena.MultiNode.Tests.Membership;
 public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeouts)
 {
     private static readonly Guid Directory = new("01020304-0506-0708-090a-0b0c0d0e0f10");
-    private const string BeforeJoin = "000000070102030405060708090A0B0C0D0E0F1000016300016800000FD603FFFFFFFF0000002F"
+    private const string ResponseHexWithoutJoinField = "000000070102030405060708090A0B0C0D0E0F1000016300016800000FD603FFFFFFFF0000002F"
         + "0000020000000701" + "02030405060708090A0B0C0D0E0F10020B434F4E54524F4C4C455202680FD60000000001000000";
 
     private static readonly QuorumEndpoint Quorum = new("CONTROLLER", "h", 4054);
 
     [Fact]
-    public void The_bytes_between_nodes_stay_as_they_are()
+    public void The_wire_format_is_stable()
     {
         AssertBytes("nq", "000161", new HandshakeRequest("a"));
         var alone = VoterSet.Of(new Voter(new ReplicaKey(7, Directory), [Quorum]));
         AssertBytes(
             "na",
-            BeforeJoin + "0001" + "6A",
+            ResponseHexWithoutJoinField + "0001" + "6A",
             new HandshakeResponse(
                 7, Directory, "c", Quorum, IsMember: true, KnowsAsker: true, LeaderId: -1, alone, Join: "j"));
         AssertBytes(
@@ -43,10 +43,10 @@ public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeo
     }
 
     [Fact]
-    public void A_response_of_a_version_that_does_not_tell_whom_it_is_to_meet_is_read()
+    public void An_older_handshake_response_without_the_Join_field_can_be_read()
     {
         var response = (HandshakeResponse)new NodeMessageSerializer((ExtendedActorSystem)Sys)
-            .FromBinary(Convert.FromHexString(BeforeJoin), "na");
+            .FromBinary(Convert.FromHexString(ResponseHexWithoutJoinField), "na");
         Assert.Equal((7, "c", ""), (response.NodeId, response.ClusterId, response.Join));
     }
 

@@ -10,7 +10,7 @@ namespace Milena.MultiNode.Tests.Membership;
 public sealed class QuorumGrowthTests
 {
     [Fact]
-    public async Task A_node_that_began_alone_shares_the_vote_with_two_that_join_and_can_be_missed_then()
+    public async Task A_single_voter_quorum_grows_to_three_and_then_survives_losing_the_first_node()
     {
         await using var cluster = new InProcessCluster(1);
         await cluster.StartAsync(1);
@@ -44,7 +44,7 @@ public sealed class QuorumGrowthTests
     [InlineData(2, 0, null)]
     [InlineData(2, 1, 11)]
     [InlineData(3, 2, null)]
-    public void Voters_are_added_until_there_are_three_and_only_if_there_can_be(int voters, int willing, int? expected)
+    public void Voters_are_added_up_to_three_and_only_if_three_can_be_reached(int voters, int willing, int? expected)
     {
         var status = CreateStatus(QuorumRole.Leader, voters, observers: 3);
         var observers = QuorumGrowth.FindEligibleObservers(status);
@@ -57,7 +57,7 @@ public sealed class QuorumGrowthTests
     }
 
     [Fact]
-    public void Observers_that_are_behind_are_not_asked_and_who_does_not_lead_asks_none()
+    public void Lagging_observers_are_not_eligible_and_only_the_leader_finds_candidates()
     {
         var status = CreateStatus(QuorumRole.Leader, voters: 1, observers: 3);
         Assert.Equal([10, 11, 12], QuorumGrowth.FindEligibleObservers(status).Select(key => key.Id));
@@ -87,7 +87,7 @@ public sealed class QuorumGrowthTests
     [InlineData(3, 1, false)]
     [InlineData(5, 1, true)]
     [InlineData(5, 2, false)]
-    public void A_voter_with_a_new_directory_is_replaced_while_a_majority_is_there_without_it(
+    public void A_voter_with_a_new_directory_is_replaced_only_if_the_other_live_voters_form_a_majority(
         int voters, int away, bool expected)
     {
         var old = KeyOf(2);
@@ -143,7 +143,7 @@ public sealed class QuorumGrowthTests
     }
 
     [Fact]
-    public async Task Whose_vote_was_taken_away_gets_it_back_only_from_who_took_it()
+    public async Task A_removed_voter_does_not_rejoin_the_quorum_automatically()
     {
         await using var cluster = new InProcessCluster(1);
         await cluster.StartAsync(1);
@@ -161,7 +161,7 @@ public sealed class QuorumGrowthTests
     }
 
     [Fact]
-    public async Task A_node_that_is_configured_not_to_vote_stays_without_a_vote()
+    public async Task A_node_with_auto_join_disabled_does_not_become_a_voter()
     {
         await using var cluster = new InProcessCluster(1);
         await cluster.StartAsync(1);

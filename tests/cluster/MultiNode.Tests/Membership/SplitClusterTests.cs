@@ -25,7 +25,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
     private readonly ActorSystem _leader = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
     private readonly ActorSystem _follower = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
     private readonly ActorSystem _third = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
-    private readonly TaskCompletionSource<string> _rejoins = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> _rejoinReason = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -37,7 +37,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
     /// leader changes several times while all nodes start.
     /// </remarks>
     [Fact]
-    public async Task A_node_that_is_in_two_clusters_starts_again()
+    public async Task A_node_that_has_formed_a_second_Akka_cluster_restarts()
     {
         var leader = Cluster.Get(_leader);
         var follower = Cluster.Get(_follower);
@@ -49,10 +49,10 @@ public sealed class SplitClusterTests : IAsyncLifetime
         Assert.False((await follower.WhenAsync(state => state.HasUp(follower))).HasUp(leader));
 
         var self = new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1));
-        self.Knows(() => Following, () => true, new ControllerClient());
+        self.Knows(() => FollowerStatus, () => true, new ControllerClient());
         _leader.ActorOf(HandshakeActor.Props(self), HandshakeActor.Name);
-        StartMembershipActor(Following, (Leader, _leader));
-        Assert.Contains("another Akka cluster", await _rejoins.Task.InTime());
+        StartMembershipActor(FollowerStatus, (Leader, _leader));
+        Assert.Contains("another Akka cluster", await _rejoinReason.Task.InTime());
     }
 
     /// <remarks>
@@ -64,49 +64,49 @@ public sealed class SplitClusterTests : IAsyncLifetime
     {
         var follower = Cluster.Get(_follower);
         follower.Join(follower.SelfAddress);
-        StartMembershipActor(Following, (Leader, _leader));
-        Assert.Contains("does not respond, and is heard", await _rejoins.Task.InTime());
+        StartMembershipActor(FollowerStatus, (Leader, _leader));
+        Assert.Contains("does not respond, and is heard", await _rejoinReason.Task.InTime());
     }
 
     /// <remarks>The node returns from an outage while the quorum has no leader, so it could soon be elected.</remarks>
     [Fact]
-    public async Task A_node_that_the_others_have_quarantined_starts_again()
+    public async Task A_node_quarantined_by_the_other_nodes_restarts()
     {
         var follower = Cluster.Get(_follower);
         follower.Join(follower.SelfAddress);
-        Quarantine(_leader);
-        Quarantine(_third);
+        QuarantineFollower(_leader);
+        QuarantineFollower(_third);
         StartMembershipActor(
-            Following with { Role = QuorumRole.Unattached, LeaderId = null, HasLeaderContact = false },
+            FollowerStatus with { Role = QuorumRole.Unattached, LeaderId = null, HasLeaderContact = false },
             (Leader, _leader),
             (Third, _third));
-        Assert.Contains("have downed this node", await _rejoins.Task.InTime());
+        Assert.Contains("have downed this node", await _rejoinReason.Task.InTime());
     }
 
     /// <remarks>After a network partition, the connection to the remaining node may stay silent for a long time.</remarks>
     [Fact]
-    public void A_node_that_is_shut_out_starts_again_when_one_other_has_quarantined_it()
+    public void A_fenced_node_restarts_when_a_single_node_has_quarantined_it()
     {
         _leader.ActorOf(
             HandshakeActor.Props(new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))),
             HandshakeActor.Name);
-        Quarantine(_third);
-        StartMembershipActor(Following, (Leader, _leader), (Third, _third), (Follower, _follower));
+        QuarantineFollower(_third);
+        StartMembershipActor(FollowerStatus, (Leader, _leader), (Third, _third), (Follower, _follower));
         Wait.Until(
             () =>
             {
                 // Do not send Identify: as a dead letter without a sender, it makes Akka throw and shut down remoting.
                 _follower.ActorSelection(new RootActorPath(Cluster.Get(_third).SelfAddress) / "user").Tell("ping");
-                return _rejoins.Task.IsCompleted;
+                return _rejoinReason.Task.IsCompleted;
             },
             () => "the node starts again");
         Assert.True(
-            _rejoins.Task is { IsCompletedSuccessfully: true, Result: "a node of the cluster has downed this node" });
+            _rejoinReason.Task is { IsCompletedSuccessfully: true, Result: "a node of the cluster has downed this node" });
     }
 
     /// <remarks>In this test, the node named Follower leads the quorum, and Akka cannot reach the other two.</remarks>
     [Fact]
-    public async Task A_broker_that_the_quorum_hears_is_not_downed_with_one_that_is_away()
+    public async Task An_unreachable_broker_that_still_fetches_from_the_quorum_is_not_downed_with_a_dead_one()
     {
         var self = Cluster.Get(_follower);
         var stillFetching = Cluster.Get(_leader);
@@ -119,9 +119,9 @@ public sealed class SplitClusterTests : IAsyncLifetime
         ShutDownTransport(_third);
         await self.WhenAsync(state => state.Unreachable.Count == 2);
         var fetching =
-            new ReplicaStatus(new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, Following.AtMs, Following.AtMs);
+            new ReplicaStatus(new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, FollowerStatus.AtMs, FollowerStatus.AtMs);
         StartMembershipActor(
-            Following with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] },
+            FollowerStatus with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] },
             (Leader, _leader),
             (Third, _third));
         Assert.True((await self.WhenAsync(state => !state.HasUp(dead))).HasUp(stillFetching));
@@ -139,31 +139,31 @@ public sealed class SplitClusterTests : IAsyncLifetime
         var handshakes = _leader.ActorOf(
             HandshakeActor.Props(new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))));
         _leader.ActorOf(Props.Create(() => new DropsEveryFourth(handshakes)), HandshakeActor.Name);
-        StartMembershipActor(Following, (Leader, _leader), (Third, _third));
+        StartMembershipActor(FollowerStatus, (Leader, _leader), (Third, _third));
         ShutDownTransport(_third);
         Assert.True((await self.WhenAsync(state => state.Members.Count == 1)).HasUp(self));
     }
 
     [Fact]
-    public void Half_of_the_others_are_not_most_of_them_and_what_they_said_is_forgotten()
+    public void QuarantinedBy_requires_a_strict_majority_and_its_entries_expire()
     {
         var time = new FakeTimeProvider();
         var quarantinedBy = new QuarantinedBy(time);
         Address[] others = [Cluster.Get(_leader).SelfAddress, Cluster.Get(_third).SelfAddress];
-        Assert.False(quarantinedBy.IsMajority([]));
+        Assert.False(quarantinedBy.IsRejectedByMajority([]));
         quarantinedBy.Add(others[0]);
         quarantinedBy.Add(Cluster.Get(_follower).SelfAddress);
-        Assert.False(quarantinedBy.IsMajority(others));
+        Assert.False(quarantinedBy.IsRejectedByMajority(others));
         quarantinedBy.Add(others[1]);
-        Assert.True(quarantinedBy.IsMajority(others));
+        Assert.True(quarantinedBy.IsRejectedByMajority(others));
         time.Advance(TimeSpan.FromSeconds(11));
-        Assert.False(quarantinedBy.IsMajority(others));
+        Assert.False(quarantinedBy.IsRejectedByMajority(others));
     }
 
     private static void ShutDownTransport(ActorSystem system) =>
         ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport.Shutdown();
 
-    private void Quarantine(ActorSystem by) =>
+    private void QuarantineFollower(ActorSystem by) =>
         ((IRemoteActorRefProvider)((ExtendedActorSystem)by).Provider)
             .Quarantine(Cluster.Get(_follower).SelfAddress, AddressUidExtension.Uid(_follower));
 
@@ -204,12 +204,12 @@ public sealed class SplitClusterTests : IAsyncLifetime
             Link: ActorRefs.Nobody,
             new ControllerContact(TimeProvider.System),
             TimeProvider.System,
-            Rejoin: reason => _rejoins.TrySetResult(reason),
-            Fail: reason => _rejoins.TrySetException(new InvalidOperationException(reason)))));
+            Rejoin: reason => _rejoinReason.TrySetResult(reason),
+            Fail: reason => _rejoinReason.TrySetException(new InvalidOperationException(reason)))));
     }
 
     /// <summary>The quorum status of a follower that is in contact with its leader.</summary>
-    private static QuorumStatus Following { get; } = new(
+    private static QuorumStatus FollowerStatus { get; } = new(
         QuorumRole.Follower, 1, Leader, null, HasLeaderContact: true, IsVoter: true, HasVoted: true, VoterSet.Empty, 5,
         0, 5, AtMs: 10_000, []);
 

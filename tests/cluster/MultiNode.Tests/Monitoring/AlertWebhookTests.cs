@@ -15,7 +15,7 @@ namespace Milena.MultiNode.Tests.Monitoring;
 public sealed class AlertWebhookTests
 {
     [Fact]
-    public async Task A_receiver_hears_once_that_a_group_lags_and_once_that_it_has_caught_up()
+    public async Task A_group_lag_alert_is_delivered_once_when_it_fires_and_once_when_it_resolves()
     {
         var received = Channel.CreateUnbounded<JsonNode>();
         var requests = 0;
@@ -48,7 +48,7 @@ public sealed class AlertWebhookTests
             var partition = new TopicPartition("orders", 0);
             (await client.Admin.AlterGroupOffsetsAsync(
                 "<shop>", new Dictionary<TopicPartition, long> { [partition] = 0 })).ThrowIfFailed();
-            var firing = await NextAsync(received.Reader);
+            var firing = await NextGroupAlertAsync(received.Reader);
             Assert.StartsWith(
                 "warning: The group &lt;shop&gt; has no members, and a lag of more than 1 records. Start its",
                 (string?)firing["text"]);
@@ -59,18 +59,18 @@ public sealed class AlertWebhookTests
 
             (await client.Admin.AlterGroupOffsetsAsync(
                 "<shop>", new Dictionary<TopicPartition, long> { [partition] = 2 })).ThrowIfFailed();
-            var resolved = await NextAsync(received.Reader);
+            var resolved = await NextGroupAlertAsync(received.Reader);
             Assert.Equal(
                 ("resolved", "LateGroups <shop>", (string?)firing["since"]),
                 ((string?)resolved["status"], (string?)resolved["id"], (string?)resolved["since"]));
         }
 
         received.Writer.Complete();
-        Assert.DoesNotContain(received.Reader.ReadAllAsync().ToBlockingEnumerable(), IsOfGroup);
+        Assert.DoesNotContain(received.Reader.ReadAllAsync().ToBlockingEnumerable(), IsGroupLagAlert);
     }
 
     [Fact]
-    public async Task A_receiver_has_taken_an_alert_when_it_says_so_and_whatever_else_it_says()
+    public async Task A_success_status_completes_the_delivery_without_waiting_for_the_response_body()
     {
         long? length = null;
         await using var receiver = await MockHttpServer.StartAsync(async context =>
@@ -89,7 +89,7 @@ public sealed class AlertWebhookTests
     }
 
     [Fact]
-    public async Task The_text_of_an_alert_is_one_line_whatever_names_it_has()
+    public async Task Line_breaks_in_alert_text_are_escaped()
     {
         JsonNode? alert = null;
         await using var receiver =
@@ -101,7 +101,7 @@ public sealed class AlertWebhookTests
     }
 
     [Fact]
-    public void The_address_of_a_receiver_stays_secret_when_it_cannot_be_used()
+    public void The_error_for_an_invalid_webhook_url_does_not_reveal_the_url()
     {
         var error = Assert.Throws<StartupException>(
             () =>
@@ -114,19 +114,19 @@ public sealed class AlertWebhookTests
     }
 
     /// <summary>Returns the next group lag alert. Skips other alerts, such as low disk space on the test machine.</summary>
-    private static async Task<JsonNode> NextAsync(ChannelReader<JsonNode> received)
+    private static async Task<JsonNode> NextGroupAlertAsync(ChannelReader<JsonNode> received)
     {
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         while (true)
         {
             var alert = await received.ReadAsync(timeout.Token);
-            if (IsOfGroup(alert))
+            if (IsGroupLagAlert(alert))
             {
                 return alert;
             }
         }
     }
 
-    private static bool IsOfGroup(JsonNode alert) =>
+    private static bool IsGroupLagAlert(JsonNode alert) =>
         ((string?)alert["id"])!.StartsWith("LateGroups", StringComparison.Ordinal);
 }

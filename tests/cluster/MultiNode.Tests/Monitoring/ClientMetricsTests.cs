@@ -22,7 +22,7 @@ public sealed class ClientMetricsTests
     private static readonly AskedMetrics Everything = new(["*"], 60_000);
 
     [Fact]
-    public async Task Clients_that_a_subscription_selects_push_their_metrics_and_without_one_no_client_is_asked()
+    public async Task Matching_clients_push_metrics_and_the_telemetry_apis_are_advertised_only_with_a_subscription()
     {
         await using var cluster = await InProcessCluster.StartedAsync(
             NodeModules.All, 1, "--metrics-listen", "127.0.0.1:0", "--set", "telemetry.max.bytes=10000");
@@ -127,7 +127,7 @@ public sealed class ClientMetricsTests
     }
 
     [Fact]
-    public void Names_and_labels_of_a_client_stay_text_and_its_values_expire()
+    public void Client_metric_names_and_labels_are_sanitized_and_values_expire()
     {
         var time = new FakeTimeProvider();
         var metrics = new ClientMetrics(time);
@@ -147,7 +147,7 @@ public sealed class ClientMetricsTests
     }
 
     [Fact]
-    public void Clients_cannot_fill_the_node_with_names_or_series()
+    public void The_numbers_of_client_metric_names_and_series_are_limited()
     {
         var metrics = new ClientMetrics(new FakeTimeProvider());
         metrics.TryReceive(

@@ -18,10 +18,10 @@ public sealed class DashboardMetricsTests
 {
     private const int WaitMs = 200;
 
-    private static readonly string[] Parts = ["requestqueue", "local", "remote", "responsequeue", "responsesend"];
+    private static readonly string[] RequestPhases = ["requestqueue", "local", "remote", "responsequeue", "responsesend"];
 
     [Fact]
-    public async Task A_node_tells_where_requests_spend_their_time_and_how_many_records_its_queries_handle()
+    public async Task A_node_reports_request_phase_times_and_query_record_counts()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
@@ -57,7 +57,7 @@ public sealed class DashboardMetricsTests
         await UntilAsync(
             "the parts of a request are measured, and add up to the total",
             () => new[] { "requestqueue", "local", "responsesend" }.All(part => GetPhaseTimeSum("Metadata", part) > 0)
-                && Math.Abs(GetPhaseTimeSum("Metadata", "total") - Parts.Sum(part => GetPhaseTimeSum("Metadata", part))) < 0.01);
+                && Math.Abs(GetPhaseTimeSum("Metadata", "total") - RequestPhases.Sum(part => GetPhaseTimeSum("Metadata", part))) < 0.01);
 
         Assert.InRange(page["kafka_network_socketserver_networkprocessoravgidle_percent"], 0, 0.9999);
         Assert.InRange(page["kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent"], 0, 0.9999);
@@ -83,7 +83,7 @@ public sealed class DashboardMetricsTests
             GetQueryMetric($"{Sql}consumed_per_sec") > 0 && GetQueryMetric("kafka_streams_stream_thread_metrics_process_rate") > 0);
 
         await SqlAsync("TERMINATE ALL;");
-        await UntilAsync("the series of the query end", () => !page.Keys.Any(IsOfQueryThroughput));
+        await UntilAsync("the series of the query end", () => !page.Keys.Any(IsTestQuerySeries));
 
         double GetPhaseTimeSum(string request, string part) =>
             page.GetValueOrDefault($"kafka_network_requestmetrics_{part}timems_sum{{request=\"{request}\"}}");
@@ -91,7 +91,7 @@ public sealed class DashboardMetricsTests
         double GetQueryMetric(string name) =>
             page.Where(
                 pair => pair.Key.StartsWith($"{name}{{", StringComparison.Ordinal)
-                    && IsOfQueryThroughput(pair.Key)).Sum(
+                    && IsTestQuerySeries(pair.Key)).Sum(
                     pair => pair.Value);
 
         Task UntilAsync(string what, Func<bool> condition) =>
@@ -117,7 +117,7 @@ public sealed class DashboardMetricsTests
     }
 
     /// <summary>Selects this test's query: meters are process-wide, and other tests run queries too.</summary>
-    private static bool IsOfQueryThroughput(string series) =>
+    private static bool IsTestQuerySeries(string series) =>
         series.Contains("_LARGE_BOARDS_", StringComparison.Ordinal)
             && (series.StartsWith("ksql_", StringComparison.Ordinal)
                 || series.StartsWith("kafka_streams_", StringComparison.Ordinal));

@@ -29,7 +29,7 @@ public sealed class HealthEndpointTests
     [InlineData("2,3,4", "2,3", 2, true, 0)]
     [InlineData("1", "1", 1, true, 1)]
     [InlineData("1,2", "1,2", 2, true, 1)]
-    public void A_node_may_be_restarted_when_every_partition_can_spare_it(
+    public void A_restart_is_safe_when_every_partition_tolerates_the_nodes_absence(
         string replicas, string isr, int minInSync, bool expected, int interrupted)
     {
         // The check is for broker 1. Broker 4 is fenced.
@@ -50,7 +50,7 @@ public sealed class HealthEndpointTests
     [Theory]
     [InlineData("1,2,3", 1, false)]
     [InlineData("1,2,3", 2, true)]
-    public void A_voter_whose_node_has_a_new_directory_is_not_counted_as_left(string voters, int asked, bool expected)
+    public void A_voter_with_a_replaced_directory_does_not_count_towards_the_remaining_majority(string voters, int asked, bool expected)
     {
         var old = new ReplicaKey(2, Guid.NewGuid());
         var safety = RestartSafety.Of(CreateImage([1], [1]), asked, _ => 1, ParseIds(voters), [old]);
@@ -70,7 +70,7 @@ public sealed class HealthEndpointTests
     [InlineData("3,1,2", "3", 2, "1 partitions are on their way")]
     [InlineData("1,2", "", -1, "1 partitions have no leader")]
     [InlineData("1,2,3", "", 2, "1 partitions have a replica on each of the 2 brokers that can take one")]
-    public void A_broker_that_is_to_be_emptied_tells_why_replicas_are_still_there(
+    public void Decommission_progress_explains_why_replicas_remain(
         string replicas, string adding, int leader, string reason)
     {
         // Brokers 2 and 3 can accept replicas. Broker 4 is fenced.
@@ -87,7 +87,7 @@ public sealed class HealthEndpointTests
     }
 
     [Fact]
-    public async Task A_process_whose_node_has_yet_to_start_lives_and_is_not_ready()
+    public async Task Before_the_node_starts_the_process_is_live_but_not_ready()
     {
         await using var endpoints =
             await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
@@ -130,7 +130,7 @@ public sealed class HealthEndpointTests
     }
 
     [Fact]
-    public async Task A_node_is_drained_and_takes_part_again_and_tells_when_it_must_not_be_stopped()
+    public async Task A_node_can_be_drained_and_undrained_and_reports_when_a_restart_is_unsafe()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
         await using var endpoints =
@@ -142,13 +142,13 @@ public sealed class HealthEndpointTests
         await Wait.UntilAsync(() => IsSafe(endpoints), () => "all can spare node 1");
 
         // Retry the drain and undrain requests, because the quorum may elect a new leader in the meantime.
-        await Wait.UntilAsync(() => IsDone(endpoints, HttpMethod.Post, isDrained: true), () => "it is drained");
+        await Wait.UntilAsync(() => TrySetDrained(endpoints, HttpMethod.Post, isDrained: true), () => "it is drained");
         await cluster.WhenMetadataIsAppliedAsync();
         Assert.NotEqual(1, cluster.Describe(1, Topic).LeaderId);
         Assert.DoesNotContain(1, cluster.Describe(1, Topic).IsrNodes);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await RequestAsync(endpoints, "health/ready")).Status);
         await Wait.UntilAsync(
-            () => IsDone(endpoints, HttpMethod.Delete, isDrained: false), () => "it takes part again");
+            () => TrySetDrained(endpoints, HttpMethod.Delete, isDrained: false), () => "it takes part again");
         await UntilReadyAsync();
         await cluster.WhenAsync(() => cluster.Describe(1, Topic).IsrNodes.Contains(1), () => "it is in sync again");
 
@@ -162,7 +162,7 @@ public sealed class HealthEndpointTests
                 () => "it is ready");
     }
 
-    private static bool IsDone(HealthEndpoints endpoints, HttpMethod method, bool isDrained)
+    private static bool TrySetDrained(HealthEndpoints endpoints, HttpMethod method, bool isDrained)
     {
         var (status, body) = RequestAsync(endpoints, "drain", method).GetAwaiter().GetResult();
         return status == HttpStatusCode.OK && body!.RootElement.GetProperty("drained").GetBoolean() == isDrained;

@@ -17,13 +17,13 @@ public sealed class BalancerTests
     private const int Partitions = 8;
 
     [Fact]
-    public async Task A_fourth_node_takes_its_share_and_another_is_emptied_under_load_and_no_record_is_lost()
+    public async Task Adding_and_decommissioning_nodes_under_load_rebalances_replicas_without_losing_records()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3, Partitions).ErrorCode);
-        Set(cluster, null, "milena.balancer.enable", "true");
-        Set(cluster, null, "milena.balancer.settle.ms", "500");
-        Set(cluster, null, "milena.balancer.partitions.in.flight", "3");
+        SetBrokerConfig(cluster, null, "milena.balancer.enable", "true");
+        SetBrokerConfig(cluster, null, "milena.balancer.settle.ms", "500");
+        SetBrokerConfig(cluster, null, "milena.balancer.partitions.in.flight", "3");
         await using var load = new TopicUnderLoad(cluster, Topic, Partitions, askedAt: 1);
         await load.WhenMoreAreAcknowledgedAsync(20);
 
@@ -34,7 +34,7 @@ public sealed class BalancerTests
             () => "each node holds a fourth of 24 replicas");
         await load.WhenMoreAreAcknowledgedAsync(20);
 
-        Set(cluster, 3, "milena.broker.decommission", "true");
+        SetBrokerConfig(cluster, 3, "milena.broker.decommission", "true");
         await using var endpoints =
             await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
         endpoints.Node = cluster[2].Health;
@@ -50,7 +50,7 @@ public sealed class BalancerTests
         Assert.Equal(0, await load.LostAsync(askedAt: 1));
     }
 
-    private static void Set(InProcessCluster cluster, int? broker, string name, string value) =>
+    private static void SetBrokerConfig(InProcessCluster cluster, int? broker, string name, string value) =>
         Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(1, broker, name, value));
 
     private static int CountReplicas(InProcessCluster cluster, int id) =>

@@ -11,7 +11,7 @@ public sealed class CordonTests
     private const string Setting = "cordoned.log.dirs";
 
     [Fact]
-    public async Task New_replicas_go_to_the_other_nodes_and_theirs_is_not_to_say_what_a_node_has_cordoned()
+    public async Task A_cordoned_node_gets_no_new_replicas_and_other_nodes_can_only_clear_its_cordon()
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
         string[] settings = ["--set", "offsets.topic.num.partitions=1"];

@@ -12,7 +12,7 @@ public sealed class CorruptRecordLengthTests
     private const string Topic = "orders";
 
     [Fact]
-    public async Task A_record_that_announces_an_impossible_length_is_unreadable_and_reading_goes_on()
+    public async Task A_record_with_an_impossible_length_is_reported_as_unreadable_and_the_consumer_continues()
     {
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         await using var cluster = await InProcessCluster.StartedAsync();

@@ -22,12 +22,12 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
 
     private static readonly string[] Paths =
         [Path.GetFullPath("/data1"), Path.GetFullPath("/data2"), Path.GetFullPath("/data3")];
-    private static readonly TimeSpan ReportWithin = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromMinutes(5);
 
     private readonly PausingClock _time = new();
     private readonly MetadataStore _metadata = new();
     private readonly LogDirectories _directories = new();
-    private readonly Reach _reach = new();
+    private readonly Reach _connection = new();
     private readonly TaskCompletionSource<string> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private BrokerLifecycle _lifecycle = null!;
 
@@ -43,11 +43,11 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
 
         var client = new ControllerClient
         {
-            Controller = Sys.ActorOf(Props.Create(() => new Controller(_metadata, _reach))),
+            Controller = Sys.ActorOf(Props.Create(() => new Controller(_metadata, _connection))),
             Timeouts = PausingClock.LongRequests,
         };
         _lifecycle = new BrokerLifecycle(
-            1, client, _metadata, () => _directories.Offline, _ => [], ReportWithin, _time, NullLogger.Instance,
+            1, client, _metadata, () => _directories.Offline, _ => [], ReportTimeout, _time, NullLogger.Instance,
             reason => _failed.TrySetResult(reason));
         _directories.Failed += (_, _) => _lifecycle.DirectoryFailed();
         await _lifecycle.RegisterAsync(
@@ -68,12 +68,12 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
     }
 
     [Fact]
-    public async Task It_ends_with_one_line_when_the_controller_is_not_reached_for_so_long_and_not_before()
+    public async Task The_broker_fails_only_after_the_controller_is_unreachable_for_the_whole_timeout()
     {
-        _reach.IsCut = true;
-        Fail(0);
+        _connection.IsDisconnected = true;
+        FailDirectory(0);
         var pause = await _time.NextPauseAsync();
-        _time.Advance(ReportWithin - pause);
+        _time.Advance(ReportTimeout - pause);
         await _time.NextPauseAsync();
         Assert.False(_failed.Task.IsCompleted);
 
@@ -87,41 +87,41 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
     }
 
     [Fact]
-    public async Task It_goes_on_when_the_controller_hears_of_it_late_and_has_as_long_for_the_next()
+    public async Task A_late_report_keeps_the_broker_running_and_the_next_failure_gets_a_full_timeout()
     {
         await ReportLateAsync(0);
-        _time.Advance(2 * ReportWithin);
+        _time.Advance(2 * ReportTimeout);
         await ReportLateAsync(1);
         Assert.False(_failed.Task.IsCompleted);
     }
 
     [Fact]
-    public async Task A_directory_that_fails_just_as_the_controller_hears_of_another_has_as_long_as_that_one()
+    public async Task A_directory_that_fails_during_another_report_gets_a_full_timeout()
     {
-        _reach.IsCut = true;
-        Fail(0);
+        _connection.IsDisconnected = true;
+        FailDirectory(0);
         var pause = await _time.NextPauseAsync();
-        _reach.WhenItHears(() =>
+        _connection.OnNextCommit(() =>
         {
-            _time.Advance(2 * ReportWithin);
-            Fail(1);
+            _time.Advance(2 * ReportTimeout);
+            FailDirectory(1);
         });
-        _reach.IsCut = false;
+        _connection.IsDisconnected = false;
         _time.Advance(pause);
 
         await WhenControllerKnowsAsync(1);
         Assert.False(_failed.Task.IsCompleted);
     }
 
-    private void Fail(int directory) =>
+    private void FailDirectory(int directory) =>
         _directories.DiskFailed(Paths[directory], new IOException("Input/output error."));
 
     private async Task ReportLateAsync(int directory)
     {
-        _reach.IsCut = true;
-        Fail(directory);
+        _connection.IsDisconnected = true;
+        FailDirectory(directory);
         var pause = await _time.NextPauseAsync();
-        _reach.IsCut = false;
+        _connection.IsDisconnected = false;
         _time.Advance(pause);
         await WhenControllerKnowsAsync(directory);
     }
@@ -134,18 +134,18 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
     private sealed class Reach
     {
         private volatile bool _isCut;
-        private Action? _hears;
+        private Action? _onCommit;
 
-        public bool IsCut
+        public bool IsDisconnected
         {
             get => _isCut;
             set => _isCut = value;
         }
 
         /// <summary>Runs the action once, after the controller commits a report and before it responds.</summary>
-        public void WhenItHears(Action action) => _hears = action;
+        public void OnNextCommit(Action action) => _onCommit = action;
 
-        public void Heard() => Interlocked.Exchange(ref _hears, null)?.Invoke();
+        public void NotifyCommitted() => Interlocked.Exchange(ref _onCommit, null)?.Invoke();
     }
 
     /// <summary>Uses the real controller's decision logic, and commits the result immediately.</summary>
@@ -156,7 +156,7 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
             var context = new ControllerContext(StaticSettings.Defaults, new Random(1), Guid.NewGuid);
             Receive<ControllerActor.Decide>(message =>
             {
-                if (reach.IsCut)
+                if (reach.IsDisconnected)
                 {
                     message.Reply.SetException(new NotControllerException("The controller is not reached."));
                     return;
@@ -175,7 +175,7 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
                 {
                     metadata.Apply(
                         decision.Records, image.Offset + decision.Records.Count, epoch: 1, isSnapshot: false);
-                    reach.Heard();
+                    reach.NotifyCommitted();
                 }
 
                 message.Reply.SetResult(decision.Response);

@@ -16,7 +16,7 @@ public sealed class DirectoryFailureTests
     public async Task Another_node_leads_at_once_when_the_leaders_log_directory_fails()
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(Start(cluster, 1, 2), Start(cluster, 2, 2), Start(cluster, 3, 2));
+        await Task.WhenAll(StartNodeWithDirectoriesAsync(cluster, 1, 2), StartNodeWithDirectoriesAsync(cluster, 2, 2), StartNodeWithDirectoriesAsync(cluster, 3, 2));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
         await cluster.UntilProducedAsync(1, Topic);
         var leader = cluster.Describe(1, Topic).LeaderId;
@@ -42,17 +42,17 @@ public sealed class DirectoryFailureTests
         Assert.False(cluster[leader].Ended.IsCompleted);
         Assert.Equal([1, 2, 3], cluster.BrokersSeenBy(leader));
         await cluster.StopAsync(leader);
-        await Start(cluster, leader, 2);
+        await StartNodeWithDirectoriesAsync(cluster, leader, 2);
         await cluster.WhenAsync(
             () => cluster.Describe(other, Topic).IsrNodes.Count == 3,
             () => "the disk is well again, and the replica in sync");
     }
 
     [Fact]
-    public async Task A_node_whose_last_log_directory_fails_hands_over_and_ends()
+    public async Task A_node_whose_last_log_directory_fails_hands_over_its_partitions_and_exits()
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(Start(cluster, 1, 1), Start(cluster, 2, 1), Start(cluster, 3, 1));
+        await Task.WhenAll(StartNodeWithDirectoriesAsync(cluster, 1, 1), StartNodeWithDirectoriesAsync(cluster, 2, 1), StartNodeWithDirectoriesAsync(cluster, 3, 1));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
         await cluster.UntilProducedAsync(1, Topic);
         var leader = cluster.Describe(1, Topic).LeaderId;
@@ -74,13 +74,13 @@ public sealed class DirectoryFailureTests
     }
 
     [Fact]
-    public async Task A_node_that_cannot_tell_of_a_failed_log_directory_ends_in_the_end()
+    public async Task A_node_that_cannot_report_a_failed_log_directory_exits_after_the_timeout()
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
         await Task.WhenAll(
-            Start(cluster, 1, 2),
-            Start(cluster, 2, 2),
-            Start(cluster, 3, 2, "--set", "log.dir.failure.timeout.ms=500"));
+            StartNodeWithDirectoriesAsync(cluster, 1, 2),
+            StartNodeWithDirectoriesAsync(cluster, 2, 2),
+            StartNodeWithDirectoriesAsync(cluster, 3, 2, "--set", "log.dir.failure.timeout.ms=500"));
         await cluster.StopAsync(1);
         await cluster.StopAsync(2);
         var failed = Path.Combine(cluster.FolderOf(3), "1");
@@ -93,15 +93,15 @@ public sealed class DirectoryFailureTests
     }
 
     [Fact]
-    public async Task A_node_starts_without_a_log_directory_in_which_it_can_write_nothing()
+    public async Task A_node_starts_with_an_unwritable_log_directory_marked_offline()
     {
         await using var cluster = new InProcessCluster(1);
-        await Start(cluster, 1, 2);
+        await StartNodeWithDirectoriesAsync(cluster, 1, 2);
         await cluster.StopAsync(1);
         var unwritable = Path.Combine(cluster.FolderOf(1), "2");
         // Make writing fail: put a directory at the path of the temporary file that replaces the shutdown marker.
         Directory.CreateDirectory(Path.Combine(unwritable, LogDirectory.CleanShutdownFile + LogFiles.TemporarySuffix));
-        await Start(cluster, 1, 2);
+        await StartNodeWithDirectoriesAsync(cluster, 1, 2);
         Assert.True(cluster[1].Replicas.LogDirectories.IsOffline(unwritable));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1).ErrorCode);
         await cluster.UntilProducedAsync(1, Topic);
@@ -110,15 +110,15 @@ public sealed class DirectoryFailureTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_source_that_a_move_left_behind_does_not_start_while_the_target_is_away(bool showsAsEmpty)
+    public async Task A_stale_copy_left_by_a_move_is_not_used_while_the_target_directory_is_missing(bool showsAsEmpty)
     {
         await using var cluster = new InProcessCluster(1);
-        await Start(cluster, 1, 2);
+        await StartNodeWithDirectoriesAsync(cluster, 1, 2);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1).ErrorCode);
         await cluster.UntilProducedAsync(1, Topic);
         var partition = new TopicPartition(Topic, 0);
         var directories = cluster[1].Replicas.LogDirectories;
-        var target = directories.Holding(partition)!;
+        var target = directories.FindDirectoryWithLog(partition)!;
         var source = directories.All.Single(directory => directory != target);
         var metadata = cluster[1].Metadata;
         await Wait.UntilAsync(
@@ -138,7 +138,7 @@ public sealed class DirectoryFailureTests
             File.WriteAllText(target.FullPath, "A file cannot be opened as a log directory.");
         }
 
-        await Start(cluster, 1, 2);
+        await StartNodeWithDirectoriesAsync(cluster, 1, 2);
         Assert.Equal(ErrorCode.KafkaStorageError, cluster[1].Replicas.MoveReplica(partition, source.FullPath));
 
         // The mount point gets a log, and no longer looks empty.
@@ -146,46 +146,46 @@ public sealed class DirectoryFailureTests
         await cluster.UntilProducedAsync(1, "newer");
         Assert.All(cluster[1].Replicas.LogDirectories.All, directory => Assert.NotEmpty(directory.Logs));
         await cluster.StopAsync(1);
-        await Start(cluster, 1, 2);
+        await StartNodeWithDirectoriesAsync(cluster, 1, 2);
         Assert.Equal(ErrorCode.KafkaStorageError, cluster[1].Replicas.MoveReplica(partition, source.FullPath));
 
         // Bring the original target disk back.
         await cluster.StopAsync(1);
         Directory.Move(target.FullPath, target.FullPath + "-stand-in");
         Directory.Move(target.FullPath + "-away", target.FullPath);
-        await Start(cluster, 1, 2);
+        await StartNodeWithDirectoriesAsync(cluster, 1, 2);
         await cluster.UntilProducedAsync(1, Topic);
-        Assert.Equal(target.FullPath, cluster[1].Replicas.LogDirectories.Holding(partition)!.FullPath);
+        Assert.Equal(target.FullPath, cluster[1].Replicas.LogDirectories.FindDirectoryWithLog(partition)!.FullPath);
     }
 
     [Fact]
-    public async Task A_folder_that_is_rescued_to_the_replacement_disk_is_served()
+    public async Task A_partition_folder_moved_to_a_replacement_disk_is_served()
     {
         await using var cluster = new InProcessCluster(1);
-        await Start(cluster, 1, 2);
+        await StartNodeWithDirectoriesAsync(cluster, 1, 2);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1).ErrorCode);
         await cluster.UntilProducedAsync(1, Topic);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, "on-other-disk", replicationFactor: 1).ErrorCode);
         await cluster.UntilProducedAsync(1, "on-other-disk");
         var partition = new TopicPartition(Topic, 0);
-        var disk = cluster[1].Replicas.LogDirectories.Holding(partition)!;
+        var disk = cluster[1].Replicas.LogDirectories.FindDirectoryWithLog(partition)!;
         var metadata = cluster[1].Metadata;
         await cluster.WhenAsync(
             () => metadata.Current.FindTopic(Topic)!.Partitions[0].DirectoryOf(1) == disk.Identity.DirectoryId);
         await cluster.StopAsync(1);
 
         Directory.Move(disk.FullPath, disk.FullPath + "-failed");
-        await Start(cluster, 1, 2);
+        await StartNodeWithDirectoriesAsync(cluster, 1, 2);
         await cluster.StopAsync(1);
         Directory.Move(
             Path.Combine(disk.FullPath + "-failed", $"{partition}"), Path.Combine(disk.FullPath, $"{partition}"));
-        await Start(cluster, 1, 2);
+        await StartNodeWithDirectoriesAsync(cluster, 1, 2);
 
-        Assert.True(cluster[1].Replicas.LogDirectories.Holding(partition)!.Logs[partition].LogEndOffset > 0);
+        Assert.True(cluster[1].Replicas.LogDirectories.FindDirectoryWithLog(partition)!.Logs[partition].LogEndOffset > 0);
         await cluster.UntilProducedAsync(1, Topic);
     }
 
-    private static Task Start(InProcessCluster cluster, int id, int directories, params string[] more) =>
+    private static Task StartNodeWithDirectoriesAsync(InProcessCluster cluster, int id, int directories, params string[] more) =>
         cluster.StartAsync(
             id,
             more:

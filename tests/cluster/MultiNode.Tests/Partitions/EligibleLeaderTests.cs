@@ -11,7 +11,7 @@ public sealed class EligibleLeaderTests
     private const string Topic = "kept";
 
     [Fact]
-    public async Task A_replica_that_closed_its_log_leads_though_the_last_in_sync_is_away()
+    public async Task A_cleanly_stopped_eligible_replica_leads_while_the_last_in_sync_replica_is_down()
     {
         await using var cluster = await StartWithBothReplicasStoppedAsync();
         await cluster.StartAsync(4, more: MinIsrOfTwo);
@@ -32,7 +32,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public async Task A_replica_whose_node_was_stopped_while_it_waited_for_a_controller_has_closed_its_log()
+    public async Task Stopping_a_node_that_waits_for_a_controller_counts_as_a_clean_shutdown()
     {
         await using var cluster = await StartWithBothReplicasStoppedAsync();
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2));
@@ -46,7 +46,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public async Task A_replica_that_did_not_close_its_log_waits_for_one_that_did()
+    public async Task An_uncleanly_stopped_replica_waits_for_a_cleanly_stopped_one_to_lead()
     {
         await using var cluster = await StartWithBothReplicasStoppedAsync();
         cluster.ForgetCleanStop(4);
@@ -64,7 +64,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public async Task When_none_closed_its_log_the_last_to_lead_leads()
+    public async Task The_last_leader_is_elected_when_no_replica_stopped_cleanly()
     {
         await using var cluster = await StartWithBothReplicasStoppedAsync();
         cluster.ForgetCleanStop(3);

@@ -37,7 +37,7 @@ public sealed class FollowerReadTests
     }
 
     [Fact]
-    public async Task A_selector_that_is_not_there_is_reported_at_the_start()
+    public async Task An_unknown_replica_selector_fails_startup()
     {
         await using var cluster = new InProcessCluster(1);
         var rejected = await Assert.ThrowsAsync<StartupException>(

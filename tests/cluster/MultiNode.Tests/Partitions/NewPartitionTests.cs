@@ -17,7 +17,7 @@ public sealed class NewPartitionTests
         ];
 
     [Fact]
-    public async Task The_first_record_of_a_new_topic_is_acknowledged_by_all_however_long_followers_wait_for_others()
+    public async Task The_first_record_of_a_new_topic_is_not_delayed_by_pending_follower_fetches()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3, LongFollowerWaits);
         // With more topics than nodes, some partitions get a leader that the followers are already fetching from.

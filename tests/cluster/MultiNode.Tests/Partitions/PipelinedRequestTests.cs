@@ -11,7 +11,7 @@ public sealed class PipelinedRequestTests
     private const int Rounds = 20;
 
     [Fact]
-    public async Task What_is_asked_behind_a_change_is_served_from_after_it()
+    public async Task A_pipelined_request_sees_the_effects_of_earlier_requests()
     {
         await using var cluster = new InProcessCluster(1);
         var node = await cluster.StartAsync(1);
@@ -21,7 +21,7 @@ public sealed class PipelinedRequestTests
             var topic = $"topic-{round}";
             var describe = (ApiKey.Metadata, (short)12,
                 new MetadataRequest { AllowAutoTopicCreation = false, Topics = [new() { Name = topic }] });
-            var earliest = (ApiKey.ListOffsets, (short)7, Earliest(topic));
+            var earliest = (ApiKey.ListOffsets, (short)7, CreateEarliestOffsetRequest(topic));
             var created = client.RequestPipelined(
                 (ApiKey.CreateTopics, 7,
                     new CreateTopicsRequest
@@ -35,9 +35,9 @@ public sealed class PipelinedRequestTests
             // A produce request waits only briefly for a new leader, which may not be enough on a busy machine.
             cluster.AwaitLeaders(1, topic);
             var trimmed = client.RequestPipelined(
-                (ApiKey.Produce, 9, Produce(topic)),
-                (ApiKey.Produce, 9, Produce(topic)),
-                (ApiKey.DeleteRecords, 2, Trim(topic)),
+                (ApiKey.Produce, 9, CreateProduceRequest(topic)),
+                (ApiKey.Produce, 9, CreateProduceRequest(topic)),
+                (ApiKey.DeleteRecords, 2, CreateDeleteAllRecordsRequest(topic)),
                 earliest);
             Assert.Equal(2, ((ListOffsetsResponse)trimmed[3]!).Topics[0].Partitions[0].Offset);
 
@@ -48,14 +48,14 @@ public sealed class PipelinedRequestTests
         }
     }
 
-    private static ListOffsetsRequest Earliest(string topic) =>
+    private static ListOffsetsRequest CreateEarliestOffsetRequest(string topic) =>
         new()
         {
             ReplicaId = -1,
             Topics = [new() { Name = topic, Partitions = [new() { Timestamp = -2, CurrentLeaderEpoch = -1 }] }],
         };
 
-    private static ProduceRequest Produce(string topic) =>
+    private static ProduceRequest CreateProduceRequest(string topic) =>
         new()
         {
             Acks = -1,
@@ -63,6 +63,6 @@ public sealed class PipelinedRequestTests
             TopicData = [new() { Name = topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }]
         };
 
-    private static DeleteRecordsRequest Trim(string topic) =>
+    private static DeleteRecordsRequest CreateDeleteAllRecordsRequest(string topic) =>
         new() { TimeoutMs = 20_000, Topics = [new() { Name = topic, Partitions = [new() { Offset = -1 }] }] };
 }

@@ -11,7 +11,7 @@ public sealed class ReassignmentTests
     private const string Topic = "moved";
 
     [Fact]
-    public async Task A_partition_moves_to_a_node_that_came_later_with_all_its_records_and_leaves_the_old_one()
+    public async Task A_reassignment_copies_all_records_to_a_new_node_and_deletes_the_old_replicas()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
@@ -35,7 +35,7 @@ public sealed class ReassignmentTests
     }
 
     [Fact]
-    public async Task A_move_to_a_node_that_is_away_is_listed_and_can_be_called_off()
+    public async Task A_reassignment_to_an_offline_node_is_listed_and_can_be_cancelled()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
         await cluster.StartAsync(4);
@@ -59,7 +59,7 @@ public sealed class ReassignmentTests
     }
 
     [Fact]
-    public async Task The_offsets_of_a_cluster_that_began_with_one_node_get_three_copies_when_others_come()
+    public async Task The_offsets_topic_grows_to_three_replicas_when_nodes_join()
     {
         string[] settings = ["--set", "offsets.topic.num.partitions=5"];
         await using var cluster = await InProcessCluster.StartedAsync(1, settings);

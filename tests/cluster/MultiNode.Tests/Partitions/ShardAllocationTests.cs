@@ -20,7 +20,7 @@ public sealed class ShardAllocationTests() : TestKit(ConfigurationFactory.ParseS
     """))
 {
     [Fact]
-    public async Task A_broker_that_the_coordinator_has_not_heard_of_gets_its_replicas_when_it_has_and_nothing_is_logged_as_an_error()
+    public async Task Allocation_for_a_broker_that_is_not_known_yet_is_retried_without_logging_an_error()
     {
         var addressLookups = 0;
         var cluster = Cluster.Get(Sys);

@@ -17,20 +17,20 @@ public sealed class TierStoreChangeTests : IDisposable
 
     private static readonly TopicPartition Partition = new(Topic, 0);
 
-    private readonly DirectoryInfo _old = Directory.CreateTempSubdirectory("milena-old-store-");
-    private readonly DirectoryInfo _new = Directory.CreateTempSubdirectory("milena-new-store-");
+    private readonly DirectoryInfo _oldStore = Directory.CreateTempSubdirectory("milena-old-store-");
+    private readonly DirectoryInfo _newStore = Directory.CreateTempSubdirectory("milena-new-store-");
 
     public void Dispose()
     {
-        _old.Delete(recursive: true);
-        _new.Delete(recursive: true);
+        _oldStore.Delete(recursive: true);
+        _newStore.Delete(recursive: true);
     }
 
     [Fact]
     public async Task A_node_warns_until_the_old_records_are_in_the_new_store_and_can_be_read_again()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
-        var node = await StartAsync(cluster, _old);
+        var node = await StartAsync(cluster, _oldStore);
         await using (var client = node.CreateClient())
         {
             await client.Admin.CreateTopicAsync(
@@ -46,10 +46,10 @@ public sealed class TierStoreChangeTests : IDisposable
 
         await cluster.StopAsync(1);
         using var logs = new CapturedLogs();
-        node = await StartAsync(cluster, _new, logs);
-        var old = new Uri(_old.FullName).AbsoluteUri;
+        node = await StartAsync(cluster, _newStore, logs);
+        var old = new Uri(_oldStore.FullName).AbsoluteUri;
         Assert.Single(logs.Messages, line => line.Contains(old, StringComparison.Ordinal));
-        Assert.Contains(old, Assert.Single(await ProblemsAsync(node)), StringComparison.Ordinal);
+        Assert.Contains(old, Assert.Single(await GetLeftRecordsAlertsAsync(node)), StringComparison.Ordinal);
         await using (var client = node.CreateClient())
         {
             var broker = ConfigResource.Broker(1);
@@ -62,16 +62,16 @@ public sealed class TierStoreChangeTests : IDisposable
 
         // Copy the old store's files to the new store, and delete the file that records the previous store.
         await cluster.StopAsync(1);
-        foreach (var file in _old.EnumerateFiles("*", SearchOption.AllDirectories))
+        foreach (var file in _oldStore.EnumerateFiles("*", SearchOption.AllDirectories))
         {
-            var path = Path.Combine(_new.FullName, Path.GetRelativePath(_old.FullName, file.FullName));
+            var path = Path.Combine(_newStore.FullName, Path.GetRelativePath(_oldStore.FullName, file.FullName));
             Directory.CreateDirectory(Path.GetDirectoryName(path)!);
             file.CopyTo(path);
         }
 
         File.Delete(Path.Combine(cluster.FolderOf(1), TierStoreService.FileName));
-        node = await StartAsync(cluster, _new);
-        Assert.Empty(await ProblemsAsync(node));
+        node = await StartAsync(cluster, _newStore);
+        Assert.Empty(await GetLeftRecordsAlertsAsync(node));
         await using (var client = node.CreateClient())
         {
             using var timeout = new CancellationTokenSource(Wait.Timeout);
@@ -91,10 +91,10 @@ public sealed class TierStoreChangeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_that_goes_back_to_the_old_store_warns_of_the_new_one_and_starts_without_its_note()
+    public async Task Switching_back_warns_about_the_new_store_and_an_unreadable_state_file_does_not_prevent_startup()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
-        var node = await StartAsync(cluster, _old);
+        var node = await StartAsync(cluster, _oldStore);
         await using (var client = node.CreateClient())
         {
             await client.Admin.CreateTopicAsync(
@@ -102,11 +102,11 @@ public sealed class TierStoreChangeTests : IDisposable
         }
 
         await cluster.StopAsync(1);
-        await StartAsync(cluster, _new);
+        await StartAsync(cluster, _newStore);
         await cluster.StopAsync(1);
-        node = await StartAsync(cluster, _old);
+        node = await StartAsync(cluster, _oldStore);
         Assert.Contains(
-            new Uri(_new.FullName).AbsoluteUri, Assert.Single(await ProblemsAsync(node)), StringComparison.Ordinal);
+            new Uri(_newStore.FullName).AbsoluteUri, Assert.Single(await GetLeftRecordsAlertsAsync(node)), StringComparison.Ordinal);
         await cluster.StopAsync(1);
 
         // Replace the state file with a non-empty directory, so that it can be neither read nor overwritten.
@@ -114,7 +114,7 @@ public sealed class TierStoreChangeTests : IDisposable
         File.Delete(stateFile);
         Directory.CreateDirectory(Path.Combine(stateFile, "full"));
         using var logs = new CapturedLogs();
-        await StartAsync(cluster, _old, logs);
+        await StartAsync(cluster, _oldStore, logs);
         Assert.Single(
             logs.Messages,
             line => line.Contains(stateFile, StringComparison.Ordinal)
@@ -146,7 +146,7 @@ public sealed class TierStoreChangeTests : IDisposable
         await Wait.UntilAsync(() => log.LogStartOffset == value + 1, () => "the record has left the disk");
     }
 
-    private static async Task<IEnumerable<string>> ProblemsAsync(MilenaNode node) =>
+    private static async Task<IEnumerable<string>> GetLeftRecordsAlertsAsync(MilenaNode node) =>
         (await node.Context.Get<AlertsService>().GetHealthAsync(Wait.Timeout, CancellationToken.None)).Alerts
             .Where(alert => alert.Id.StartsWith("LeftRecords", StringComparison.Ordinal))
             .Select(alert => alert.Finding.Problem);

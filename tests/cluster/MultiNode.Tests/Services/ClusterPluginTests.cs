@@ -23,7 +23,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
 {
     private const string Key = "0123456789abcdef0123456789abcdef";
     private const string Installer = "ada";
-    private const string Nightly = "It starts nodes again and again: set PROFILE=nightly.";
+    private const string NightlySkipReason = "It starts nodes again and again: set PROFILE=nightly.";
 
     private readonly InProcessCluster _cluster = new(1) { Modules = NodeModules.All };
     private readonly DirectoryInfo _feed = Directory.CreateTempSubdirectory("milena-feed-");
@@ -39,7 +39,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Only_installers_change_the_packages_and_a_late_node_without_a_feed_gets_exactly_these()
+    public async Task Only_installers_can_change_packages_and_a_new_node_without_a_feed_gets_the_same_packages()
     {
         Pack("Acme.Kept");
         Pack("Acme.Removed");
@@ -77,7 +77,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             Assert.Equal([(1, null), (2, null)], package.Nodes);
             Assert.Contains("Syslog", Assert.Single(package.Classes).Class, StringComparison.Ordinal);
             Assert.Contains("not signed with its key", Assert.Single(all.Problems), StringComparison.Ordinal);
-            Assert.Single(Directory.GetDirectories(FolderOf(node), "Acme.*"));
+            Assert.Single(Directory.GetDirectories(GetHubFolder(node), "Acme.*"));
         }
     }
 
@@ -93,9 +93,9 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         StringComparison.Ordinal);
 
     [SkippableFact]
-    public async Task A_node_without_the_key_installs_nothing_and_one_with_another_key_says_so()
+    public async Task A_node_without_the_key_installs_nothing_and_a_node_with_a_different_key_reports_it()
     {
-        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
         Pack("Acme.Kept");
         await StartAsync(1, hasFeed: true);
         await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Kept");
@@ -103,7 +103,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         await StartAsync(2, key: null, hasFeed: true);
         Assert.Equal(HttpStatusCode.Conflict, (await RequestAsync(2, "PUT", "connector-packages/Acme.Kept")).Status);
         Assert.False((await WaitForPackagesAsync(2, _ => true)).HasHub);
-        Assert.False(Directory.Exists(FolderOf(2)));
+        Assert.False(Directory.Exists(GetHubFolder(2)));
 
         await StartAsync(3, key: Key + "!");
         Assert.Empty(
@@ -116,7 +116,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
     [SkippableFact]
     public async Task Nodes_keep_their_packages_when_the_topics_are_deleted_and_a_second_installation_repairs_them()
     {
-        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
         Pack("Acme.Kept");
         Pack("Acme.Next");
         await StartAsync(1, hasFeed: true);
@@ -143,9 +143,9 @@ public sealed class ClusterPluginTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Changes_through_two_nodes_at_once_all_count_and_a_node_that_was_down_follows_them()
+    public async Task Concurrent_changes_through_two_nodes_all_apply_and_a_stopped_node_catches_up()
     {
-        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
         string[] ids = [.. Enumerable.Range(0, 6).Select(number => $"Acme.P{number}")];
         Array.ForEach([.. ids, "Acme.Removed"], id => Pack(id));
         await StartAsync(1, hasFeed: true);
@@ -164,13 +164,13 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             all => GetSharedPackages(all).Count(package => package.Nodes is [(1, null), (2, null), (3, null)])
                 == ids.Length);
         Assert.Equal(ids, GetSharedPackages(all).Select(package => package.Id).Order(StringComparer.Ordinal));
-        Assert.Empty(Directory.GetDirectories(FolderOf(3), "Acme.Removed*"));
+        Assert.Empty(Directory.GetDirectories(GetHubFolder(3), "Acme.Removed*"));
     }
 
     [SkippableFact]
-    public async Task What_cannot_be_installed_is_refused_with_the_reason_and_leaves_nothing()
+    public async Task An_invalid_package_request_is_rejected_with_a_reason_and_leaves_no_files()
     {
-        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
         Pack("Acme.Kept");
         Pack("Acme.Library", typeof(Assert).Assembly.Location);
         await StartAsync(1, hasFeed: true);
@@ -191,7 +191,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
 
         Assert.Empty(GetSharedPackages(await WaitForPackagesAsync(1, _ => true)));
         Assert.Equal(
-            ["list.json"], Directory.GetFiles(FolderOf(1), "*", SearchOption.AllDirectories).Select(Path.GetFileName));
+            ["list.json"], Directory.GetFiles(GetHubFolder(1), "*", SearchOption.AllDirectories).Select(Path.GetFileName));
 
         // An assembly without a plug-in installs successfully, because the problem shows only when it is loaded.
         Pack("Acme.Hollow", Path.Combine(AppContext.BaseDirectory, "Milena.Connectors.Changes.dll"));
@@ -221,7 +221,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         }
     }
 
-    private string FolderOf(int node) => Path.Combine(_cluster.FolderOf(node), "plugins", ".hub");
+    private string GetHubFolder(int node) => Path.Combine(_cluster.FolderOf(node), "plugins", ".hub");
 
     /// <summary>Creates a package in the feed, padded so that it is transferred in several chunks.</summary>
     private void Pack(string id, string? assembly = null)

@@ -31,20 +31,20 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-mirrored-").FullName;
     private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
     private InProcessCluster _source = null!;
-    private InProcessCluster _own = null!;
+    private InProcessCluster _target = null!;
     private MilenaClient _client = null!;
 
     [Fact]
-    public async Task Connectors_wait_stopped_and_continue_at_their_last_offsets_when_they_are_handed_over()
+    public async Task Mirrored_connectors_stay_stopped_until_cutover_and_resume_at_their_last_offsets()
     {
         var inputFile = Path.Combine(_folder, "from");
         var outputFile = Path.Combine(_folder, "to");
         var targetOutputFile = Path.Combine(_folder, "moved");
         var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
-        var targetWorker = _own[1].AddressOf(ConnectModule.Port)!;
+        var targetWorker = _target[1].AddressOf(ConnectModule.Port)!;
         await File.WriteAllLinesAsync(inputFile, ["1", "2"]);
-        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", Connector("FileStreamSource", inputFile, "topic"));
-        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/config", Connector("FileStreamSink", outputFile, "topics"));
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", CreateConnectorConfig("FileStreamSource", inputFile, "topic"));
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/config", CreateConnectorConfig("FileStreamSink", outputFile, "topics"));
         await UntilLinesAsync(outputFile, "1", "2");
         await StartMirrorAsync("lines", ("connect.url", $"{sourceWorker}"));
         await UntilNotesAsync(
@@ -106,14 +106,14 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_source_connector_does_not_get_the_offsets_of_records_that_a_forced_switch_has_left_behind()
+    public async Task A_source_connector_does_not_get_offsets_for_records_left_behind_by_a_forced_cutover()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
         var inputFile = Path.Combine(_folder, "from");
         var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
-        var targetWorker = _own[1].AddressOf(ConnectModule.Port)!;
+        var targetWorker = _target[1].AddressOf(ConnectModule.Port)!;
         await File.WriteAllLinesAsync(inputFile, ["1", "2"]);
-        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", Connector("FileStreamSource", inputFile, "topic"));
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", CreateConnectorConfig("FileStreamSource", inputFile, "topic"));
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
         await UntilWrittenAsync(2);
         await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/stop");
@@ -138,13 +138,13 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task The_offsets_of_a_source_connector_wait_for_the_record_by_which_compaction_has_replaced_its_own()
+    public async Task Source_connector_offsets_wait_for_the_replacement_of_a_compacted_record_to_be_mirrored()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
         const string Pending = "in: It is stopped here. Cut over lines. Its newest offsets are pending until its records have arrived: lines-0";
         var inputFile = Path.Combine(_folder, "from");
         var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
-        var targetWorker = _own[1].AddressOf(ConnectModule.Port)!;
+        var targetWorker = _target[1].AddressOf(ConnectModule.Port)!;
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
         var compacted = new Dictionary<string, string>
         {
@@ -157,9 +157,9 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await StartMirrorAsync("lines", ("connect.url", $"{sourceWorker}"), ("max.bytes.per.second", "20000"));
         await Wait.UntilAsync(async () => await GetEndOffsetAsync(_client) == 1, () => "the first record has arrived");
         await _client.Admin.PauseMirrorAsync(Mirror, ["lines"]);
-        await _own.WhenMetadataIsAppliedAsync();
+        await _target.WhenMetadataIsAppliedAsync();
 
-        var connector = Connector("FileStreamSource", inputFile, "topic");
+        var connector = CreateConnectorConfig("FileStreamSource", inputFile, "topic");
         connector["key.converter"] = "org.apache.kafka.connect.storage.StringConverter";
         connector["transforms"] = "field,key";
         connector["transforms.field.type"] = "org.apache.kafka.connect.transforms.HoistField$Value";
@@ -203,22 +203,22 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_forced_switch_moves_a_sink_past_the_records_that_arrived_after_the_last_round()
+    public async Task A_forced_cutover_advances_sink_offsets_past_records_mirrored_since_the_last_sync()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
         var outputFile = Path.Combine(_folder, "to");
         var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
-        var targetWorker = _own[1].AddressOf(ConnectModule.Port)!;
+        var targetWorker = _target[1].AddressOf(ConnectModule.Port)!;
         await using (var source = MilenaClient.Connect(_source.BootstrapServers))
         {
             await source.SendAsync("lines", "0", "1");
             await StartMirrorAsync("lines");
             await _client.Admin.PauseMirrorAsync(Mirror, ["lines"]);
-            await _own.WhenMetadataIsAppliedAsync();
+            await _target.WhenMetadataIsAppliedAsync();
             await source.SendAsync("lines", "0", "2");
         }
 
-        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/config", Connector("FileStreamSink", outputFile, "topics"));
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/config", CreateConnectorConfig("FileStreamSink", outputFile, "topics"));
         await UntilLinesAsync(outputFile, "1", "2");
         await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/pause");
         await UntilOffsetsAsync(sourceWorker, "out", "\"kafka_offset\":2");
@@ -237,15 +237,15 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_query_with_registered_schemas_moves_once_no_id_is_in_conflict()
+    public async Task A_query_can_be_cut_over_only_after_schema_id_conflicts_are_resolved()
     {
         Skip.IfNot(
             TestProfile.IsNightly, "The tests of the registry and of the SQL server show the same without nodes.");
         using var sourceSql = new SqlClient(new HttpClient { BaseAddress = _source[1].AddressOf(SqlModule.Port) });
-        using var targetSql = new SqlClient(new HttpClient { BaseAddress = _own[1].AddressOf(SqlModule.Port) });
+        using var targetSql = new SqlClient(new HttpClient { BaseAddress = _target[1].AddressOf(SqlModule.Port) });
         await SendAsync(
             HttpMethod.Post,
-            _own[1].AddressOf(RegistryModule.Port)!,
+            _target[1].AddressOf(RegistryModule.Port)!,
             "subjects/mine/versions",
             new JsonObject { ["schema"] = "\"int\"" });
         await sourceSql.ExecuteAsync(
@@ -260,8 +260,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         Assert.Contains(
             "in conflict", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("BIG"))).Message);
 
-        await SendAsync(HttpMethod.Delete, _own[1].AddressOf(RegistryModule.Port)!, "subjects/mine");
-        await SendAsync(HttpMethod.Delete, _own[1].AddressOf(RegistryModule.Port)!, "subjects/mine?permanent=true");
+        await SendAsync(HttpMethod.Delete, _target[1].AddressOf(RegistryModule.Port)!, "subjects/mine");
+        await SendAsync(HttpMethod.Delete, _target[1].AddressOf(RegistryModule.Port)!, "subjects/mine?permanent=true");
         Assert.Contains(
             "PAUSE CSAS_BIG_1;", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("BIG"))).Message);
 
@@ -278,16 +278,16 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await sourceSql.ExecuteAsync("INSERT INTO things VALUES (3);");
         await SwitchAsync("BIG");
         await sourceSql.ExecuteAsync("INSERT INTO things VALUES (4);");
-        await UntilRowsAsync(_own, "[2]", "[3]", "[4]");
+        await UntilRowsAsync(_target, "[2]", "[3]", "[4]");
         await SwitchAsync("things");
         await targetSql.ExecuteAsync("INSERT INTO things VALUES (5);");
-        await UntilRowsAsync(_own, "[2]", "[3]", "[4]", "[5]");
+        await UntilRowsAsync(_target, "[2]", "[3]", "[4]", "[5]");
 
         // During failback, a schema registered on the target is copied to the source.
         await _client.Admin.ReturnMirrorTopicsAsync(Mirror, ["things"], finish: false);
         var key = await SendAsync(
             HttpMethod.Post,
-            _own[1].AddressOf(RegistryModule.Port)!,
+            _target[1].AddressOf(RegistryModule.Port)!,
             "subjects/things-key/versions",
             new JsonObject { ["schema"] = "\"long\"" });
         await Wait.UntilAsync(
@@ -305,20 +305,20 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _source = await InProcessCluster.StartedAsync(NodeModules.All, 1, Services);
-        _own = await InProcessCluster.StartedAsync(NodeModules.All, 1, Services);
-        _client = MilenaClient.Connect(_own.BootstrapServers);
+        _target = await InProcessCluster.StartedAsync(NodeModules.All, 1, Services);
+        _client = MilenaClient.Connect(_target.BootstrapServers);
     }
 
     public async Task DisposeAsync()
     {
         _http.Dispose();
         await _client.DisposeAsync();
-        await _own.DisposeAsync();
+        await _target.DisposeAsync();
         await _source.DisposeAsync();
         Directory.Delete(_folder, recursive: true);
     }
 
-    private static JsonObject Connector(string type, string file, string topicSetting) => new()
+    private static JsonObject CreateConnectorConfig(string type, string file, string topicSetting) => new()
     {
         ["connector.class"] = type,
         ["file"] = file,

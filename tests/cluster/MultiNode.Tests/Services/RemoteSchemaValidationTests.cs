@@ -19,7 +19,7 @@ public sealed class RemoteSchemaValidationTests
     private const string Topic = "orders";
 
     [Fact]
-    public async Task A_leader_looks_schemas_up_in_the_order_of_the_records_and_has_producers_wait_while_it_cannot()
+    public async Task Schema_lookups_preserve_record_order_and_producers_get_a_retriable_error_while_schemas_are_unavailable()
     {
         await using var cluster = new InProcessCluster(1, 2, 3) { Modules = NodeModules.All };
         // With a single replica, the schemas become unavailable when node 3 stops.
@@ -29,8 +29,8 @@ public sealed class RemoteSchemaValidationTests
             cluster.StartAsync(2, more: singleReplica),
             cluster.StartAsync(3, more: singleReplica));
         await cluster[1].WhenBrokersAreAsync(1, 2, 3);
-        Create(cluster, "_schemas", on: 3, new() { Name = "cleanup.policy", Value = "compact" });
-        Create(cluster, Topic, on: 2, new() { Name = "confluent.value.schema.validation", Value = "true" });
+        CreateTopic(cluster, "_schemas", on: 3, new() { Name = "cleanup.policy", Value = "compact" });
+        CreateTopic(cluster, Topic, on: 2, new() { Name = "confluent.value.schema.validation", Value = "true" });
 
         var known = await RegisterAsync(cluster, "\"int\"");
         await using (var client = cluster[1].CreateClient())
@@ -67,7 +67,7 @@ public sealed class RemoteSchemaValidationTests
             () => "the schemas can be read again");
     }
 
-    private static void Create(
+    private static void CreateTopic(
         InProcessCluster cluster, string topic, int on, CreateTopicsRequest.CreatableTopicConfig config) =>
             Assert.Equal(ErrorCode.None, cluster.CreateTopic(
             1,

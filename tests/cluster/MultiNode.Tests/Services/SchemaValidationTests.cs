@@ -31,7 +31,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
             Client = Cluster[1].CreateClient();
         }
 
-        public async Task<string> TopicAsync(params (string Name, string Value)[] settings)
+        public async Task<string> CreateTopicAsync(params (string Name, string Value)[] settings)
         {
             var topic = $"orders-{Guid.NewGuid():N}";
             await Client.Admin.CreateTopicAsync(
@@ -54,9 +54,9 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     }
 
     [Fact]
-    public async Task A_value_passes_when_its_subject_has_its_schema()
+    public async Task A_value_is_accepted_only_if_its_schema_is_registered_under_the_topics_subject()
     {
-        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        var topic = await node.CreateTopicAsync(("confluent.value.schema.validation", "true"));
         var otherSubjectId = await node.RegisterAsync($"{topic}-other", """{"type":"fixed","name":"F","size":3}""");
         var id = await node.RegisterAsync($"{topic}-value", "\"long\"");
         Assert.Equal(0, (await SendAsync(topic, null, FrameWithSchemaId(id))).Offset);
@@ -72,9 +72,9 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     }
 
     [Fact]
-    public async Task A_schema_is_known_as_soon_as_it_is_registered_and_no_longer_than_its_subject_has_it()
+    public async Task A_schema_is_accepted_right_after_registration_and_rejected_after_its_subject_is_deleted()
     {
-        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        var topic = await node.CreateTopicAsync(("confluent.value.schema.validation", "true"));
         for (var version = 1; version <= 5; version++)
         {
             var id = await node.RegisterAsync(
@@ -99,9 +99,9 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     [Theory]
     [InlineData("RecordNameStrategy", "com.acme.{0}")]
     [InlineData("TopicRecordNameStrategy", "{1}-com.acme.{0}")]
-    public async Task The_subject_may_follow_from_the_name_of_the_record_type(string strategy, string subject)
+    public async Task The_subject_can_be_derived_from_the_record_name(string strategy, string subject)
     {
-        var topic = await node.TopicAsync(
+        var topic = await node.CreateTopicAsync(
             ("confluent.key.schema.validation", "true"), ("confluent.key.subject.name.strategy", Prefix + strategy));
         var name = $"K{Guid.NewGuid():N}";
         var id = await node.RegisterAsync(
@@ -116,7 +116,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     [Fact]
     public async Task A_schema_may_be_named_in_a_header()
     {
-        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        var topic = await node.CreateTopicAsync(("confluent.value.schema.validation", "true"));
         var id = await node.RegisterAsync($"{topic}-value", "\"double\"");
         await using var client = node.Cluster[1].CreateClient();
         await using var registry = new LocalRegistry();
@@ -140,11 +140,11 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         "AVRO", """{"type":"record","name":"User","fields":[{"name":"name","type":"string"}]}""", "06416461", "064164")]
     [InlineData("PROTOBUF", "message User { string name = 1; }", "000A03416461", "000A034164")]
     [InlineData("JSON", """{"type":"object","required":["a"]}""", "7B2261223A317D", "7B2262223A317D")]
-    public async Task The_data_has_to_fit_its_schema_where_the_topic_says_full(
+    public async Task Full_validation_checks_the_payload_against_its_schema(
         string type, string schema, string right, string wrong)
     {
         var topic =
-            await node.TopicAsync(("confluent.value.schema.validation", "true"), ("milena.schema.validation", "full"));
+            await node.CreateTopicAsync(("confluent.value.schema.validation", "true"), ("milena.schema.validation", "full"));
         var id = await node.RegisterAsync($"{topic}-value", schema, type);
         byte[] frame = FrameWithSchemaId(id)[..5];
         Assert.Equal(0, (await SendAsync(topic, null, [.. frame, .. Convert.FromHexString(right)])).Offset);
@@ -154,9 +154,9 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     }
 
     [Fact]
-    public async Task Confluents_client_hears_which_record_of_a_compressed_batch_is_refused_and_goes_on()
+    public async Task The_Confluent_producer_gets_an_error_for_the_invalid_record_of_a_compressed_batch_and_continues()
     {
-        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        var topic = await node.CreateTopicAsync(("confluent.value.schema.validation", "true"));
         var id = await node.RegisterAsync($"{topic}-value", "\"float\"");
         var config = new Confluent.Kafka.ProducerConfig
         {
@@ -179,7 +179,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     [Fact]
     public async Task Without_acknowledgements_a_rejection_closes_the_connection()
     {
-        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        var topic = await node.CreateTopicAsync(("confluent.value.schema.validation", "true"));
         using var client = new WireClient("127.0.0.1", node.Cluster[1].Bound[0].Port);
         Assert.Null(client.Ask(ApiKey.Produce, 9, new ProduceRequest
         {
@@ -189,10 +189,10 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     }
 
     [Fact]
-    public async Task A_topic_tells_these_settings_when_they_are_set_or_asked_for()
+    public async Task Validation_settings_are_described_only_when_set_or_requested()
     {
-        var with = await node.TopicAsync(("confluent.value.schema.validation", "true"));
-        var without = await node.TopicAsync();
+        var with = await node.CreateTopicAsync(("confluent.value.schema.validation", "true"));
+        var without = await node.CreateTopicAsync();
         Assert.True(
             (await node.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(with)))
                 .ContainsKey("confluent.value.schema.validation"));
@@ -201,7 +201,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
             config => config.Key.StartsWith("confluent.", StringComparison.Ordinal));
         Assert.Equal("id", node.Cluster.SettingOf(1, without, "milena.schema.validation"));
         var error =
-            await Assert.ThrowsAsync<ClientException>(() => node.TopicAsync(("milena.schema.validation", "full")));
+            await Assert.ThrowsAsync<ClientException>(() => node.CreateTopicAsync(("milena.schema.validation", "full")));
         Assert.Contains("set confluent.value.schema.validation", error.Message);
     }
 

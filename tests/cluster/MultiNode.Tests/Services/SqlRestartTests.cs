@@ -28,7 +28,7 @@ public sealed class SqlRestartTests
     ];
 
     [Fact]
-    public async Task Each_node_takes_the_place_of_its_old_member_and_records_count_once()
+    public async Task After_a_full_restart_each_node_replaces_its_old_group_member_and_records_are_counted_once()
     {
         await using var cluster = new InProcessCluster(Nodes) { Modules = NodeModules.All };
         using var http = new HttpClient { Timeout = Wait.Timeout };

@@ -13,7 +13,7 @@ public sealed class CoordinatorFailoverSpec() : MultiNodeSpec(First, Second, Thi
     private readonly ConcurrentBag<int> _assigned = [];
 
     [Fact]
-    public Task A_rebalance_whose_coordinator_is_killed_ends_at_the_next_coordinator_and_keeps_the_offsets() =>
+    public Task A_rebalance_completes_on_the_new_coordinator_after_failover_and_keeps_the_offsets() =>
         RunSpecAsync(async () =>
         {
             await AwaitClusterUpAsync();

@@ -9,7 +9,7 @@ public sealed class FollowerCatchUpSpec() : MultiNodeSpec(First, Second, Third, 
     private static readonly RoleName Client = new("client");
 
     [Fact]
-    public Task A_killed_leader_returns_as_follower_and_is_in_sync_when_it_has_the_records_and_epochs_it_missed() =>
+    public Task A_killed_leader_returns_as_a_follower_and_rejoins_the_ISR_after_catching_up() =>
         RunSpecAsync(async () =>
         {
             await AwaitClusterUpAsync();

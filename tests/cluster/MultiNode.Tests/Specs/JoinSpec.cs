@@ -11,7 +11,7 @@ public sealed class JoinSpec() : MultiNodeSpec(First, Second, Third, Fourth, Cli
     private string? _clusterId;
 
     [Fact]
-    public Task Three_empty_nodes_found_one_cluster_and_a_fourth_joins_it_and_holds_replicas() =>
+    public Task Three_empty_nodes_bootstrap_a_cluster_and_a_fourth_joins_and_hosts_replicas() =>
         RunSpecAsync(async () =>
         {
             await AwaitClusterUpAsync();

@@ -56,7 +56,7 @@ public sealed class BrokerSettingTests
     }
 
     [Fact]
-    public async Task Settings_of_every_kind_have_their_description_for_clients_that_ask()
+    public async Task DescribeConfigs_includes_documentation_on_request_for_every_resource_type()
     {
         await using var cluster = await InProcessCluster.StartedAsync();
         cluster.CreateTopic(1, "orders", replicationFactor: 1);
@@ -107,7 +107,7 @@ public sealed class BrokerSettingTests
     }
 
     [Fact]
-    public void Assignment_intervals_follow_the_group_then_the_broker_then_all_brokers()
+    public void The_assignment_interval_of_a_group_overrides_the_broker_which_overrides_the_cluster_default()
     {
         var settings = GroupSettings.From(Configure("--node-id", "7").Kafka);
         var store = new MetadataStore();

@@ -26,7 +26,7 @@ public sealed class ChangedClusterTests : IDisposable
     private string[] BrokerOptions => ["--set", $"listeners=PLAINTEXT://{_address}", .. NodeProcess.SmallCoordinators];
 
     [Fact]
-    public async Task A_registry_writes_back_the_schemas_that_its_topic_has_lost_and_their_ids_are_not_given_again()
+    public async Task A_registry_restores_schemas_lost_from_its_topic_and_does_not_reuse_their_ids()
     {
         await using var cluster = await InProcessCluster.StartedAsync(1, BrokerOptions);
         await using var node = await StartAsync("registry");
@@ -43,7 +43,7 @@ public sealed class ChangedClusterTests : IDisposable
     }
 
     [Fact]
-    public async Task SQL_takes_no_changes_after_its_topic_has_lost_statements_until_it_has_started_again()
+    public async Task SQL_rejects_changes_until_restarted_after_its_topic_loses_statements()
     {
         await using var cluster = await InProcessCluster.StartedAsync(1, BrokerOptions);
         cluster.CreateTopic(askedAt: 1, "orders", replicationFactor: 1);
@@ -62,7 +62,7 @@ public sealed class ChangedClusterTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_ends_when_another_cluster_takes_the_address_and_writes_nothing_there()
+    public async Task A_node_exits_without_writing_when_another_cluster_takes_over_the_address()
     {
         await using var first = await InProcessCluster.StartedAsync(1, BrokerOptions);
         await using var node = await StartAsync("registry");

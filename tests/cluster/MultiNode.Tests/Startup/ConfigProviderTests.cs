@@ -29,7 +29,7 @@ public sealed class ConfigProviderTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void Files_folders_and_variables_give_values_to_settings_of_all_types()
+    public void File_directory_and_environment_providers_resolve_settings_of_all_types()
     {
         var configuration = Load("""
             ssl.keystore.password=${file:FOLDER/secrets.properties:store}
@@ -58,7 +58,7 @@ public sealed class ConfigProviderTests : IDisposable
     [InlineData("milena.log-format=${env:MY_SECRET}", "is no value for milena.log-format")]
     [InlineData("config.providers.env.class=com.example.Vault", "is no value for config.providers.env.class")]
     [InlineData("config.providers=vault", "config.providers.vault.class is missing")]
-    public void What_cannot_be_used_ends_the_start_without_showing_a_secret(string line, string reason)
+    public void An_invalid_reference_or_provider_fails_startup_without_revealing_a_secret(string line, string reason)
     {
         var message = Assert.Throws<StartupException>(() => Load(line)).Message;
         Assert.Contains(reason, message, StringComparison.Ordinal);
@@ -66,7 +66,7 @@ public sealed class ConfigProviderTests : IDisposable
     }
 
     [Fact]
-    public void Without_providers_a_reference_is_text() =>
+    public void Without_providers_a_reference_is_kept_as_literal_text() =>
         Assert.Equal(
             "${env:MY_SECRET}",
             Load("config.providers=\nssl.key.password=${env:MY_SECRET}").Kafka.Find("ssl.key.password"));

@@ -9,7 +9,7 @@ namespace Milena.MultiNode.Tests.Startup;
 public sealed class DemoTests
 {
     [Fact]
-    public async Task Shows_data_that_flows_and_leaves_nothing_behind()
+    public async Task The_demo_produces_query_results_and_deletes_its_folder_on_exit()
     {
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         string[] options =

@@ -12,7 +12,7 @@ namespace Milena.MultiNode.Tests.Startup;
 public sealed class DurabilitySettingsTests
 {
     [Fact]
-    public async Task Durable_acks_cover_the_topics_of_users_and_those_of_the_platform()
+    public async Task Durable_acks_apply_to_user_topics_and_internal_topics()
     {
         await using var cluster = await InProcessCluster.StartedAsync(
             NodeModules.All,
@@ -33,7 +33,7 @@ public sealed class DurabilitySettingsTests
     [Theory]
     [InlineData("milena.durable-acks=true", "log.flush.interval.messages=100", "Remove one of the two settings")]
     [InlineData("milena.repair.accept-loss=orders", "milena.durable-acks=false", "partitions such as orders-0")]
-    public async Task Settings_that_cannot_hold_are_refused(string first, string second, string message)
+    public async Task Conflicting_or_invalid_settings_fail_startup(string first, string second, string message)
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(
@@ -42,7 +42,7 @@ public sealed class DurabilitySettingsTests
     }
 
     [Fact]
-    public async Task The_background_check_of_a_single_node_raises_an_alert_with_the_partition_the_offsets_and_the_remedy()
+    public async Task The_scrubber_of_a_single_node_raises_an_alert_with_the_partition_offsets_and_remedy()
     {
         await using var cluster =
             await InProcessCluster.StartedAsync(NodeModules.All, 1, "--set", "milena.scrub.interval-ms=10");

@@ -13,13 +13,13 @@ namespace Milena.MultiNode.Tests.Startup;
 /// <summary>Tests changing log levels and listeners at run time, with the requests that Kafka's tools send.</summary>
 public sealed class DynamicConfigTests
 {
-    private const sbyte Broker = 4;
-    private const sbyte Loggers = 8;
-    private const string Own = "PLAINTEXT://127.0.0.1:0";
-    private const string Map = "listener.security.protocol.map";
+    private const sbyte BrokerResource = 4;
+    private const sbyte LoggerResource = 8;
+    private const string MainListener = "PLAINTEXT://127.0.0.1:0";
+    private const string ProtocolMapSetting = "listener.security.protocol.map";
 
     [Fact]
-    public async Task Log_levels_and_listeners_change_without_a_restart_and_listeners_outlive_one()
+    public async Task Log_levels_and_listeners_change_at_run_time_and_listener_changes_survive_a_restart()
     {
         var oldPort = FreePorts.One();
         var newPort = FreePorts.One();
@@ -36,54 +36,54 @@ public sealed class DynamicConfigTests
 
         // Change log levels. A request with an invalid entry changes nothing.
         Assert.Equal(("ERROR", "ERROR"), (Levels()["root"], Levels()["Milena.Node"]));
-        Assert.Equal(ErrorCode.InvalidConfig, Alter(Loggers, ("Milena", "WARN"), ("Milena.Node", "LOUD")).ErrorCode);
-        Assert.Equal(ErrorCode.InvalidConfig, Alter(Loggers, ("kafka.server", "WARN")).ErrorCode);
-        Assert.Equal(ErrorCode.InvalidRequest, Alter(Loggers, ("root", null)).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidConfig, Alter(LoggerResource, ("Milena", "WARN"), ("Milena.Node", "LOUD")).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidConfig, Alter(LoggerResource, ("kafka.server", "WARN")).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidRequest, Alter(LoggerResource, ("root", null)).ErrorCode);
         Assert.Equal("ERROR", Levels()["Milena"]);
-        Assert.Equal(ErrorCode.None, Alter(Loggers, ("Milena", "WARN"), ("Milena.Network", "OFF")).ErrorCode);
+        Assert.Equal(ErrorCode.None, Alter(LoggerResource, ("Milena", "WARN"), ("Milena.Network", "OFF")).ErrorCode);
         Assert.Equal(("ERROR", "WARN", "OFF"), (Levels()["root"], Levels()["Milena.Node"], Levels()["Milena.Network"]));
 
         // Invalid listener changes are rejected with a reason.
-        var map = (Map, "PLAINTEXT:PLAINTEXT,NEW:PLAINTEXT");
-        var listeners = ("listeners", $"{Own},NEW://127.0.0.1:{newPort}");
-        Assert.Contains("no security protocol", Alter(Broker, listeners).ErrorMessage);
+        var map = (ProtocolMapSetting, "PLAINTEXT:PLAINTEXT,NEW:PLAINTEXT");
+        var listeners = ("listeners", $"{MainListener},NEW://127.0.0.1:{newPort}");
+        Assert.Contains("no security protocol", Alter(BrokerResource, listeners).ErrorMessage);
         Assert.Contains(
-            "Keep it as it is", Alter(Broker, map, ("listeners", $"NEW://127.0.0.1:{newPort}")).ErrorMessage);
+            "Keep it as it is", Alter(BrokerResource, map, ("listeners", $"NEW://127.0.0.1:{newPort}")).ErrorMessage);
         Assert.Contains(
-            "cannot be opened", Alter(Broker, (Map, "PLAINTEXT:PLAINTEXT,NEW:SSL"), listeners).ErrorMessage);
-        Assert.Contains("Ask at another", AlterAt(oldPort, Broker, [map, listeners]).ErrorMessage);
-        using (Occupy(newPort))
+            "cannot be opened", Alter(BrokerResource, (ProtocolMapSetting, "PLAINTEXT:PLAINTEXT,NEW:SSL"), listeners).ErrorMessage);
+        Assert.Contains("Ask at another", AlterAt(oldPort, BrokerResource, [map, listeners]).ErrorMessage);
+        using (OccupyPort(newPort))
         {
-            Assert.Contains("Cannot listen", Alter(Broker, map, listeners).ErrorMessage);
+            Assert.Contains("Cannot listen", Alter(BrokerResource, map, listeners).ErrorMessage);
         }
 
         // Replace listener OLD with listener NEW.
-        Assert.Equal(ErrorCode.None, Alter(Broker, map, listeners).ErrorCode);
+        Assert.Equal(ErrorCode.None, Alter(BrokerResource, map, listeners).ErrorCode);
         await WhenAdvertisedAsync($"127.0.0.1:{newPort}");
         Assert.Null(GetRegisteredAddress("OLD"));
         // Binding succeeds only if the old listener has released its port.
-        Occupy(oldPort).Dispose();
+        OccupyPort(oldPort).Dispose();
         Assert.Contains(
             captured.Messages, message => message.StartsWith("Listener OLD: it is closed", StringComparison.Ordinal));
 
         // Changing the advertised address keeps existing connections open.
         using (var open = new WireClient("127.0.0.1", newPort))
         {
-            Assert.Equal(ErrorCode.None, Alter(Broker, ("advertised.listeners", "NEW://localhost:19092")).ErrorCode);
+            Assert.Equal(ErrorCode.None, Alter(BrokerResource, ("advertised.listeners", "NEW://localhost:19092")).ErrorCode);
             await WhenAdvertisedAsync("localhost:19092");
             Assert.NotNull(open.Ask(ApiKey.Metadata, 12, new MetadataRequest()));
         }
 
         Assert.Equal(epochs, Epochs());
-        Assert.Equal(ErrorCode.None, Alter(Loggers, ("Milena", null)).ErrorCode);
+        Assert.Equal(ErrorCode.None, Alter(LoggerResource, ("Milena", null)).ErrorCode);
         Assert.Equal("ERROR", Levels()["Milena.Node"]);
 
         // If the listener's port is in use during a restart, the node still starts, and opens the listener later.
-        Assert.Equal(ErrorCode.None, Alter(Broker, ("num.recovery.threads.per.data.dir", "7")).ErrorCode);
-        Assert.Equal(ErrorCode.None, Alter(Loggers, ("Milena.Node", "WARN")).ErrorCode);
+        Assert.Equal(ErrorCode.None, Alter(BrokerResource, ("num.recovery.threads.per.data.dir", "7")).ErrorCode);
+        Assert.Equal(ErrorCode.None, Alter(LoggerResource, ("Milena.Node", "WARN")).ErrorCode);
         await cluster.StopAsync(1);
         cluster.ForgetCleanStop(1);
-        using (Occupy(newPort))
+        using (OccupyPort(newPort))
         {
             node = await StartAsync();
             Assert.Equal(["PLAINTEXT"], node.Bound.Select(entry => entry.Listener.Name));
@@ -92,7 +92,7 @@ public sealed class DynamicConfigTests
         Assert.Contains(captured.Messages, message => message.EndsWith("by 7 threads", StringComparison.Ordinal));
         await WhenAdvertisedAsync("localhost:19092");
         Assert.Equal(
-            ErrorCode.None, Alter(Broker, (Map, null), ("listeners", null), ("advertised.listeners", null)).ErrorCode);
+            ErrorCode.None, Alter(BrokerResource, (ProtocolMapSetting, null), ("listeners", null), ("advertised.listeners", null)).ErrorCode);
         await cluster.WhenAsync(
             () => GetRegisteredAddress("OLD") == $"127.0.0.1:{oldPort}", () => "the configured listener is back");
 
@@ -101,8 +101,8 @@ public sealed class DynamicConfigTests
             logs,
             more:
             [
-                "--set", $"listeners={Own},OLD://127.0.0.1:{oldPort}", "--set",
-                $"{Map}=PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT",
+                "--set", $"listeners={MainListener},OLD://127.0.0.1:{oldPort}", "--set",
+                $"{ProtocolMapSetting}=PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT",
             ]);
 
         (long Broker, int Leader) Epochs() =>
@@ -117,7 +117,7 @@ public sealed class DynamicConfigTests
             using var client = new WireClient("127.0.0.1", node.Bound[0].Port);
             var request = new DescribeConfigsRequest
             {
-                Resources = [new() { ResourceType = Loggers, ResourceName = "1" }],
+                Resources = [new() { ResourceType = LoggerResource, ResourceName = "1" }],
             };
             var response = (DescribeConfigsResponse)client.Ask(ApiKey.DescribeConfigs, 4, request)!;
             return response.Results[0].Configs.ToDictionary(config => config.Name, config => config.Value);
@@ -137,7 +137,7 @@ public sealed class DynamicConfigTests
         }
     }
 
-    private static TcpListener Occupy(int port)
+    private static TcpListener OccupyPort(int port)
     {
         var listener = new TcpListener(IPAddress.Loopback, port);
         listener.Start();

@@ -12,7 +12,7 @@ namespace Milena.MultiNode.Tests.Startup;
 public sealed class InternalTopicSettingsTests
 {
     [Fact]
-    public async Task Groups_and_transactions_work_and_the_log_names_the_values_in_force()
+    public async Task Invalid_values_are_corrected_and_logged_so_that_groups_and_transactions_work()
     {
         string[] settings =
         [
@@ -48,7 +48,7 @@ public sealed class InternalTopicSettingsTests
     }
 
     [Fact]
-    public void More_partitions_than_a_topic_can_be_made_with_are_as_many_as_it_can()
+    public void The_partition_count_is_capped_at_the_topic_creation_limit()
     {
         var configuration = NodeConfiguration.Load(
             CommandLine.Parse(NodeModules.All, ["start", "--set", "offsets.topic.num.partitions=10001"]), []);
@@ -56,7 +56,7 @@ public sealed class InternalTopicSettingsTests
     }
 
     [Fact]
-    public async Task An_internal_topic_that_is_refused_is_named_in_the_log()
+    public async Task A_failure_to_create_an_internal_topic_is_logged_once()
     {
         using var logs = new CapturedLogs();
         await using var cluster = new InProcessCluster(1);

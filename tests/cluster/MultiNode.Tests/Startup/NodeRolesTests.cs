@@ -16,7 +16,7 @@ namespace Milena.MultiNode.Tests.Startup;
 public sealed class NodeRolesTests
 {
     [Fact]
-    public void A_node_serves_everything_at_the_usual_ports()
+    public void By_default_a_node_runs_all_services_on_their_standard_ports()
     {
         var configuration = Load();
         Assert.Equal(("127.0.0.1:8081", true), DescribeAddress(configuration.AddressOf(RegistryModule.Port)));
@@ -36,12 +36,12 @@ public sealed class NodeRolesTests
     [InlineData(null, "--roles", "broker,rest")]
     [InlineData(null, "--postgres-listen", "none")]
     [InlineData("0.0.0.0:6543", "--postgres-listen", "0.0.0.0:6543")]
-    public void The_default_port_for_PostgreSQLs_clients_reaches_no_further_than_SQL_and_its_logins(
+    public void The_default_PostgreSQL_address_follows_the_SQL_address_and_needs_authentication_beyond_loopback(
         string? address, params string[] options) =>
         Assert.Equal(address, Load(options).AddressOf(PostgresModule.Port)?.Address.ToString());
 
     [Fact]
-    public void A_port_for_PostgreSQLs_clients_needs_SQL() => Assert.Contains(
+    public void The_PostgreSQL_port_requires_the_SQL_service() => Assert.Contains(
         "needs SQL",
         Assert.Throws<StartupException>(() => Load("--sql-listen", "none", "--postgres-listen", "127.0.0.1:6543"))
             .Message);
@@ -85,7 +85,7 @@ public sealed class NodeRolesTests
         "Unknown role 'web' in milena.roles. The roles of a node are broker, registry, rest, connect, sql, console.")]
     [InlineData("registry", "lacks 'broker'")]
     [InlineData("", "milena.roles is empty")]
-    public void Roles_that_no_node_can_have_are_refused(string roles, string reason) =>
+    public void Invalid_roles_fail_startup(string roles, string reason) =>
         Assert.Contains(reason, Assert.Throws<StartupException>(() => Load("--roles", roles)).Message);
 
     [Theory]
@@ -102,7 +102,7 @@ public sealed class NodeRolesTests
     }
 
     [Fact]
-    public void A_variable_of_the_process_counts_more_than_the_file_and_less_than_the_command_line()
+    public void An_environment_variable_overrides_the_file_and_the_command_line_overrides_both()
     {
         var variables = new Dictionary<string, string>
         {
@@ -128,7 +128,7 @@ public sealed class NodeRolesTests
     }
 
     [Fact]
-    public async Task A_node_that_is_notified_of_an_address_which_is_taken_or_not_its_own_ends_before_it_joins()
+    public async Task An_explicit_service_address_that_is_in_use_or_not_local_fails_startup()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -150,7 +150,7 @@ public sealed class NodeRolesTests
     }
 
     [Fact]
-    public async Task A_node_runs_on_without_a_service_whose_usual_port_is_taken()
+    public async Task A_node_starts_without_a_service_whose_default_port_is_in_use()
     {
         using var logs = new CapturedLogs();
         using var taken = new TcpListener(IPAddress.Loopback, 0);

@@ -14,7 +14,7 @@ public sealed class NodeStopTests
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_node_that_ends_while_it_creates_logs_has_no_file_open_afterwards(bool killed)
+    public async Task A_node_stopped_during_log_creation_leaves_no_file_open(bool killed)
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "it reads /proc");
         await using var cluster = await InProcessCluster.StartedAsync();

@@ -27,7 +27,7 @@ public sealed class OnDemandServiceTests
         ];
 
     [SkippableFact]
-    public async Task An_idle_node_loads_no_server_and_the_first_request_loads_only_its_own()
+    public async Task An_idle_node_loads_no_server_and_a_request_loads_only_the_requested_server()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "it reads /proc");
         using var node = new NodeProcess();
@@ -54,7 +54,7 @@ public sealed class OnDemandServiceTests
     }
 
     [SkippableFact]
-    public async Task An_idle_node_stops_in_order_after_an_upgrade_has_removed_the_assemblies_of_services()
+    public async Task An_idle_node_stops_cleanly_after_an_upgrade_has_removed_service_assemblies()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "it deletes files that are in use");
         using var node = new NodeProcess();
@@ -82,7 +82,7 @@ public sealed class OnDemandServiceTests
     }
 
     [Fact]
-    public async Task Services_with_a_topic_are_loaded_when_the_start_returns()
+    public async Task Services_whose_topics_exist_are_loaded_during_startup()
     {
         await using var cluster = await InProcessCluster.StartedAsync(NodeModules.All);
         foreach (var topic in new[]
@@ -106,7 +106,7 @@ public sealed class OnDemandServiceTests
     }
 
     [Fact]
-    public async Task A_topic_that_another_node_creates_loads_the_service_and_a_failure_closes_only_its_port()
+    public async Task Creating_a_services_topic_loads_it_on_other_nodes_and_a_load_failure_closes_only_its_port()
     {
         await using var cluster =
             await InProcessCluster.StartedAsync([new BrokenModule()], 2, BrokenModule.Port.Option, "127.0.0.1:0");
@@ -125,7 +125,7 @@ public sealed class OnDemandServiceTests
     }
 
     [Fact]
-    public async Task A_service_that_stops_unused_frees_its_port_and_loads_no_more()
+    public async Task A_service_stopped_before_its_first_use_frees_its_port_and_never_loads()
     {
         var port = FreePorts.One();
         await using var cluster =
@@ -141,7 +141,7 @@ public sealed class OnDemandServiceTests
     }
 
     [Fact]
-    public async Task A_load_that_meets_a_shortage_is_repeated_on_the_same_port()
+    public async Task A_load_that_runs_out_of_memory_is_retried_on_the_same_port()
     {
         var port = FreePorts.One();
         await using var cluster =

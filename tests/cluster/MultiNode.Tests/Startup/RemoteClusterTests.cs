@@ -38,7 +38,7 @@ public sealed class RemoteClusterTests : IDisposable
     [InlineData("security.protocol", "--set", "milena.client.security.protocol=TLS")]
     [InlineData("connect.url must be one URL", "--set", "milena.client.connect.url=worker:8083")]
     [InlineData("cannot be read", "--client-config", "missing.properties")]
-    public void A_setting_that_cannot_work_is_refused(string reason, params string[] options) =>
+    public void An_invalid_setting_fails_startup(string reason, params string[] options) =>
         Assert.Contains(
             reason,
             Assert.Throws<StartupException>(() => Load("127.0.0.1:1", options)).Message,
@@ -49,7 +49,7 @@ public sealed class RemoteClusterTests : IDisposable
         Assert.Equal("my_broker:1,[::1]:2", Load("SASL_SSL://my_broker:1, PLAINTEXT://[::1]:2").Remote!.Servers);
 
     [Fact]
-    public void Client_settings_come_from_the_file_the_environment_and_the_command_line_and_a_misspelled_one_is_named()
+    public void Client_settings_are_merged_from_file_environment_and_command_line_and_a_typo_causes_a_warning()
     {
         var file = Path.Combine(_folder.FullName, "client.properties");
         File.WriteAllLines(
@@ -81,7 +81,7 @@ public sealed class RemoteClusterTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_keeps_its_id_and_shares_its_directory_with_no_other()
+    public async Task A_node_keeps_its_id_across_restarts_and_cannot_share_its_data_directory()
     {
         await using var cluster = await InProcessCluster.StartedAsync();
         int id;
@@ -101,7 +101,7 @@ public sealed class RemoteClusterTests : IDisposable
     }
 
     [Fact]
-    public async Task Passwords_need_users_in_the_settings_and_then_guard_the_service()
+    public async Task Basic_authentication_requires_configured_users_and_protects_the_service()
     {
         await using var cluster = await InProcessCluster.StartedAsync();
         string[] basic = ["--set", "milena.http.authentication=basic"];
@@ -129,7 +129,7 @@ public sealed class RemoteClusterTests : IDisposable
     }
 
     [Fact]
-    public async Task A_login_that_the_cluster_refuses_ends_the_start()
+    public async Task Credentials_rejected_by_the_cluster_fail_startup()
     {
         await using var cluster = await InProcessCluster.StartedAsync(
             1,

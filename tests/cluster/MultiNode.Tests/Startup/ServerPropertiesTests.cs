@@ -70,14 +70,14 @@ public sealed class ServerPropertiesTests : IDisposable
     [InlineData("utf-16")]
     [InlineData("utf-16BE")]
     [InlineData("utf-32")]
-    public void The_shipped_file_is_understood_behind_a_byte_order_mark(string name)
+    public void The_shipped_file_is_read_with_any_byte_order_mark(string name)
     {
         var encoding = Encoding.GetEncoding(name);
         AssertShipped(name, [.. encoding.Preamble, .. encoding.GetBytes(Shipped)]);
     }
 
     [Fact]
-    public void A_name_beyond_ASCII_is_read_in_UTF_8_and_in_Latin_1()
+    public void A_non_ASCII_value_is_read_in_UTF_8_and_in_Latin_1()
     {
         const string text = "broker.rack=Zürich";
         Assert.Equal("Zürich", Load(Encoding.UTF8.GetBytes(text)).Kafka.Find("broker.rack"));
@@ -87,10 +87,10 @@ public sealed class ServerPropertiesTests : IDisposable
     }
 
     [Fact]
-    public void UTF_16_that_nothing_marks_is_read() => AssertShipped("utf-16", Encoding.Unicode.GetBytes(Shipped));
+    public void UTF_16_without_a_byte_order_mark_is_read() => AssertShipped("utf-16", Encoding.Unicode.GetBytes(Shipped));
 
     [Fact]
-    public void A_key_that_nobody_knows_is_reported_by_its_name_and_does_no_harm()
+    public void An_unknown_key_causes_a_warning_and_is_ignored()
     {
         var configuration = Load("zookeeper.connect=localhost:2181\nnum.partitons=7\nnum.partitions=3"u8);
         Assert.Collection(
@@ -101,7 +101,7 @@ public sealed class ServerPropertiesTests : IDisposable
     }
 
     [Fact]
-    public void What_is_this_programs_own_may_stand_in_the_file()
+    public void Milena_and_Akka_settings_are_allowed_in_the_file()
     {
         var configuration = Load("milena.cluster-listen=127.0.0.1:4444\nakka.loglevel=DEBUG"u8);
         Assert.Equal(new HostPort("127.0.0.1", 4444), configuration.ClusterListen);
@@ -120,7 +120,7 @@ public sealed class ServerPropertiesTests : IDisposable
         "listeners has none for clients")]
     [InlineData("listeners=PLAINTEXT://a:1,PLAINTEXT://b:2", "twice")]
     [InlineData("advertised.listeners=PLAINTEXT://a:1,PLAINTEXT://b:2", "twice")]
-    public void What_cannot_be_done_is_refused_in_one_line(string text, string reason)
+    public void An_invalid_setting_is_rejected_with_a_one_line_message(string text, string reason)
     {
         var rejected = Assert.Throws<StartupException>(() => Load(Encoding.UTF8.GetBytes(text)));
         Assert.Contains(reason, rejected.Message);
@@ -130,7 +130,7 @@ public sealed class ServerPropertiesTests : IDisposable
     [Theory]
     [InlineData("controller.quorum.voters=1@one:9093,2@two:9093,3@three:9093")]
     [InlineData("controller.quorum.bootstrap.servers=one:9093,two:9093,three:9093")]
-    public void A_file_of_three_nodes_makes_no_cluster_of_each(string text)
+    public void A_multi_node_quorum_in_the_file_requires_the_join_setting(string text)
     {
         Assert.Contains("--join", Assert.Throws<StartupException>(() => Load(Encoding.UTF8.GetBytes(text))).Message);
         Assert.Equal(3, Load(Encoding.UTF8.GetBytes($"{text}\nmilena.join=one:4053,two:4053,three:4053")).Join.Count);
@@ -138,13 +138,13 @@ public sealed class ServerPropertiesTests : IDisposable
 
     /// <remarks>As in a compose file that was written for three Kafka containers.</remarks>
     [Fact]
-    public void Nor_do_the_variables_of_three_nodes() =>
+    public void A_multi_node_quorum_in_the_environment_requires_the_join_setting() =>
         Assert.Contains("--join", Assert.Throws<StartupException>(() => NodeConfiguration.Load(
             CommandLine.Parse(NodeModules.All, ["start"]),
             [new("KAFKA_CONTROLLER_QUORUM_VOTERS", "1@one:9093,2@two:9093,3@three:9093")])).Message);
 
     [Fact]
-    public void Listeners_that_another_setting_replaces_are_named() =>
+    public void Listeners_overridden_by_the_listen_option_cause_a_warning() =>
         Assert.Contains("SASL_SSL://localhost:9092", Assert.Single(NodeConfiguration.Load(
             CommandLine.Parse(
                 NodeModules.All,
@@ -152,11 +152,11 @@ public sealed class ServerPropertiesTests : IDisposable
             []).Warnings));
 
     [Fact]
-    public void HOCON_in_a_file_of_that_name_is_still_HOCON() =>
+    public void HOCON_content_in_server_properties_is_parsed_as_HOCON() =>
         Assert.Equal(7, Load("# a node\nmilena {\n  node-id = 7\n}"u8).NodeId);
 
     [Fact]
-    public void A_comment_in_a_code_page_does_not_change_the_values_behind_a_byte_order_mark() =>
+    public void A_Latin_1_byte_in_a_comment_does_not_corrupt_values_in_a_file_marked_as_UTF_8() =>
         Assert.Equal("/tmp/Jürgen", Load([.. "\uFEFF# f"u8, 0xFC, .. "r\nlog.dirs=/tmp/Jürgen\n"u8]).DataDirectory);
 
     public void Dispose() => _folder.Delete(recursive: true);

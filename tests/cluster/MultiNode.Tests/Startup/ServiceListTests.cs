@@ -13,7 +13,7 @@ public sealed class ServiceListTests
     private readonly FakeTimeProvider _time = new();
 
     [Fact]
-    public void A_service_comes_after_those_that_it_needs_and_else_where_it_was_named()
+    public void Services_are_ordered_by_dependency_and_then_by_declaration()
     {
         var services = CreateServiceList(
             new("clients", "replicas"),
@@ -25,7 +25,7 @@ public sealed class ServiceListTests
     }
 
     [Fact]
-    public void Services_that_need_each_other_are_refused_with_the_way_round()
+    public void A_dependency_cycle_is_rejected_and_shown_in_the_message()
     {
         var rejected = Assert.Throws<ArgumentException>(
             () => CreateServiceList(
@@ -37,7 +37,7 @@ public sealed class ServiceListTests
     }
 
     [Fact]
-    public void A_service_that_needs_a_missing_one_is_refused_with_both_names()
+    public void A_missing_dependency_is_rejected_with_both_service_names()
     {
         var rejected = Assert.Throws<ArgumentException>(
             () => CreateServiceList(new("clients", "replicas"), new("disks")));
@@ -45,13 +45,13 @@ public sealed class ServiceListTests
     }
 
     [Fact]
-    public void Two_services_of_one_name_are_refused() =>
+    public void Duplicate_service_names_are_rejected() =>
         Assert.StartsWith(
             "Two services are named 'disks'.",
             Assert.Throws<ArgumentException>(() => CreateServiceList(new("disks"), new("disks"))).Message);
 
     [Fact]
-    public async Task All_are_drained_before_the_first_one_stops_and_both_go_backwards()
+    public async Task Services_are_all_drained_and_then_stopped_in_reverse_order()
     {
         var services = CreateServiceList(new("disks"), new("replicas", "disks"), new("clients", "replicas"));
         await services.StartAsync(default);
@@ -69,7 +69,7 @@ public sealed class ServiceListTests
     }
 
     [Fact]
-    public async Task When_a_service_fails_to_start_it_is_stopped_with_those_before_it_and_named()
+    public async Task A_start_failure_names_the_service_and_stops_it_and_the_services_already_started()
     {
         var services = CreateServiceList(
             new("disks"), new("replicas", "disks") { Fails = "start replicas" }, new("clients", "replicas"));
@@ -79,7 +79,7 @@ public sealed class ServiceListTests
     }
 
     [Fact]
-    public async Task What_an_operator_can_change_is_reported_in_the_words_of_the_service()
+    public async Task A_StartupException_is_propagated_without_wrapping()
     {
         var services = CreateServiceList(new Service("clients")
         {
@@ -92,7 +92,7 @@ public sealed class ServiceListTests
     }
 
     [Fact]
-    public async Task A_service_that_fails_to_stop_is_named_and_the_others_stop_all_the_same()
+    public async Task A_stop_failure_names_the_service_and_the_other_services_still_stop()
     {
         var services = CreateServiceList(
             new("disks"),
@@ -110,7 +110,7 @@ public sealed class ServiceListTests
     }
 
     [Fact]
-    public async Task A_service_that_takes_too_long_to_stop_is_named_in_the_log_and_left_behind()
+    public async Task A_service_that_exceeds_its_stop_timeout_is_logged_and_skipped()
     {
         using var logs = new CapturedLogs();
         var services = new ServiceList(
@@ -130,7 +130,7 @@ public sealed class ServiceListTests
     }
 
     [Fact]
-    public void Problems_are_distinguished_from_the_last_service_to_the_first()
+    public void Problems_are_listed_in_reverse_start_order()
     {
         var services = CreateServiceList(
             new("disks") { Problem = "The disk is full" },

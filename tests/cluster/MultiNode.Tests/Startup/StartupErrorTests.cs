@@ -14,7 +14,7 @@ namespace Milena.MultiNode.Tests.Startup;
 public sealed class StartupErrorTests
 {
     [Fact]
-    public async Task Nodes_that_are_configured_to_meet_different_others_found_nothing()
+    public async Task Nodes_with_different_join_lists_do_not_bootstrap_a_cluster()
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
         string[] shortJoinList = [$"127.0.0.1:{cluster.ClusterPortOf(1)}", $"127.0.0.1:{cluster.ClusterPortOf(2)}"];
@@ -27,7 +27,7 @@ public sealed class StartupErrorTests
     }
 
     [Fact]
-    public async Task A_node_of_another_cluster_ends_and_the_others_go_on()
+    public async Task A_node_with_data_from_another_cluster_exits_and_the_others_keep_running()
     {
         await using var cluster = new InProcessCluster(1, 2);
         var foreignClusterId = (await cluster.StartAsync(3, join: "")).ClusterId;
@@ -52,7 +52,7 @@ public sealed class StartupErrorTests
     }
 
     [Fact]
-    public async Task A_node_whose_advertised_name_has_no_address_does_not_start()
+    public async Task An_unresolvable_advertised_host_fails_startup()
     {
         await using var cluster = new InProcessCluster(1, 2);
         var first = cluster.StartAsync(1);
@@ -66,7 +66,7 @@ public sealed class StartupErrorTests
     }
 
     [Fact]
-    public async Task A_node_whose_advertised_address_nobody_responds_says_so()
+    public async Task An_unreachable_advertised_address_is_logged()
     {
         using var logs = new CapturedLogs();
         var port = FreePorts.InARow(1);
@@ -99,7 +99,7 @@ public sealed class StartupErrorTests
     [InlineData("--cluster-listen")]
     [InlineData("--metrics-listen")]
     [InlineData("--registry-listen")]
-    public void An_address_that_is_not_this_machines_is_reported_in_one_line(string option) =>
+    public void A_non_local_address_is_reported_in_one_line(string option) =>
         AssertFailsWithOneLine(option, "192.0.2.1:0");
 
     [Theory]
@@ -129,7 +129,7 @@ public sealed class StartupErrorTests
     }
 
     [Fact]
-    public async Task A_process_that_is_still_listening_while_it_ends_is_found_gone()
+    public async Task The_dead_broker_probe_detects_a_process_that_still_accepts_a_connection_while_exiting()
     {
         // Avoid an ephemeral port, which another process could get as soon as the listener stops.
         var port = FreePorts.One();

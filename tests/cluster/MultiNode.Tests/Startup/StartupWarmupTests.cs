@@ -5,5 +5,5 @@ namespace Milena.MultiNode.Tests.Startup;
 public sealed class StartupWarmupTests
 {
     [Fact]
-    public void The_warmup_runs_to_its_end() => Assert.Null(Record.Exception(StartupWarmup.Run));
+    public void The_warmup_completes_without_an_exception() => Assert.Null(Record.Exception(StartupWarmup.Run));
 }

@@ -21,7 +21,7 @@ public sealed partial class UnknownSettingTests : IDisposable
     [InlineData("akka.loglevl", "akka.loglevel")]
     [InlineData("akka.remote.dot-netty.tcp.maximum-frame-sise", "akka.remote.dot-netty.tcp.maximum-frame-size")]
     [InlineData("akka.cluster.gossip-intervall", "akka.cluster.gossip-interval")]
-    public void A_mistyped_key_of_a_service_is_a_warning_with_the_nearest_one(string key, string nearest)
+    public void A_mistyped_service_key_causes_a_warning_with_a_suggestion(string key, string nearest)
     {
         string[] expected = [$"Unknown setting '{key}'. The nearest known one is '{nearest}'."];
 
@@ -36,7 +36,7 @@ public sealed partial class UnknownSettingTests : IDisposable
     [InlineData("log-level", "milena.log-level")]
     [InlineData("milena.num.partitions", "num.partitions")]
     [InlineData("kafka.rest.rate.limit.enabled", "kafka.rest.rate.limit.enable")]
-    public void A_mistyped_key_of_the_broker_is_refused_with_the_nearest_one(string key, string nearest) =>
+    public void A_mistyped_broker_key_is_rejected_with_a_suggestion(string key, string nearest) =>
         Assert.Equal(
             $"Unknown setting '{key}'. The nearest known one is '{nearest}'.",
             Assert.Throws<StartupException>(() => Load(["--set", $"{key}={Secret}"])).Message);
@@ -49,7 +49,7 @@ public sealed partial class UnknownSettingTests : IDisposable
     [InlineData("KAFKA_CFG_NUM_PARTITIONS", "KAFKA_NUM_PARTITIONS")]
     [InlineData("CONNECT_GROUP_IDD", "connect.group.id")]
     [InlineData("KSQL_SERVICE_ID", "ksql.service.id")]
-    public void A_mistyped_variable_is_a_warning_with_the_nearest_name(string variable, string nearest)
+    public void A_mistyped_variable_causes_a_warning_with_a_suggestion(string variable, string nearest)
     {
         var warning = Assert.Single(Load([], (variable, Secret)).Warnings);
 
@@ -65,7 +65,7 @@ public sealed partial class UnknownSettingTests : IDisposable
     [InlineData("off", LogLevel.None, 0)]
     [InlineData("info", LogLevel.Information, 0)]
     [InlineData("degub", LogLevel.Information, 1)]
-    public void A_log_level_is_used_or_named_in_a_warning(string name, LogLevel level, int warnings)
+    public void A_valid_log_level_is_applied_and_an_invalid_one_causes_a_warning(string name, LogLevel level, int warnings)
     {
         var configuration = Load([], ("MILENA_LOG_LEVEL", name));
 
@@ -92,7 +92,7 @@ public sealed partial class UnknownSettingTests : IDisposable
     }
 
     [Fact]
-    public void Variables_of_other_programs_and_those_that_the_file_reads_are_no_warning()
+    public void Variables_of_other_programs_and_variables_referenced_by_the_file_cause_no_warning()
     {
         var file = Write("node.conf", """
             kafka {
@@ -122,7 +122,7 @@ public sealed partial class UnknownSettingTests : IDisposable
     }
 
     [Fact]
-    public void A_value_that_has_slipped_into_a_key_is_not_shown()
+    public void A_secret_accidentally_parsed_as_a_key_is_hidden_in_the_warning()
     {
         var file = Write(
             "server.properties",
@@ -136,7 +136,7 @@ public sealed partial class UnknownSettingTests : IDisposable
     }
 
     [Fact]
-    public void The_files_and_the_documented_keys_and_variables_are_no_warning()
+    public void Shipped_config_files_and_documented_keys_and_variables_cause_no_warning()
     {
         var files = Directory.GetFiles(Checkout.PathOf("config"), "*.conf", SearchOption.AllDirectories);
         Assert.All(files, file => Assert.Empty(Load(["--config", file]).Warnings));

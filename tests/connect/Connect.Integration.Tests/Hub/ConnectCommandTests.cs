@@ -20,7 +20,7 @@ public sealed class ConnectCommandTests : IDisposable
     [InlineData(2, "NAME is missing", "install")]
     [InlineData(1, "Acme.Say is not installed", "remove Acme.Say")]
     [InlineData(0, "Nothing is installed", "list")]
-    public void Each_says_in_a_line_what_is_wrong(int exitCode, string expected, string arguments)
+    public void Each_subcommand_prints_the_expected_message_and_exit_code(int exitCode, string expected, string arguments)
     {
         var (code, printed) = Run(arguments.Split(' '));
 
@@ -29,7 +29,7 @@ public sealed class ConnectCommandTests : IDisposable
     }
 
     [Fact]
-    public void The_folder_of_plugins_is_the_one_of_the_nodes_configuration()
+    public void The_plugin_folder_comes_from_the_node_configuration()
     {
         var file = Path.Combine(_folder, "server.properties");
         // In a properties file, a backslash begins an escape.
@@ -66,7 +66,7 @@ public sealed class ConnectCommandTests : IDisposable
     }
 
     [Fact]
-    public void A_preview_leaves_every_file_where_it_is()
+    public void A_preview_does_not_move_or_delete_input_files()
     {
         var folder = Directory.CreateDirectory(Path.Combine(_folder, "in")).FullName;
         foreach (var (name, text) in new[]
@@ -92,7 +92,7 @@ public sealed class ConnectCommandTests : IDisposable
     }
 
     [SkippableFact]
-    public void With_one_variable_the_driver_of_SqlServer_tries_to_connect()
+    public void The_SQL_Server_driver_requires_invariant_globalization_to_be_turned_off()
     {
         Skip.IfNot(TestProfile.IsNightly, "the preview waits half a minute, and needs libicu; PROFILE=nightly has it");
         File.WriteAllText(

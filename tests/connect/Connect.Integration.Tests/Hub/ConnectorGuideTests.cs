@@ -20,7 +20,7 @@ public sealed partial class ConnectorGuideTests : IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [SkippableFact]
-    public async Task A_connector_is_written_tried_packed_installed_and_run_as_the_page_says()
+    public async Task The_tutorial_builds_previews_packs_installs_and_runs_a_connector()
     {
         Skip.IfNot(TestProfile.IsNightly, "it builds and packs two projects; PROFILE=nightly has it");
         Skip.If(OperatingSystem.IsWindows(), "The page's lines are bash.");
@@ -30,7 +30,7 @@ public sealed partial class ConnectorGuideTests : IDisposable
             .Select(match => (Language: match.Groups[1].Value, Text: match.Groups[2].Value))
             .ToList();
         Assert.Equal(["bash", "csharp", "json", "bash", "bash"], blocks.Select(block => block.Language));
-        await OfferApiAsync();
+        await PublishApiToLocalFeedAsync();
         _folder = _root;
         var printed = new Dictionary<string, string>();
         var options = new[] { "--connect-listen", $"127.0.0.1:{FreePorts.One()}" };
@@ -108,7 +108,7 @@ public sealed partial class ConnectorGuideTests : IDisposable
     /// Packs the API of this build, and writes a nuget.config with only two sources: that package, and the local
     /// NuGet cache, which has the dependencies from building the repository.
     /// </summary>
-    private async Task OfferApiAsync()
+    private async Task PublishApiToLocalFeedAsync()
     {
         _folder = Checkout.InProject("Connect.Api");
         var packed = Path.Combine(_root, "milena");

@@ -11,7 +11,7 @@ public sealed class DatabasePackageRemovalTests
     [InlineData("JDBC:tape:/data/shop", false, true)]
     [InlineData("jdbc:tape:/data/shop", true, false)]
     [InlineData("jdbc:tapestry:/data/shop", false, false)]
-    public void A_connector_needs_the_last_version_of_the_database_in_its_url(
+    public void A_database_plugin_is_needed_if_the_url_uses_it_and_no_other_version_remains(
         string url, bool anotherStays, bool isNeeded)
     {
         var removed = new Plugin(PluginKind.Database, "Tape", ["Tape"], "1.0.0", typeof(Tape));
@@ -19,7 +19,7 @@ public sealed class DatabasePackageRemovalTests
 
         Assert.Equal(
             isNeeded,
-            PackageEndpoints.Needs(settings, [removed], anotherStays ? [removed with { Version = "2.0.0" }] : []));
+            PackageEndpoints.DependsOnRemovedPlugins(settings, [removed], anotherStays ? [removed with { Version = "2.0.0" }] : []));
     }
 
     private sealed class Tape : DatabaseDialect

@@ -29,7 +29,7 @@ public sealed class EarlierReleaseTests : IDisposable
     [InlineData("(,0.1.0]")]
     [InlineData("0.4.0.62500000", 4)]
     [InlineData("[0.4.0]", 4)]
-    public async Task A_package_that_was_built_against_one_is_installed_and_works(string range, ushort minorOfApi = 1)
+    public async Task A_package_built_against_an_earlier_release_installs_and_works(string range, ushort minorOfApi = 1)
     {
         await InstallAsync(range, minorOfApi);
 
@@ -56,7 +56,7 @@ public sealed class EarlierReleaseTests : IDisposable
     [InlineData("[0.4,)", true)]
     [InlineData("[0.4,0.5)", true)]
     [InlineData("99.0.0", false)]
-    public void A_configuration_may_name_the_version_that_a_built_in_plugin_had(string version, bool isFound) =>
+    public void A_configuration_may_pin_an_earlier_version_of_a_built_in_plugin(string version, bool isFound) =>
         Assert.Equal(isFound, new PluginCatalog().Find(PluginKind.Converter, "StringConverter", version) is not null);
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class EarlierReleaseTests : IDisposable
     }
 
     [Fact]
-    public void An_installed_plugin_that_was_newer_than_the_built_in_one_still_wins()
+    public void An_installed_plugin_that_outranked_an_earlier_built_in_version_still_takes_precedence()
     {
         var builtIn = new PluginCatalog().Find(PluginKind.Converter, "StringConverter")!;
         var installed = builtIn with { Version = "0.2.0", IsBuiltIn = false };
@@ -85,8 +85,8 @@ public sealed class EarlierReleaseTests : IDisposable
             "1.0.0",
             [(Api, range)],
             "milena-connect transform",
-            ("lib/net8.0/Acme.Say.dll", TransformFor(minorOfApi)),
-            ("lib/net8.0/Acme.Words.dll", PluginBuild.Words("1.0.0")));
+            ("lib/net8.0/Acme.Say.dll", BuildTransformForApiVersion(minorOfApi)),
+            ("lib/net8.0/Acme.Words.dll", PluginBuild.CompileWordsLibrary("1.0.0")));
         var provided = new Dictionary<string, string?>
         {
             [Api] = typeof(Connector).Assembly.GetName().Version!.ToString(3),
@@ -99,9 +99,9 @@ public sealed class EarlierReleaseTests : IDisposable
     /// Returns the transform's assembly, patched to reference another minor version of the API. An AssemblyRef row
     /// starts with the major and the minor version, 2 bytes each.
     /// </summary>
-    private static byte[] TransformFor(ushort minorOfApi)
+    private static byte[] BuildTransformForApiVersion(ushort minorOfApi)
     {
-        var image = PluginBuild.Transform("1.0.0").ToArray();
+        var image = PluginBuild.CompileTransform("1.0.0").ToArray();
         using var file = new PEReader(new MemoryStream(image));
         var metadata = file.GetMetadataReader();
         var api = metadata.AssemblyReferences.Single(

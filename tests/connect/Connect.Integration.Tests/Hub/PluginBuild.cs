@@ -21,7 +21,7 @@ internal static class PluginBuild
     /// <summary>
     /// Compiles <c>Acme.Words</c>, a dependency of the transform. Its method returns the version that was loaded.
     /// </summary>
-    public static byte[] Words(string version) =>
+    public static byte[] CompileWordsLibrary(string version) =>
         Compiled.GetOrAdd(
             $"words {version}",
             _ =>
@@ -33,7 +33,7 @@ internal static class PluginBuild
     /// <summary>
     /// The transform <c>org.acme.Say</c>, which puts its own version and that of <c>Acme.Words</c> into each record.
     /// </summary>
-    public static byte[] Transform(string version) => Compiled.GetOrAdd($"transform {version}", _ => Compile("Acme.Say", version, $$"""
+    public static byte[] CompileTransform(string version) => Compiled.GetOrAdd($"transform {version}", _ => Compile("Acme.Say", version, $$"""
         using Milena.Connect.Api;
         namespace Acme;
         [Plugin("org.acme.Say")]
@@ -43,7 +43,7 @@ internal static class PluginBuild
             public override void Start(ConfigValues config) { }
             public override ConnectRecord? Apply(ConnectRecord record) => record with { Value = "{{version}} says " + Acme.Words.Word.Say() };
         }
-        """, MetadataReference.CreateFromImage(Words("1.0.0"))));
+        """, MetadataReference.CreateFromImage(CompileWordsLibrary("1.0.0"))));
 
     public static byte[] Compile(string name, string version, string source, params MetadataReference[] more)
     {
@@ -59,11 +59,11 @@ internal static class PluginBuild
     }
 
     /// <summary>Creates a folder with the transform and its dependency, as an installation would.</summary>
-    public static string Folder(string root, string version, string wordsVersion)
+    public static string CreatePluginFolder(string root, string version, string wordsVersion)
     {
         var folder = Directory.CreateDirectory(Path.Combine(root, $"Acme.Say.{version}")).FullName;
-        File.WriteAllBytes(Path.Combine(folder, "Acme.Words.dll"), Words(wordsVersion));
-        File.WriteAllBytes(Path.Combine(folder, "Acme.Say.dll"), Transform(version));
+        File.WriteAllBytes(Path.Combine(folder, "Acme.Words.dll"), CompileWordsLibrary(wordsVersion));
+        File.WriteAllBytes(Path.Combine(folder, "Acme.Say.dll"), CompileTransform(version));
         return folder;
     }
 

@@ -29,7 +29,7 @@ public sealed class PluginInstallationTests : IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [Fact]
-    public async Task A_package_is_installed_with_what_it_needs_and_works()
+    public async Task A_package_is_installed_with_its_dependencies_and_works()
     {
         PackWords("1.0.0");
         PackWords("1.2.0");
@@ -85,7 +85,7 @@ public sealed class PluginInstallationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_search_finds_what_has_the_tag_with_its_kinds()
+    public async Task A_search_returns_tagged_packages_with_their_kinds_and_support_level()
     {
         PackWords("1.0.0");
         PackSay("1.0.0", "1.0");
@@ -114,9 +114,9 @@ public sealed class PluginInstallationTests : IDisposable
     [InlineData("/tmp/Outside.dll")]
     [InlineData("lib\\..\\..\\Outside.dll")]
     [InlineData("%2E%2E/Outside.dll")]
-    public async Task A_package_with_a_file_that_leaves_the_folder_is_refused_and_nothing_stays(string path)
+    public async Task A_package_with_a_path_traversal_is_rejected_and_leaves_no_files(string path)
     {
-        PluginBuild.Pack(Packages, "Acme.Say", "1.0.0", [], Tags, (path, PluginBuild.Words("1.0.0")));
+        PluginBuild.Pack(Packages, "Acme.Say", "1.0.0", [], Tags, (path, PluginBuild.CompileWordsLibrary("1.0.0")));
 
         Assert.Contains(
             "outside",
@@ -126,12 +126,12 @@ public sealed class PluginInstallationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_package_that_is_not_the_published_one_is_refused_and_nothing_stays()
+    public async Task A_package_with_a_hash_mismatch_is_rejected_and_leaves_no_files()
     {
         // Use NuGet's folder layout: id/version/, with a hash file next to the package.
         var folder = Path.Combine(Packages, "acme.say", "1.0.0");
         var package = PluginBuild.Pack(
-            folder, "acme.say", "1.0.0", [], Tags, ("lib/net8.0/Acme.Words.dll", PluginBuild.Words("1.0.0")));
+            folder, "acme.say", "1.0.0", [], Tags, ("lib/net8.0/Acme.Words.dll", PluginBuild.CompileWordsLibrary("1.0.0")));
         await File.WriteAllTextAsync(
             $"{package}.sha512",
             Convert.ToBase64String(System.Security.Cryptography.SHA512.HashData("another package"u8)));
@@ -151,7 +151,7 @@ public sealed class PluginInstallationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_feed_over_HTTP_is_searched_and_its_packages_have_the_published_hash()
+    public async Task An_HTTP_feed_can_be_searched_and_its_package_hashes_are_verified()
     {
         PackWords("1.0.0");
         PackSay("1.0.0", "1.0");
@@ -175,7 +175,7 @@ public sealed class PluginInstallationTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task A_feed_gets_the_login_in_its_address_and_no_message_has_the_password()
+    public async Task Credentials_in_a_feed_url_are_used_and_errors_do_not_reveal_the_password()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs a further server: set PROFILE=nightly.");
         PackWords("1.0.0");
@@ -194,7 +194,7 @@ public sealed class PluginInstallationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_feed_that_does_not_respond_is_named_and_the_others_are_searched()
+    public async Task An_unreachable_feed_is_reported_and_the_other_feeds_are_searched()
     {
         PackSay("1.0.0", "1.0");
         var unreachableFeed = $"http://127.0.0.1:{FreePorts.One()}/index.json";
@@ -207,7 +207,7 @@ public sealed class PluginInstallationTests : IDisposable
     }
 
     [Fact]
-    public async Task What_does_not_fit_is_refused_with_the_reason()
+    public async Task Unresolvable_packages_versions_and_sources_are_rejected_with_a_reason()
     {
         PackWords("1.0.0");
         PackWords("2.0.0");
@@ -246,7 +246,7 @@ public sealed class PluginInstallationTests : IDisposable
     }
 
     [Fact]
-    public async Task What_a_killed_installation_has_left_is_removed_by_the_next()
+    public async Task An_installation_removes_the_leftovers_of_a_killed_installation()
     {
         PackWords("1.0.0");
         var leftover = Path.Combine(Plugins, ".installing-1");
@@ -267,7 +267,7 @@ public sealed class PluginInstallationTests : IDisposable
     }
 
     [Fact]
-    public void Files_are_chosen_for_this_machine()
+    public void Package_files_are_selected_for_the_current_framework_and_platform()
     {
         var chosen = MachineFiles.Choose(
         [
@@ -292,9 +292,9 @@ public sealed class PluginInstallationTests : IDisposable
 
     private void PackWords(string version) =>
         PluginBuild.Pack(
-            Packages, "Acme.Words", version, [], "", ("lib/net8.0/Acme.Words.dll", PluginBuild.Words(version)));
+            Packages, "Acme.Words", version, [], "", ("lib/net8.0/Acme.Words.dll", PluginBuild.CompileWordsLibrary(version)));
 
     private void PackSay(string version, string words, params (string Id, string Range)[] more) => PluginBuild.Pack(
         Packages, "Acme.Say", version, [("Acme.Words", words), (Api, "0.1.0.62000000"), .. more], Tags,
-        ("lib/net8.0/Acme.Say.dll", PluginBuild.Transform(version)), ("lib/net8.0/Acme.Say.xml", []));
+        ("lib/net8.0/Acme.Say.dll", PluginBuild.CompileTransform(version)), ("lib/net8.0/Acme.Say.xml", []));
 }

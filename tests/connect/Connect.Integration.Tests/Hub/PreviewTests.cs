@@ -18,9 +18,9 @@ public sealed class PreviewTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Fact]
-    public async Task Records_are_shown_as_readers_get_them_and_no_registry_is_asked()
+    public async Task A_preview_shows_decoded_records_without_contacting_the_schema_registry()
     {
-        await using var preview = Source(
+        await using var preview = CreateSourcePreview(
             ("value.converter", "io.confluent.connect.avro.AvroConverter"),
             ("value.converter.schema.registry.url", $"http://127.0.0.1:{FreePorts.One()}"),
             ("transforms", "h"), ("transforms.h.type", "HoistField$Value"), ("transforms.h.field", "letter"));
@@ -35,14 +35,14 @@ public sealed class PreviewTests : IDisposable
     }
 
     [Fact]
-    public async Task A_source_without_further_records_ends_and_says_so()
+    public async Task A_preview_reports_when_the_source_has_no_more_records()
     {
-        Assert.Equal(3, (await ReadToEndAsync(() => Source(), records => records.Count == 3)).Count);
+        Assert.Equal(3, (await ReadToEndAsync(() => CreateSourcePreview(), records => records.Count == 3)).Count);
         Assert.Contains("No further record", Assert.Single(_reported), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_refused_file_is_named_once()
+    public async Task A_rejected_file_is_reported_with_its_name_and_line()
     {
         var folder = Directory.CreateTempSubdirectory("milena-preview-");
         try
@@ -64,9 +64,9 @@ public sealed class PreviewTests : IDisposable
     }
 
     [Fact]
-    public async Task A_record_that_cannot_be_handled_names_the_transform()
+    public async Task A_record_error_names_the_failing_transform()
     {
-        await using var preview = Source(
+        await using var preview = CreateSourcePreview(
             ("transforms", "x"), ("transforms.x.type", Extract), ("transforms.x.field", "price"));
         Assert.Contains(
             Extract,
@@ -74,7 +74,7 @@ public sealed class PreviewTests : IDisposable
             StringComparison.Ordinal);
 
         var tolerant = () =>
-            Source(
+            CreateSourcePreview(
                 ("transforms", "x"),
                 ("transforms.x.type", Extract),
                 ("transforms.x.field", "price"),
@@ -88,7 +88,7 @@ public sealed class PreviewTests : IDisposable
     }
 
     [Fact]
-    public async Task No_tolerance_skips_a_record_for_an_error_that_is_not_about_it()
+    public async Task Error_tolerance_does_not_apply_to_errors_unrelated_to_the_record()
     {
         Throwing.Errors["previewed"] = new IOException("The lookup service is away.");
         await using var preview = Preview(
@@ -104,7 +104,7 @@ public sealed class PreviewTests : IDisposable
     }
 
     [Fact]
-    public async Task A_sink_says_what_it_would_do_and_writes_nothing()
+    public async Task A_sink_preview_describes_the_connector_and_writes_nothing()
     {
         File.Delete(_file);
         await using var preview = Preview(
@@ -119,7 +119,7 @@ public sealed class PreviewTests : IDisposable
     }
 
     [Fact]
-    public async Task Wrong_settings_are_named()
+    public async Task Missing_and_invalid_settings_are_reported()
     {
         await using var preview = Preview(("connector.class", "FileStreamSource"), ("tasks.max", "none"));
 
@@ -135,9 +135,9 @@ public sealed class PreviewTests : IDisposable
     [InlineData("{}")]
     [InlineData("""{"name":"x","config":5}""")]
     [InlineData("""{"connector.class":"FileStreamSource","topic":["a"]}""")]
-    public void What_is_no_configuration_is_refused(string json) => Assert.Throws<ConfigException>(() => Preview(json));
+    public void A_malformed_configuration_is_rejected(string json) => Assert.Throws<ConfigException>(() => Preview(json));
 
-    private ConnectorPreview Source(params (string Name, string Value)[] more) =>
+    private ConnectorPreview CreateSourcePreview(params (string Name, string Value)[] more) =>
         Preview([("connector.class", "FileStreamSource"), ("file", _file), ("topic", "letters"), .. more]);
 
     private ConnectorPreview Preview(params (string Name, string Value)[] settings) =>

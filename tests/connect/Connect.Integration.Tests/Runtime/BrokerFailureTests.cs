@@ -56,7 +56,7 @@ public sealed class BrokerFailureTests
 
     /// <remarks><c>errors.tolerance=all</c> may skip only invalid records, not records whose delivery timed out.</remarks>
     [SkippableFact]
-    public async Task Nothing_is_passed_over_while_the_broker_is_away_for_long()
+    public async Task No_record_is_skipped_during_a_long_broker_outage()
     {
         Skip.IfNot(TestProfile.IsNightly, "it waits for a minute; PROFILE=nightly has it");
         await using var connect = new ConnectInTest();

@@ -8,7 +8,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 public sealed class ClientOverrideTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
     [Fact]
-    public async Task Known_settings_count_and_others_are_a_warning()
+    public async Task Supported_overrides_take_effect_and_unsupported_ones_cause_a_warning()
     {
         await connect.Client.SendAsync("tuned-first", "1", "1");
         await connect.CreateAsync(
@@ -50,7 +50,7 @@ public sealed class ClientOverrideTests(ConnectInTest connect) : IClassFixture<C
         "the cluster and the credentials of their worker")]
     [InlineData(
         "producer.override.sasl.jaas.config", "another user", "the cluster and the credentials of their worker")]
-    public async Task A_wrong_value_and_another_cluster_or_login_are_refused(string name, string value, string reason)
+    public async Task Invalid_values_and_overrides_of_the_cluster_or_credentials_are_rejected(string name, string value, string reason)
     {
         var config = new Dictionary<string, string>
         {

@@ -12,19 +12,19 @@ public sealed class ConfigTopicReplayTests
 
     /// <remarks>This happens when a connector is deleted while it is still generating its task configurations.</remarks>
     [Fact]
-    public void Late_tasks_of_a_deleted_connector_do_not_run_when_it_is_made_again()
+    public void Task_configs_written_after_a_deletion_are_ignored_when_the_connector_is_recreated()
     {
         Apply(
             [
                 ConfigReplay.CreateTargetRecord("shop", TargetState.Started),
                 ConfigReplay.CreateConnectorRecord("shop", Settings),
-                .. ConfigReplay.CreateTaskRecords("shop", [Task("old"), Task("old")])
+                .. ConfigReplay.CreateTaskRecords("shop", [TaskConfig("old"), TaskConfig("old")])
             ]);
         Apply(
         [
             ConfigReplay.CreateConnectorRecord("shop", null),
             ConfigReplay.CreateTargetRecord("shop", null),
-            .. ConfigReplay.CreateTaskRecords("shop", [Task("late"), Task("late")]),
+            .. ConfigReplay.CreateTaskRecords("shop", [TaskConfig("late"), TaskConfig("late")]),
         ]);
         Assert.Empty(_replay.Connectors);
 
@@ -36,7 +36,7 @@ public sealed class ConfigTopicReplayTests
         Assert.Empty(_replay.Connectors["shop"].Tasks);
         Assert.Equal(TargetState.Paused, _replay.Connectors["shop"].Target);
 
-        Apply(ConfigReplay.CreateTaskRecords("shop", [Task("new")]));
+        Apply(ConfigReplay.CreateTaskRecords("shop", [TaskConfig("new")]));
         Assert.Equal("new", Assert.Single(_replay.Connectors["shop"].Tasks)["file"]);
     }
 
@@ -45,11 +45,11 @@ public sealed class ConfigTopicReplayTests
     /// after its task configurations.
     /// </remarks>
     [Fact]
-    public void Tasks_without_the_settings_before_them_are_divided_again()
+    public void Task_configs_that_precede_the_connector_config_must_be_regenerated()
     {
         Apply(
         [
-            .. ConfigReplay.CreateTaskRecords("shop", [Task("old")]),
+            .. ConfigReplay.CreateTaskRecords("shop", [TaskConfig("old")]),
             ConfigReplay.CreateConnectorRecord("shop", Settings),
         ]);
 
@@ -59,25 +59,25 @@ public sealed class ConfigTopicReplayTests
     }
 
     [Fact]
-    public void Half_of_a_change_does_not_run()
+    public void A_partially_written_set_of_task_configs_is_ignored()
     {
         Apply(
         [
             ConfigReplay.CreateConnectorRecord("shop", Settings),
-            .. ConfigReplay.CreateTaskRecords("shop", [Task("a")]),
+            .. ConfigReplay.CreateTaskRecords("shop", [TaskConfig("a")]),
         ]);
-        Apply([ConfigReplay.CreateTaskRecords("shop", [Task("b"), Task("b")])[0]]);
+        Apply([ConfigReplay.CreateTaskRecords("shop", [TaskConfig("b"), TaskConfig("b")])[0]]);
         Assert.Equal("a", Assert.Single(_replay.Connectors["shop"].Tasks)["file"]);
     }
 
     /// <remarks>The tasks of a deleted connector may still run on a worker that the other workers consider dead.</remarks>
     [Fact]
-    public void A_connector_knows_how_many_tasks_the_last_one_of_its_name_had_to_fence()
+    public void A_recreated_connector_keeps_the_fenced_task_count_of_its_predecessor()
     {
         Apply(
         [
             ConfigReplay.CreateConnectorRecord("shop", Settings),
-            .. ConfigReplay.CreateTaskRecords("shop", [Task("a"), Task("b")]),
+            .. ConfigReplay.CreateTaskRecords("shop", [TaskConfig("a"), TaskConfig("b")]),
         ]);
         var version = _replay.Connectors["shop"].TasksVersion;
         Apply(
@@ -85,7 +85,7 @@ public sealed class ConfigTopicReplayTests
                 ConfigReplay.CreateFencingRecord("shop", 2, version),
                 ConfigReplay.CreateConnectorRecord("shop", null),
                 ConfigReplay.CreateConnectorRecord("shop", Settings),
-                .. ConfigReplay.CreateTaskRecords("shop", [Task("c")])
+                .. ConfigReplay.CreateTaskRecords("shop", [TaskConfig("c")])
             ]);
 
         var shop = _replay.Connectors["shop"];
@@ -94,12 +94,12 @@ public sealed class ConfigTopicReplayTests
     }
 
     [Fact]
-    public void What_Kafkas_workers_have_fenced_counts_as_well()
+    public void Fencing_records_written_by_Kafka_Connect_are_honored()
     {
         Apply(
             [
                 ConfigReplay.CreateConnectorRecord("shop", Settings),
-                .. ConfigReplay.CreateTaskRecords("shop", [Task("a")]),
+                .. ConfigReplay.CreateTaskRecords("shop", [TaskConfig("a")]),
                 KeyValuePair.Create("tasks-fencing-shop", (byte[]?)[.. "{\"task-count\":1}"u8])
             ]);
 
@@ -108,7 +108,7 @@ public sealed class ConfigTopicReplayTests
         Assert.True(shop.FencedVersion >= shop.TasksVersion);
     }
 
-    private static Dictionary<string, string?> Task(string file) => new() { ["file"] = file };
+    private static Dictionary<string, string?> TaskConfig(string file) => new() { ["file"] = file };
 
     private void Apply(IEnumerable<KeyValuePair<string, byte[]?>> records)
     {

@@ -135,7 +135,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
         WhenAsync(Worker.NextStatusChange, $"/connectors/{connector}/status", isExpected);
 
     /// <summary>Waits until the connector has generated its task configurations, and returns them.</summary>
-    public Task<JsonElement> WhenDividedAsync(string connector) =>
+    public Task<JsonElement> WhenTasksConfiguredAsync(string connector) =>
         WhenAsync(Worker.NextStatusChange, $"/connectors/{connector}/tasks", tasks => tasks.GetArrayLength() > 0);
 
     /// <summary>Completes when the connector's list of topics is this topic alone.</summary>

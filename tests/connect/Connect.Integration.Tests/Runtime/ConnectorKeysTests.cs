@@ -12,7 +12,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 
 public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
-    private const string Class = "connector.class";
+    private const string ConnectorClassKey = "connector.class";
     private const string Secret = "open-sesame";
 
     private static readonly PluginCatalog BuiltIn =
@@ -22,13 +22,13 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
         BuiltIn.All.Where(plugin => plugin.Kind is PluginKind.Source or PluginKind.Sink);
 
     [Fact]
-    public async Task An_unknown_key_is_a_warning_in_validation_creation_status_and_log_until_it_is_removed()
+    public async Task An_unknown_key_causes_warnings_in_validation_creation_status_and_the_log_until_removed()
     {
         const string Warning = "Unknown setting 'task.max'. The nearest known one is 'tasks.max'.";
         var config = new Dictionary<string, string>
         {
             ["name"] = "typo",
-            [Class] = "KeepingSink",
+            [ConnectorClassKey] = "KeepingSink",
             ["topics"] = "a",
             ["task.max"] = Secret,
         };
@@ -82,9 +82,9 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     [InlineData("block.ms", "Unknown setting 'block.ms'.")]
     public void Keys_of_transforms_converters_and_clients_are_checked_too(string key, string end)
     {
-        var warnings = Check(new()
+        var warnings = GetWarnings(new()
         {
-            [Class] = "JdbcSource",
+            [ConnectorClassKey] = "JdbcSource",
             ["transforms"] = "route,hide",
             ["transforms.hide.type"] = "ReplaceField$Value",
             ["transforms.route.type"] = "RegexRouter",
@@ -112,15 +112,15 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     [InlineData("SqlServerConnector", "schema.history.internal", "schema.history.internal.file.filename")]
     [InlineData("S3SinkConnector", "storage.class", "schema.generator.class")]
     [InlineData("MqttSourceConnector", "confluent.license", "confluent.topic.bootstrap.servers", "task.class")]
-    public void Keys_that_only_the_connector_s_Java_counterpart_needs_give_no_warning(
+    public void Keys_used_only_by_the_Java_connector_cause_no_warning(
         string plugin, params string[] keys) =>
-        Assert.Empty(Check(new(keys.ToDictionary(key => key, string? (_) => "1")) { [Class] = plugin }));
+        Assert.Empty(GetWarnings(new(keys.ToDictionary(key => key, string? (_) => "1")) { [ConnectorClassKey] = plugin }));
 
     [Theory]
     [InlineData("table.whitelist", "table.include.list")]
     [InlineData("column.blacklist", "column.exclude.list")]
     [InlineData("database.whitelist", "database.include.list")]
-    public async Task An_old_list_of_Debezium_is_refused_with_its_new_name(string key, string newName)
+    public async Task A_deprecated_Debezium_list_setting_is_rejected_with_its_new_name(string key, string newName)
     {
         await using var connector = BuiltIn.FindConnector("MySqlConnector")!.Create<Connector>();
         var settings = new Dictionary<string, string?>
@@ -138,7 +138,7 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     }
 
     [Fact]
-    public void A_typo_in_any_key_of_a_built_in_connector_is_a_warning_with_a_nearest_key()
+    public void A_typo_in_a_built_in_connector_key_causes_a_warning_with_a_suggestion()
     {
         var random = new Random(1);
         foreach (var plugin in Connectors)
@@ -147,8 +147,8 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
             var typos = random.GetItems(keys, TestProfile.IsNightly ? 50 : 4).Select(key => Typos.Of(key, random))
                 .Except([.. keys, "topics"]).ToList();
 
-            var warnings = Check(
-                new(typos.ToDictionary(typo => typo, string? (_) => Secret)) { [Class] = plugin.ClassName });
+            var warnings = GetWarnings(
+                new(typos.ToDictionary(typo => typo, string? (_) => Secret)) { [ConnectorClassKey] = plugin.ClassName });
 
             Assert.Equal(typos.Count, warnings.Count);
             Assert.All(
@@ -157,7 +157,7 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     }
 
     [Fact]
-    public void No_example_in_the_pages_gives_a_warning()
+    public void Documentation_examples_cause_no_warnings()
     {
         var pages = Checkout.ProjectsIn("src")
             .SelectMany(project => Directory.GetFiles(project, "*.md", SearchOption.AllDirectories))
@@ -165,14 +165,14 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
         var examples = pages.SelectMany(page => Example().Matches(File.ReadAllText(page)))
             .Select(match => JsonElement.Parse(match.Value).EnumerateObject())
             .Select(members => members.ToDictionary(member => member.Name, string? (member) => $"{member.Value}"))
-            .Where(settings => BuiltIn.FindConnector(settings[Class]!) is not null).ToList();
+            .Where(settings => BuiltIn.FindConnector(settings[ConnectorClassKey]!) is not null).ToList();
 
         Assert.InRange(examples.Count, 20, int.MaxValue);
-        Assert.Empty(examples.SelectMany(Check));
+        Assert.Empty(examples.SelectMany(GetWarnings));
     }
 
     [Fact]
-    public void Each_key_in_the_tables_of_a_connector_s_page_is_known_to_one_of_its_connectors()
+    public void Every_documented_key_is_known_to_a_connector_of_its_project()
     {
         var documented =
             from project in Connectors.GroupBy(plugin => plugin.Type.Assembly.GetName().Name!["Milena.".Length..])
@@ -182,7 +182,7 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
             from cell in table.Groups["first"].Captures
             from key in KeyInCell().Matches(cell.Value).Select(match => match.Groups[1].Value)
             select (Name: $"{project.Key}: {key}",
-                IsKnown: project.Any(plugin => Check(new() { [Class] = plugin.ClassName, [key] = "" }) is []));
+                IsKnown: project.Any(plugin => GetWarnings(new() { [ConnectorClassKey] = plugin.ClassName, [key] = "" }) is []));
 
         var keys = documented.ToList();
 
@@ -190,9 +190,9 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
         Assert.Equal("", string.Join('\n', keys.Where(key => !key.IsKnown).Select(key => key.Name)));
     }
 
-    private static List<string> Check(Dictionary<string, string?> settings)
+    private static List<string> GetWarnings(Dictionary<string, string?> settings)
     {
-        var connector = BuiltIn.FindConnector(settings[Class]!)!.Create<Connector>();
+        var connector = BuiltIn.FindConnector(settings[ConnectorClassKey]!)!.Create<Connector>();
         return
         [
             .. ConnectorKeys.Check(connector, settings, BuiltIn, new ConnectOptions().Settings)

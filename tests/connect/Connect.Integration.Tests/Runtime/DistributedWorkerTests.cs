@@ -11,7 +11,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 public sealed class DistributedWorkerTests
 {
     [Fact]
-    public async Task Workers_share_tasks_and_one_goes_on_with_those_of_another()
+    public async Task Workers_share_tasks_and_take_over_the_tasks_of_a_stopped_worker()
     {
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();
@@ -32,7 +32,7 @@ public sealed class DistributedWorkerTests
     }
 
     [Fact]
-    public async Task A_worker_that_has_left_serves_requests_until_it_ends()
+    public async Task A_worker_that_has_left_the_group_serves_requests_until_it_stops()
     {
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();
@@ -75,7 +75,7 @@ public sealed class DistributedWorkerTests
     }
 
     [Fact]
-    public async Task Of_two_that_create_a_connector_at_once_one_is_notified_that_it_exists()
+    public async Task Creating_a_connector_on_two_workers_concurrently_gives_one_success_and_one_conflict()
     {
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();
@@ -105,7 +105,7 @@ public sealed class DistributedWorkerTests
     }
 
     [Fact]
-    public async Task Workers_delete_the_task_statuses_that_a_killed_worker_has_left_of_a_stopped_connector()
+    public async Task Stale_task_statuses_from_a_killed_worker_are_deleted_for_a_stopped_connector()
     {
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();

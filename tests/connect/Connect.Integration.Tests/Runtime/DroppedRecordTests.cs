@@ -10,7 +10,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
     [Fact]
-    public async Task Drops_of_each_stage_and_of_the_plug_in_are_counted_in_few_statuses()
+    public async Task Drops_from_every_stage_are_counted_without_flooding_the_status_topic()
     {
         const int Broken = 1000;
         // The converter rejects "{broken" and the transform rejects 13. The sink drops 16, rejects 14 and accepts 15.
@@ -87,7 +87,7 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
     }
 
     [Fact]
-    public async Task A_sink_that_seeks_counts_only_the_deleted_records_that_its_group_had_not_passed()
+    public async Task A_sink_that_seeks_backwards_counts_only_deleted_records_after_its_committed_offset()
     {
         await Task.WhenAll(
             Enumerable.Range(0, 100)
@@ -107,7 +107,7 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
     }
 
     [Fact]
-    public async Task A_gap_that_a_sink_meets_twice_is_counted_once()
+    public async Task A_range_of_deleted_records_that_is_skipped_twice_is_counted_once()
     {
         await Task.WhenAll(
             Enumerable.Range(0, 11).Select(async number => await connect.Client.SendAsync("twice", "1", $"{number}")));

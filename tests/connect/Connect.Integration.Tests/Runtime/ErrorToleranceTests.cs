@@ -22,7 +22,7 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     [InlineData(typeof(UnauthorizedAccessException), false, false)]
     [InlineData(typeof(HttpRequestException), false, false)]
     [InlineData(typeof(TimeoutException), false, false)]
-    public void A_wrapped_error_counts_by_its_cause(Type type, bool inTransform, bool whenSinkRejects)
+    public void A_wrapped_error_is_classified_by_its_inner_exception(Type type, bool inTransform, bool whenSinkRejects)
     {
         var cause = new ConnectException("It has failed.", (Exception)Activator.CreateInstance(type)!);
 
@@ -38,7 +38,7 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     [InlineData(ErrorCode.ClusterAuthorizationFailed, false)]
     [InlineData(ErrorCode.PolicyViolation, false)]
     [InlineData(ErrorCode.OutOfOrderSequenceNumber, false)]
-    public void A_source_skips_only_what_the_broker_refuses_for_its_data(ErrorCode code, bool isSkipped) =>
+    public void A_source_skips_a_record_only_for_broker_errors_caused_by_its_data(ErrorCode code, bool isSkipped) =>
         Assert.Equal(
             isSkipped,
             ErrorClassifier.IsRecordError(new RecordFailure(ErrorStage.Produce, "", new ClientException(code, ""))));
@@ -50,7 +50,7 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     [InlineData(404, 404, false)]
     [InlineData(404, 40401, false)]
     [InlineData(422, 42205, false)]
-    public async Task Of_a_registrys_errors_only_an_unknown_schema_is_the_records(int status, int code, bool isSkipped)
+    public async Task Schema_not_found_is_the_only_registry_error_that_counts_as_a_record_error(int status, int code, bool isSkipped)
     {
         await using var registry = await MockHttpServer.StartAsync(context =>
         {
@@ -72,7 +72,7 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     [InlineData("disk")]
     [InlineData("retried")]
     [InlineData("rejected")]
-    public async Task A_tolerant_task_fails_for_an_error_of_the_system(string kind)
+    public async Task A_tolerant_task_still_fails_on_a_system_error(string kind)
     {
         var name = $"system-{kind}";
         Throwing.Errors[name] = kind == "disk" ? new IOException("It is away.") : new RetriableException("It is away.");
@@ -100,7 +100,7 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     }
 
     [Fact]
-    public async Task What_a_failed_put_has_written_is_not_written_again_after_the_restart()
+    public async Task Records_written_by_a_partially_failed_put_are_not_duplicated_after_a_restart()
     {
         for (var number = 0; number < 8; number++)
         {
@@ -120,7 +120,7 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     [Theory]
     [InlineData("unreadable", "{")]
     [InlineData("unwritable", "\"")]
-    public async Task A_sink_does_not_get_past_a_record_whose_dead_letter_is_not_written(string name, string quote)
+    public async Task A_sink_does_not_advance_past_a_record_whose_dead_letter_write_failed(string name, string quote)
     {
         await connect.Client.Admin.CreateTopicAsync(
             $"{name}-dead", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" });

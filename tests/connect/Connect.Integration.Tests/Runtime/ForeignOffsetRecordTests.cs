@@ -9,7 +9,7 @@ public sealed class ForeignOffsetRecordTests(ConnectInTest connect) : IClassFixt
     [Theory]
     [InlineData("""["before"]""")]
     [InlineData("""["before",{"task":0,"task":1}]""")]
-    public async Task A_key_that_names_no_partition_keeps_no_connector_from_running(string key)
+    public async Task A_malformed_key_in_the_offsets_topic_does_not_stop_connectors(string key)
     {
         var name = $"after-{key.Length}";
         await connect.CreateAsync(

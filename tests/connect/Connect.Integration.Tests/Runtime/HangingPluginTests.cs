@@ -17,7 +17,7 @@ public sealed class HangingPluginTests(ShortTimeoutWorker connect) : IClassFixtu
     private const string Source = "Milena.Connect.Integration.Tests.Runtime.Plugins.CountingSource";
 
     [Fact]
-    public async Task A_plug_in_that_does_not_come_back_makes_space_for_the_next()
+    public async Task A_hanging_task_is_abandoned_and_replaced_on_restart()
     {
         CountingSource.Faults["hangs-0"] = CountingSource.Hangs;
         await connect.CreateAsync("hangs", ("connector.class", Source), ("topic", "hangs"), ("count", "3"));
@@ -41,7 +41,7 @@ public sealed class HangingPluginTests(ShortTimeoutWorker connect) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_connector_that_hangs_is_given_up_when_it_is_to_end()
+    public async Task A_hanging_connector_is_abandoned_and_replaced_on_restart()
     {
         CountingSource.Faults["stuck"] = CountingSource.Hangs;
         await connect.CreateAsync("stuck", ("connector.class", Source), ("topic", "stuck"), ("count", "2"));

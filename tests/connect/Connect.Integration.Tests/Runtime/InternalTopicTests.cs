@@ -15,7 +15,7 @@ public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<Mil
     private MilenaClient Client => milena.Broker.Client;
 
     [Fact]
-    public async Task Aborted_records_are_not_applied_and_hold_up_no_reader()
+    public async Task Aborted_records_are_not_applied_and_do_not_block_readers()
     {
         await using var topic = await OpenAsync();
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = _name });
@@ -33,7 +33,7 @@ public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_write_to_a_topic_that_was_made_again_is_read_back_and_the_topic_is_compacted()
+    public async Task A_write_to_a_recreated_topic_is_read_back_and_compaction_is_restored()
     {
         await using var topic = await OpenAsync();
         await topic.WriteAsync([new("a", [1]), new("b", [2])], _timeout);
@@ -48,7 +48,7 @@ public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task Partitions_that_are_added_are_read_and_no_record_comes_twice()
+    public async Task Added_partitions_are_read_without_applying_a_record_twice()
     {
         await using var topic = await OpenAsync();
         await topic.WriteAsync([new("a", [1])], _timeout);

@@ -31,7 +31,7 @@ public sealed class NodeConnectorTests : IDisposable
     }
 
     [Fact]
-    public async Task Lines_of_a_file_go_through_a_topic_into_another_file_once_also_after_the_node_was_killed()
+    public async Task File_lines_are_copied_through_a_topic_without_duplicates_across_a_node_kill()
     {
         var inputFile = Path.Combine(_folder, "from.txt");
         var outputFile = Path.Combine(_folder, "to.txt");

@@ -9,7 +9,7 @@ public sealed class OffsetFileTests : IDisposable
     /// What the standalone worker of Kafka 4.3.1 wrote for two FileStreamSource connectors, after the offsets of one
     /// were reset.
     /// </summary>
-    private static readonly byte[] Kafkas = Convert.FromBase64String(
+    private static readonly byte[] KafkaFileBytes = Convert.FromBase64String(
         "rO0ABXNyABFqYXZhLnV0aWwuSGFzaE1hcAUH2sHDFmDRAwACRgAKbG9hZEZhY3RvckkACXRocmVzaG9sZHhwP0AAAAAAAAx3CAAAABAAAAACdXIAAltCrPMX+AYIVOAC"
         + "AAB4cAAAABxbImluIix7ImZpbGVuYW1lIjoiaW4udHh0In1ddXEAfgACAAAADnsicG9zaXRpb24iOjl9dXEAfgACAAAAHlsiZ29uZSIseyJmaWxlbmFtZSI6ImluLnR4"
         + "dCJ9XXB4");
@@ -21,9 +21,9 @@ public sealed class OffsetFileTests : IDisposable
     private string Path => System.IO.Path.Combine(_folder.FullName, "connect.offsets");
 
     [Fact]
-    public async Task The_file_of_Kafkas_worker_is_read_and_its_offsets_stay_beside_new_ones()
+    public async Task Offsets_in_a_file_from_Kafkas_worker_are_preserved_when_new_ones_are_written()
     {
-        await File.WriteAllBytesAsync(Path, Kafkas);
+        await File.WriteAllBytesAsync(Path, KafkaFileBytes);
         await using (var first = OffsetFile.Open(Path))
         {
             await WriteAsync(first, "new", 1);
@@ -37,11 +37,11 @@ public sealed class OffsetFileTests : IDisposable
     }
 
     [Fact]
-    public void Every_file_that_is_cut_off_is_refused_and_left_as_it_is()
+    public void A_truncated_file_is_rejected_and_left_unchanged()
     {
-        for (var length = 1; length < Kafkas.Length; length++)
+        for (var length = 1; length < KafkaFileBytes.Length; length++)
         {
-            File.WriteAllBytes(Path, Kafkas[..length]);
+            File.WriteAllBytes(Path, KafkaFileBytes[..length]);
 
             Assert.Contains(
                 "damaged",
@@ -67,7 +67,7 @@ public sealed class OffsetFileTests : IDisposable
 
         // Simulate a crash during a write, which leaves a partial temporary file.
         Directory.Delete($"{Path}.next");
-        await File.WriteAllBytesAsync($"{Path}.next", Kafkas[..50]);
+        await File.WriteAllBytesAsync($"{Path}.next", KafkaFileBytes[..50]);
         await using var second = OffsetFile.Open(Path);
         Assert.Equal([1L], await PositionsAsync(second, "in"));
     }

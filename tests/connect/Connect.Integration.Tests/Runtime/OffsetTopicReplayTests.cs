@@ -6,7 +6,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 public sealed class OffsetTopicReplayTests
 {
     [Fact]
-    public void Offsets_come_back_with_the_types_that_their_source_gave_them()
+    public void Offset_values_keep_their_types_after_a_replay()
     {
         var replay = new OffsetReplay();
         var partition = new Dictionary<string, object?> { ["table"] = "orders" };

@@ -8,7 +8,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 public sealed class OffsetWithoutRecordTests
 {
     [Fact]
-    public async Task They_are_wanted_at_once_and_arrive_when_they_are_stored()
+    public async Task An_offset_only_record_requests_a_commit_after_earlier_records_and_arrives_once_stored()
     {
         var partition = new Dictionary<string, object?>();
         var delivery = new TaskCompletionSource<RecordPosition>();
@@ -19,10 +19,10 @@ public sealed class OffsetWithoutRecordTests
             new ValueTask<RecordPosition>(delivery.Task),
             0);
         sent.Add(SourceRecord.OfOffset(partition, new Dictionary<string, object?> { ["n"] = 2L }), default, 0);
-        Assert.False(sent.WhenWanted.IsCompleted);
+        Assert.False(sent.WhenStoreRequested.IsCompleted);
 
         delivery.SetResult(default);
-        await sent.WhenWanted.InTime();
+        await sent.WhenStoreRequested.InTime();
 
         Assert.Equal("first", Assert.Single(sent.TakeArrived()).Value);
         var (offsets, offsetOnlyRecords) = sent.TakeOffsets();
@@ -30,13 +30,13 @@ public sealed class OffsetWithoutRecordTests
         Assert.Empty(sent.TakeArrived());
         sent.MarkArrived(offsetOnlyRecords);
         Assert.True(Assert.Single(sent.TakeArrived()).IsOffsetAlone);
-        Assert.False(sent.WhenWanted.IsCompleted);
+        Assert.False(sent.WhenStoreRequested.IsCompleted);
         sent.Complete();
         await tracking;
     }
 
     [Fact]
-    public void A_record_whose_topic_a_transform_will_name_is_a_record()
+    public void A_record_with_an_empty_topic_is_not_treated_as_offset_only()
     {
         var empty = new Dictionary<string, object?>();
         Assert.False(new SourceRecord(empty, empty, "", null, "value").IsOffsetAlone);

@@ -6,7 +6,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 public sealed class PluginCancellationTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
     [Fact]
-    public async Task A_plug_in_that_fails_when_it_is_cancelled_restarts_all_the_same()
+    public async Task A_task_whose_cancellation_callback_throws_still_restarts()
     {
         await connect.CreateAsync("objects", ("connector.class", typeof(ObjectingSource).FullName!));
         await connect.WhenStateAsync("objects", "RUNNING");

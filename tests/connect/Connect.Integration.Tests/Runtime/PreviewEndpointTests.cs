@@ -21,7 +21,7 @@ public sealed class PreviewEndpointTests(ConnectInTest connect) : IClassFixture<
     [Theory]
     [InlineData("count=0", "{}", "from 1 to 100")]
     [InlineData("count=2", """{"name":"wrong"}""", "topic")]
-    public async Task What_cannot_run_is_refused_with_its_reason(string query, string settings, string reason)
+    public async Task An_invalid_preview_request_is_rejected_with_a_reason(string query, string settings, string reason)
     {
         var (status, body) = await connect.SendAsync("POST", $"/connector-plugins/{Source}/preview?{query}", settings);
         Assert.Equal(HttpStatusCode.BadRequest, status);

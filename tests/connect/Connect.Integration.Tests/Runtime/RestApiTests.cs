@@ -10,7 +10,7 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     private const string Source = "Milena.Connect.Integration.Tests.Runtime.Plugins.CountingSource";
 
     [Fact]
-    public async Task A_new_configuration_replaces_all_and_a_patch_merges()
+    public async Task PUT_replaces_the_configuration_and_PATCH_merges_into_it()
     {
         await connect.DoAsync(
             "POST",
@@ -37,7 +37,7 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     }
 
     [Fact]
-    public async Task Secrets_stay_references_in_every_response()
+    public async Task Secret_references_are_never_resolved_in_responses()
     {
         const string Reference = "${env:PATH}";
         var created = await connect.CreateAsync(
@@ -64,7 +64,7 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     }
 
     [Fact]
-    public async Task A_restart_responds_as_its_parameters_want()
+    public async Task The_restart_response_depends_on_includeTasks()
     {
         await connect.CreateAsync("anew", ("connector.class", Source), ("topic", "anew"));
         await connect.WhenStateAsync("anew", "RUNNING");
@@ -84,7 +84,7 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     }
 
     [Fact]
-    public async Task A_restart_of_failed_tasks_shows_them_as_restarting_and_the_others_as_they_are()
+    public async Task A_restart_with_onlyFailed_marks_only_failed_tasks_as_restarting()
     {
         await using var worker = new WithoutOwnRestarts();
         await worker.InitializeAsync();
@@ -108,11 +108,11 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     }
 
     [Fact]
-    public async Task The_settings_of_a_task_name_its_class()
+    public async Task A_task_config_includes_the_task_class()
     {
         await connect.CreateAsync("classy", ("connector.class", "CountingSource"), ("topic", "classy"));
 
-        var tasks = await connect.WhenDividedAsync("classy");
+        var tasks = await connect.WhenTasksConfiguredAsync("classy");
 
         Assert.Equal($"{Source}Task", tasks[0].GetProperty("config").GetProperty("task.class").GetString());
     }
@@ -138,7 +138,7 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     [InlineData("errors.deadletterqueue.topic.name=a", "topics", "errors.deadletterqueue.topic.name")]
     [InlineData("errors.deadletterqueue.topic.name=a/b", "errors.deadletterqueue.topic.name")]
     [InlineData("consumer.override.max.poll.records=x", "consumer.override.max.poll.records")]
-    public async Task A_mistake_is_one_error_at_its_setting_and_names_it(
+    public async Task An_invalid_setting_produces_exactly_one_validation_error_that_names_it(
         string given, string setting, string? named = null)
     {
         var settings = JsonSerializer.Serialize(
@@ -215,7 +215,7 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     [InlineData("GET", "/connector-plugins/JsonConverter/config", 200)]
     [InlineData("GET", "/connector-plugins/KeepingSink/config", 200)]
     [InlineData("GET", "/health", 200)]
-    public async Task Paths_respond_as_those_of_Kafkas_workers(string method, string path, int status) =>
+    public async Task Status_codes_match_Kafka_Connect(string method, string path, int status) =>
         Assert.Equal(status, (int)(await connect.SendAsync(method, path)).Status);
 
     [Fact]

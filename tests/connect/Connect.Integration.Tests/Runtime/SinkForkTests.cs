@@ -20,7 +20,7 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
     [InlineData(6, 4)]
     [InlineData(300, 4)]
     [InlineData(Shift + 6, 6)]
-    public async Task A_stored_offset_leads_to_the_first_record_that_the_sink_has_not_seen(long stored, int first)
+    public async Task A_sink_resumes_from_its_stored_offset_at_the_first_record_it_has_not_seen(long stored, int first)
     {
         var name = $"fork-stored-{stored}";
         await WriteAsync(name, 0, 8);
@@ -58,7 +58,7 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     [Fact]
-    public async Task A_task_fails_that_has_stored_an_offset_of_an_unknown_fork()
+    public async Task A_task_fails_if_its_stored_offset_belongs_to_an_unknown_fork()
     {
         const string Name = "fork-unknown";
         await WriteAsync(Name, 0, 2);

@@ -14,7 +14,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     private const string Sink = "Milena.Connect.Integration.Tests.Runtime.Plugins.KeepingSink";
 
     [Fact]
-    public async Task Records_come_with_all_that_they_have_and_are_committed_under_the_connectors_group()
+    public async Task Records_are_delivered_with_all_their_fields_and_committed_under_the_connectors_group()
     {
         await connect.Client.SendAsync(
             "orders",
@@ -45,7 +45,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     [Fact]
-    public async Task A_sink_that_asks_for_another_try_gets_the_same_records_while_its_sibling_goes_on()
+    public async Task A_retriable_error_redelivers_the_records_while_the_other_task_continues()
     {
         await connect.Client.Admin.CreateTopicAsync("two", 2);
         var tries = new ConcurrentQueue<string>();
@@ -77,7 +77,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     [Fact]
-    public async Task A_sink_gets_the_pause_that_it_asks_for()
+    public async Task A_retry_waits_for_the_RetryAfter_delay()
     {
         var tries = new ConcurrentQueue<long>();
         KeepingSink.Hooks["pauses"] = (_, records) =>
@@ -104,7 +104,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     [Fact]
-    public async Task Dead_letters_keep_their_bytes_and_tell_why()
+    public async Task Dead_letters_keep_the_original_bytes_and_carry_error_headers()
     {
         await connect.Client.SendAsync("mixed", "k", "{broken", [new("from", "shop"u8.ToArray())]);
         await connect.Client.SendAsync("mixed", "\"k\"", "13");
@@ -201,7 +201,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     [Fact]
-    public async Task A_sink_moves_to_offsets_of_its_own_choice()
+    public async Task A_sink_can_seek_to_another_offset()
     {
         for (var number = 0; number < 4; number++)
         {
@@ -226,7 +226,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     [Fact]
-    public async Task A_sink_that_could_not_write_what_it_kept_gets_it_again()
+    public async Task Records_are_redelivered_after_a_retriable_flush_failure()
     {
         var hasFailed = false;
         KeepingSink.FlushHooks["flush-sink"] = () =>
@@ -251,7 +251,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     /// must not lead to a commit.
     /// </remarks>
     [Fact]
-    public async Task What_a_sink_could_not_write_is_given_to_it_again()
+    public async Task Records_are_redelivered_after_a_fatal_flush_failure()
     {
         var faults = 1;
         KeepingSink.FlushHooks["drops"] = () =>
@@ -271,7 +271,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     /// Many sinks write their buffer during a put, once it is full. If that write fails, they may discard the buffer.
     /// </remarks>
     [Fact]
-    public async Task What_a_sink_kept_before_it_failed_is_given_to_it_again()
+    public async Task Buffered_records_are_redelivered_after_a_put_fails()
     {
         const int Count = 20;
         long? lastBuffered = null;
@@ -303,7 +303,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     [Fact]
-    public async Task No_offset_is_committed_behind_a_dead_letter_that_was_not_written()
+    public async Task No_offset_is_committed_past_a_dead_letter_whose_write_failed()
     {
         await connect.Client.Admin.CreateTopicAsync(
             "small-letters", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" });

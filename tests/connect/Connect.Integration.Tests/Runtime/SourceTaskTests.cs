@@ -83,7 +83,7 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         // A change does not wake it.
         await connect.DoAsync(
             "PUT", "/connectors/rests/config", $$"""{"connector.class":"{{Source}}","topic":"rests","count":"9"}""");
-        await connect.WhenDividedAsync("rests");
+        await connect.WhenTasksConfiguredAsync("rests");
         await connect.WhenStateAsync("rests", "PAUSED");
         Assert.Equal(202, (int)(await connect.SendAsync("PUT", "/connectors/rests/resume")).Status);
         await connect.ReadAsync("rests", 9);
@@ -254,7 +254,7 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
 
             var last = ConnectInTest.OffsetOf(await connect.DoAsync("GET", "/connectors/stops/offsets"));
             Assert.Equal((await connect.Client.Admin.ListOffsetsAsync("stops", OffsetSpec.Latest))[0].Offset, last);
-            Assert.Equal(0, last % CountingSource.AtOnce);
+            Assert.Equal(0, last % CountingSource.BatchSize);
             await connect.DoAsync("PUT", stop == Stops - 1 ? "/connectors/stops/stop" : "/connectors/stops/resume");
         }
     }

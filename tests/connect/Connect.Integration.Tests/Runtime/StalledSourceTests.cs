@@ -9,7 +9,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 public sealed class StalledSourceTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
     [SkippableFact]
-    public async Task A_source_whose_records_are_not_acknowledged_says_so_and_an_idle_one_does_not()
+    public async Task A_source_with_unacknowledged_records_is_reported_as_retrying_but_an_idle_source_is_not()
     {
         Skip.IfNot(TestProfile.IsNightly, "it waits for a minute; PROFILE=nightly has it");
         var acknowledgement = new TaskCompletionSource();

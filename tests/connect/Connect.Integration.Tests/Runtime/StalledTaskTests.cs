@@ -8,7 +8,7 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
 {
     [Fact]
     [Trait("Set", "Full")]
-    public async Task Say_why_and_since_when_until_their_records_flow_again()
+    public async Task The_status_shows_the_reason_and_start_time_of_a_stall_until_it_ends()
     {
         var startTime = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         KeepingSink.Hooks["asks"] = (_, _) => throw new RetriableException("The shop is closed.");
@@ -55,7 +55,7 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
     }
 
     [Fact]
-    public async Task Say_that_they_leave_out_records()
+    public async Task The_status_shows_dropped_records()
     {
         await connect.Client.SendAsync<string, string>("no-numbers", null, "one");
         await connect.CreateAsync(

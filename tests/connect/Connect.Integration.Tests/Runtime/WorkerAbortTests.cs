@@ -7,7 +7,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 public sealed class WorkerAbortTests
 {
     [Fact]
-    public async Task An_aborted_worker_waits_for_no_task_and_tells_its_cluster_nothing()
+    public async Task An_aborted_worker_neither_waits_for_tasks_nor_leaves_their_consumer_groups()
     {
         await using var connect = new EndlessGrace();
         await connect.InitializeAsync();

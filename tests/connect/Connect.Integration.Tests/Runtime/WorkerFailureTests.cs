@@ -14,7 +14,7 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
         [("errors.tolerance", "all"), ("transforms", "hungry"), ("transforms.hungry.type", "Hungry")];
 
     [Fact]
-    public async Task A_tolerant_source_passes_over_nothing_for_a_lack_of_memory()
+    public async Task A_tolerant_source_does_not_skip_a_record_after_running_out_of_memory()
     {
         await connect.CreateAsync(
             "hungry-source", [("connector.class", "CountingSource"), ("topic", "made"), ("count", "3"), .. Tolerant]);
@@ -23,7 +23,7 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
     }
 
     [Fact]
-    public async Task A_tolerant_sink_makes_no_dead_letter_for_a_lack_of_memory()
+    public async Task A_tolerant_sink_does_not_dead_letter_a_record_after_running_out_of_memory()
     {
         await connect.Client.SendAsync("taken", "1", "1");
         await connect.Client.SendAsync("taken", "2", "2");
@@ -37,7 +37,7 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
     }
 
     [Fact]
-    public async Task A_reader_of_a_workers_topic_applies_a_record_that_found_no_memory()
+    public async Task An_internal_topic_reader_retries_a_record_after_running_out_of_memory()
     {
         var timeout = Wait.Token();
         var applied = new List<string?>();
@@ -68,7 +68,7 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
     [Theory]
     [InlineData(ApiKey.Metadata)]
     [InlineData(ApiKey.DescribeConfigs)]
-    public async Task A_worker_whose_start_fails_says_so_and_starts_again(ApiKey failing)
+    public async Task A_worker_logs_a_startup_failure_and_retries(ApiKey failing)
     {
         await connect.CreateAsync(
             $"before-{failing}", ("connector.class", "CountingSource"), ("topic", "before"), ("count", "1"));

@@ -11,7 +11,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 [Trait("Set", "Full")]
 public sealed class WorkerKillTests : IDisposable
 {
-    private const int Lines = 200;
+    private const int LinesPerAppend = 200;
 
     private static readonly int Kills = TestProfile.IsNightly ? 100 : 3;
 
@@ -22,7 +22,7 @@ public sealed class WorkerKillTests : IDisposable
     private string Database => Path.Combine(_folder, "lines.db");
 
     [SkippableFact]
-    public async Task No_row_is_missing_and_none_is_there_twice()
+    public async Task No_row_is_lost_or_duplicated_when_workers_are_killed()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts nodes again and again; PROFILE=nightly has it");
         var seed = TestProfile.IsNightly ? Random.Shared.Next() : 1;
@@ -122,7 +122,7 @@ public sealed class WorkerKillTests : IDisposable
 
     private void AppendLines() =>
         File.AppendAllLines(
-            Path.Combine(_folder, "lines.txt"), Enumerable.Range(0, Lines).Select(_ => $"{_written++}"));
+            Path.Combine(_folder, "lines.txt"), Enumerable.Range(0, LinesPerAppend).Select(_ => $"{_written++}"));
 
     /// <summary>Waits until the table contains the given number of distinct lines.</summary>
     private async Task WaitForLinesAsync(int lines, int seed)

@@ -10,14 +10,14 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 /// <summary>Tests worker-level settings.</summary>
 public sealed class WorkerSettingsTests
 {
-    private static readonly Dictionary<string, string?> Connector = new()
+    private static readonly Dictionary<string, string?> ConnectorOverrides = new()
     {
         ["producer.override.linger.ms"] = "7",
         ["producer.override.sasl.mechanism"] = "PLAIN"
     };
 
     [Fact]
-    public void A_connectors_client_has_the_settings_of_the_worker_below_its_own()
+    public void Connector_client_overrides_take_precedence_over_worker_settings()
     {
         var worker = new Dictionary<string, string?>
         {
@@ -37,14 +37,14 @@ public sealed class WorkerSettingsTests
     [InlineData("None", "linger.ms, sasl.mechanism")]
     [InlineData("org.apache.kafka.connect.connector.policy.PrincipalConnectorClientConfigOverridePolicy", "linger.ms")]
     [InlineData("Allowlist", "sasl.mechanism")]
-    public void A_policy_says_which_settings_of_the_client_are_a_connectors_own(string? policy, string rejected)
+    public void The_override_policy_determines_which_client_settings_a_connector_may_override(string? policy, string rejected)
     {
         var worker = new Dictionary<string, string?>
         {
             ["connector.client.config.override.policy"] = policy,
             ["connector.client.config.override.allowlist"] = "acks, linger.ms"
         };
-        var problems = OverridePolicy.Of(worker).FindProblems(Connector);
+        var problems = OverridePolicy.Of(worker).FindProblems(ConnectorOverrides);
         Assert.Equal(
             rejected,
             string.Join(
@@ -53,13 +53,13 @@ public sealed class WorkerSettingsTests
     }
 
     [Fact]
-    public void A_policy_that_there_is_not_is_refused() =>
+    public void An_unknown_override_policy_is_rejected() =>
         Assert.Throws<ConfigException>(
             () => OverridePolicy.Of(
                 new Dictionary<string, string?> { ["connector.client.config.override.policy"] = "Some" }));
 
     [Fact]
-    public void The_encoding_of_a_secret_is_not_guessed_and_the_cause_is_reported()
+    public void A_secret_file_that_is_not_UTF_8_causes_a_warning_instead_of_a_guessed_encoding()
     {
         var file = Path.GetTempFileName();
         var warnings = new List<string>();
@@ -86,7 +86,7 @@ public sealed class WorkerSettingsTests
 
     /// <remarks>Otherwise users that may create connectors could read the node's working directory.</remarks>
     [Fact]
-    public void A_secret_without_a_path_is_in_no_file()
+    public void A_secret_reference_without_a_valid_path_is_rejected()
     {
         var providers = new ConfigProviders(new Dictionary<string, string?>
         {
@@ -136,7 +136,7 @@ public sealed class WorkerSettingsTests
     }
 
     [Fact]
-    public void Levels_of_loggers_change_while_they_are_in_use()
+    public void Log_level_changes_apply_to_existing_loggers()
     {
         using var lines = new CapturedLogs();
         using var logs = new LogLevels(lines, LogLevel.Warning);

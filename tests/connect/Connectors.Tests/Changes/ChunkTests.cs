@@ -15,7 +15,7 @@ public sealed class ChunkTests
             ["topic.prefix"] = "x",
         }));
 
-    private static readonly CapturedTable Table = TableOf("t", "id", "a", "b");
+    private static readonly CapturedTable Table = CreateTable("t", "id", "a", "b");
 
     private readonly Chunk _chunk =
         new([.. Enumerable.Range(1, 4).Select(id => new SnapshotRow(Table, [$"{id}", "a", "b"]))]);
@@ -23,10 +23,10 @@ public sealed class ChunkTests
     private IEnumerable<string> Rows => _chunk.Rows.Select(row => string.Join(' ', row.Values));
 
     [Fact]
-    public void Changes_replace_the_rows_of_their_old_and_new_keys_in_their_own_table()
+    public void A_change_removes_the_snapshot_rows_with_its_old_and_new_keys_in_the_same_table()
     {
         // The arguments are the row before and after the change. Two nulls mean a truncation.
-        _chunk.Apply(TableOf("other", "id", "a", "b"), null, null);
+        _chunk.Apply(CreateTable("other", "id", "a", "b"), null, null);
         _chunk.Apply(Table, ["1", null, null], ["2", "x", "y"]);
         _chunk.Apply(Table, ["4", null, null], null);
 
@@ -38,7 +38,7 @@ public sealed class ChunkTests
     }
 
     [Fact]
-    public void A_row_stays_with_the_values_of_updates_that_lack_large_values()
+    public void An_update_with_unavailable_values_is_merged_into_the_snapshot_row()
     {
         _chunk.Apply(Table, null, ["1", "x", CapturedTable.Unavailable]);
         _chunk.Apply(Table, null, ["1", CapturedTable.Unavailable, CapturedTable.Unavailable]);
@@ -52,7 +52,7 @@ public sealed class ChunkTests
     [InlineData("id", "renamed")]
     public void A_change_that_cannot_be_matched_makes_the_chunk_stale(string key, string column)
     {
-        _chunk.Apply(TableOf("t", key, column, "b"), null, ["1", "x", CapturedTable.Unavailable]);
+        _chunk.Apply(CreateTable("t", key, column, "b"), null, ["1", "x", CapturedTable.Unavailable]);
 
         Assert.True(_chunk.IsStale);
     }
@@ -73,7 +73,7 @@ public sealed class ChunkTests
             })).Message,
         StringComparison.Ordinal);
 
-    private static CapturedTable TableOf(string name, params string[] columns)
+    private static CapturedTable CreateTable(string name, params string[] columns)
     {
         var type = new ColumnType(Schema.String, text => text, "");
         var all = columns.Select((column, index) => new CapturedColumn(column, index, type, IsOptional: true, null))

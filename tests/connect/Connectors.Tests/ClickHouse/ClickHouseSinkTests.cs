@@ -14,7 +14,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
 
     [SkippableFact]
     [Trait("Set", "Full")]
-    public async Task Values_become_those_of_their_columns()
+    public async Task Values_are_converted_to_their_column_types()
     {
         await using var sink = await StartAsync();
         await server.RunAsync(
@@ -85,7 +85,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
 
     [SkippableFact]
     [Trait("Set", "Full")]
-    public async Task Records_that_do_not_fit_are_rejected_alone()
+    public async Task Invalid_records_are_rejected_without_affecting_the_rest_of_the_batch()
     {
         await using var sink = await StartAsync(("topic2TableMap", "orders=`odd` name\\"));
         await server.RunAsync("CREATE TABLE `\\`odd\\` name\\\\` (id UInt8, kind Enum8('x' = 1)) ENGINE = Memory");
@@ -109,7 +109,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
 
     [SkippableFact]
     [Trait("Set", "Full")]
-    public async Task Times_that_their_columns_cannot_hold_are_refused_or_clamped()
+    public async Task Out_of_range_times_are_rejected_or_clamped()
     {
         await using var sink = await StartAsync();
         await using var clamping = await StartAsync(("milena.clamp.times", "true"));
@@ -141,7 +141,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
 
     [SkippableFact]
     [Trait("Set", "Full")]
-    public async Task A_timestamp_before_the_year_1_is_not_taken_for_another_unit()
+    public async Task A_timestamp_before_the_year_1_is_not_mistaken_for_another_time_unit()
     {
         var schema = Schema.OfStruct("Sale", new Field("at", Schema.OfArray(LogicalTypes.TimestampSchema)));
         await using var sink = await StartAsync();
@@ -155,7 +155,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
     }
 
     [Fact]
-    public void A_date_beyond_the_year_9999_is_a_date_in_a_column_of_texts()
+    public void A_date_after_the_year_9999_is_formatted_as_a_date_in_a_String_column()
     {
         var schema = Schema.OfStruct("Far", new Field("x", LogicalTypes.DateSchema));
 
@@ -166,7 +166,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
 
     [SkippableFact]
     [Trait("Set", "Full")]
-    public async Task Missing_tables_are_named_or_made()
+    public async Task A_missing_table_is_an_error_unless_auto_create_is_enabled()
     {
         var schema = Schema.OfStruct(
             "Sale",
@@ -204,7 +204,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
 
     [SkippableFact]
     [Trait("Set", "Full")]
-    public async Task Records_of_missing_tables_may_be_left_out()
+    public async Task Records_for_missing_tables_are_skipped_when_the_error_is_suppressed()
     {
         await using var sink = await StartAsync(("suppressTableExistenceException", "true"));
         await sink.PutAsync(Record("late", ("id", 1L)));
@@ -219,7 +219,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
 
     [SkippableFact]
     [Trait("Set", "Full")]
-    public async Task The_server_is_waited_for_and_tables_may_change()
+    public async Task A_server_outage_and_a_dropped_column_cause_retriable_errors()
     {
         await using var sink = await StartAsync();
         await server.RunAsync("CREATE TABLE changing (id Int64, old String) ENGINE = MergeTree() ORDER BY id");
@@ -239,7 +239,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
     }
 
     [Fact]
-    public async Task A_batch_that_is_tried_again_has_the_same_mark()
+    public async Task A_retried_batch_has_the_same_deduplication_token()
     {
         // Debian's server has no deduplication tokens, so a mock stands in for newer servers.
         var inserts = new ConcurrentQueue<string>();
@@ -284,7 +284,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
     [InlineData("Array(Tuple(`at time` DateTime, Int256))", "[[\"2024-05-01T12:00:00Z\",1714564800250]]")]
     [InlineData("Map(String, Array(DateTime))", "{\"k\":[\"2024-05-01T12:00:00Z\"]}")]
     [InlineData("Tuple(k DateTime, n Nullable(Decimal(10, 2)))", "{\"k\":\"2024-05-01T12:00:00Z\",\"n\":null}")]
-    public void Columns_of_newer_servers_are_known(string type, string expected)
+    public void Column_types_of_newer_servers_are_supported(string type, string expected)
     {
         object value = new DateTime(2024, 5, 1, 12, 0, 0, 250, DateTimeKind.Utc);
         // Wrap the timestamp to match the outer type: Array, Map or Tuple.
@@ -307,7 +307,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
     [InlineData("DateTime64(6)", 1714564800250000L, "2024-05-01T12:00:00.250000Z")]
     [InlineData("Date", 19844L, "2024-05-01")]
     [InlineData("Date", 1714564800250L, "2024-05-01")]
-    public void Times_may_come_as_numbers(string type, long value, string expected) =>
+    public void Numeric_values_are_converted_to_dates_and_times(string type, long value, string expected) =>
         Assert.Equal(
             $"{{\"x\":\"{expected}\"}}\n",
             Encoding.UTF8.GetString(

@@ -15,7 +15,7 @@ public class MappingWriterTests
         """{"properties":{"s":{"dynamic":"false","properties":{}}}}""", """{"properties":{"a.b":{"type":"long"}}}""")]
     [InlineData("""{"dynamic":"strict"}""", null)]
     [InlineData("""{"dynamic_templates":[{"mine":{}}]}""", null)]
-    public void Only_fields_that_the_server_would_guess_are_added(string present, string? added)
+    public void Only_fields_that_would_be_mapped_dynamically_are_added_to_the_mapping(string present, string? added)
     {
         var schema = Schema.OfStruct(
             null,
@@ -34,6 +34,6 @@ public class MappingWriterTests
     [InlineData(10_000, "10000")]
     [InlineData(-604_800_000, "\"-00604800000\"")]
     [InlineData(-10_000_000_000, "-10000000000")]
-    public void Milliseconds_that_look_like_a_year_get_a_form_that_no_year_has(long milliseconds, string json) =>
+    public void Epoch_milliseconds_are_formatted_so_that_they_cannot_be_parsed_as_a_year(long milliseconds, string json) =>
         Assert.Equal(json, DocumentValues.Json(compactsMaps: true).ToText(LogicalTypes.TimestampSchema, milliseconds));
 }

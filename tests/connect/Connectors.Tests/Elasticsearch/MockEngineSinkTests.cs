@@ -5,7 +5,7 @@ namespace Milena.Connectors.Tests.Elasticsearch;
 public sealed class MockEngineSinkTests : SearchSinkTests
 {
     [Fact]
-    public async Task An_operation_that_fails_for_the_moment_is_repeated_in_the_order_of_its_document()
+    public async Task A_retried_operation_preserves_the_order_of_changes_to_its_document()
     {
         ((MockSearchEngine)Engine).ItemFaults.Enqueue((429, "es_rejected_execution_exception"));
         await using var sink = await StartAsync(("write.method", "upsert"));
@@ -21,7 +21,7 @@ public sealed class MockEngineSinkTests : SearchSinkTests
     }
 
     [Fact]
-    public async Task Settings_that_do_not_go_together_are_named()
+    public async Task Conflicting_and_incomplete_settings_are_reported()
     {
         var connector = new ElasticsearchSinkConnector();
         var config = connector.Config.Parse(new Dictionary<string, string?>

@@ -16,7 +16,7 @@ public sealed partial class OpenSearchSinkTests
     [InlineData("in a map")]
     [InlineData("a default")]
     [InlineData("upsert")]
-    public async Task Every_value_is_indexed_as_it_is(string place)
+    public async Task Every_value_is_indexed_unchanged(string place)
     {
         foreach (var seed in TestProfile.Seeds(1, 3))
         {
@@ -77,7 +77,7 @@ public sealed partial class OpenSearchSinkTests
     [InlineData("""{"type": "date"}""")]
     [InlineData("""{"type": "date", "format": "epoch_millis"}""")]
     [InlineData("""{"type": "long"}""")]
-    public async Task Times_near_1970_are_indexed_as_they_are_in_a_field_that_exists(string mapping)
+    public async Task Times_near_1970_are_indexed_unchanged_in_an_existing_field(string mapping)
     {
         Engine.Create("orders", $$"""{"properties": {"at": {{mapping}} } }""");
         Schema[] types = [LogicalTypes.DateSchema, LogicalTypes.TimeSchema, LogicalTypes.TimestampSchema];

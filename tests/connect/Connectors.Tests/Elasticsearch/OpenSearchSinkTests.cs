@@ -17,7 +17,7 @@ public sealed partial class OpenSearchSinkTests(OpenSearchServer server)
     [SkippableTheory]
     [InlineData("orders", "NONE", "")]
     [InlineData("logs-shop-orders", "LOGS", "shop")]
-    public async Task The_mapping_of_every_type_and_default_is_accepted_and_so_are_the_values(
+    public async Task Mappings_defaults_and_values_of_every_type_are_accepted(
         string target, string streamType, string dataset)
     {
         (Schema Schema, object Value)[] samples =
@@ -65,7 +65,7 @@ public sealed partial class OpenSearchSinkTests(OpenSearchServer server)
     }
 
     [SkippableFact]
-    public async Task A_data_stream_whose_time_of_day_has_the_default_format_still_gets_new_fields()
+    public async Task New_fields_are_added_to_a_data_stream_that_maps_a_time_field_with_the_default_format()
     {
         server.Run("PUT", "/_index_template/shop", """{"index_patterns": ["logs-shop-orders"], "data_stream": {}}""");
         server.Run("PUT", "/_data_stream/logs-shop-orders");
@@ -88,7 +88,7 @@ public sealed partial class OpenSearchSinkTests(OpenSearchServer server)
     [InlineData("a data stream")]
     [InlineData("closed")]
     [InlineData("read-only")]
-    public async Task A_target_that_takes_no_document_ends_the_task_and_rejects_no_record(string state)
+    public async Task An_unwritable_target_fails_the_task_without_rejecting_records(string state)
     {
         switch (state)
         {
@@ -124,7 +124,7 @@ public sealed partial class OpenSearchSinkTests(OpenSearchServer server)
     [SkippableTheory]
     [InlineData("insert")]
     [InlineData("upsert")]
-    public async Task Records_that_the_engine_cannot_take_are_rejected_alone(string method)
+    public async Task Invalid_records_are_rejected_without_affecting_the_rest_of_the_batch(string method)
     {
         await using var sink = await StartAsync([.. Tolerant, ("write.method", method)]);
 

@@ -19,7 +19,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     public Task DisposeAsync() => _engine?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 
     [SkippableFact]
-    public async Task Structs_become_documents_and_their_schema_the_mapping()
+    public async Task Structs_are_written_as_documents_with_a_mapping_derived_from_their_schema()
     {
         var place = Schema.OfStruct("Place", new Field("city", Schema.String));
         var schema = Schema.OfStruct(
@@ -64,7 +64,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Records_that_come_again_or_late_change_nothing()
+    public async Task Duplicate_and_out_of_order_records_do_not_change_documents()
     {
         await using var sink = await StartAsync(("behavior.on.null.values", "delete"), ("topic.key.ignore", "log"));
         var first = Record("orders", 0, "a", ("n", 1L));
@@ -84,7 +84,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Topics_that_a_transform_brings_together_keep_all_their_documents()
+    public async Task Topics_merged_by_a_transform_do_not_overwrite_each_others_documents()
     {
         await using var sink = await StartAsync(("topic.key.ignore", "eu,us"));
         await sink.PutAsync(
@@ -109,7 +109,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_request_that_fails_for_the_moment_is_repeated()
+    public async Task A_request_is_retried_after_a_transient_failure()
     {
         Engine.Faults.Enqueue(_ => new TestResponse("busy", 503));
         // The engine applies the second attempt, but its response is lost.
@@ -127,7 +127,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task An_upsert_changes_the_fields_that_its_record_has()
+    public async Task An_upsert_changes_only_the_fields_in_the_record()
     {
         await using var sink = await StartAsync(("write.method", "upsert"), ("behavior.on.null.values", "delete"));
         await sink.PutAsync(
@@ -143,7 +143,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Numbers_with_a_point_keep_it()
+    public async Task Floating_point_values_keep_their_decimal_point()
     {
         await using var sink = await StartAsync();
         await sink.PutAsync(Record("orders", 0, "a", ("price", 12.0), ("weight", 3f), ("count", 4L)));
@@ -154,7 +154,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Records_that_are_refused_go_to_the_dead_letters_where_the_user_wants()
+    public async Task Invalid_records_fail_the_task_by_default_and_are_dead_lettered_when_tolerated()
     {
         Engine.Create("orders", """{"properties": {"number": {"type": "long"}}}""");
         SinkRecord[] records =
@@ -192,7 +192,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task No_record_is_passed_over_because_of_its_index()
+    public async Task An_index_level_error_fails_the_task_even_when_malformed_documents_are_ignored()
     {
         Engine.Faults.Enqueue(
             _ => new TestResponse(
@@ -208,7 +208,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Requests_keep_to_their_limits()
+    public async Task Bulk_requests_respect_the_batch_size_and_are_split_when_too_large()
     {
         await using var sink = await StartAsync(
             ("batch.size", "3"),
@@ -234,7 +234,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Data_streams_get_a_time_and_take_each_record_once()
+    public async Task Data_stream_documents_get_a_timestamp_and_are_not_duplicated()
     {
         await using var sink = await StartAsync(
             ("data.stream.type", "logs"),
@@ -251,7 +251,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Texts_that_become_topics_reach_no_other_data_streams()
+    public async Task A_topic_name_with_a_wildcard_is_rejected_before_any_request()
     {
         await using var sink = await StartAsync(
             ("data.stream.type", "logs"),
@@ -267,7 +267,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Topics_go_to_existing_aliases_with_versions_of_their_own()
+    public async Task Topics_can_be_mapped_to_existing_aliases_with_versions_from_a_header()
     {
         await using var sink = await StartAsync(
             ("external.resource.usage", "alias_index"),
@@ -316,7 +316,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Servers_with_TLS_and_a_login_are_used_when_others_are_away()
+    public async Task The_sink_fails_over_to_a_second_server_with_TLS_and_basic_authentication()
     {
         using var certificates = new TestCertificates();
         using var certificate = certificates.IssueForTls("CN=search");
@@ -342,7 +342,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_proxy_is_asked_in_place_of_the_server()
+    public async Task Requests_go_through_the_configured_proxy()
     {
         var unreachableUrl = $"http://127.0.0.1:{FreePorts.One()}";
         await using var sink = await StartAsync(

@@ -15,13 +15,13 @@ namespace Milena.Connectors.Tests.Failover;
 internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Name, string Value)> settings)
     : ISinkTaskContext
 {
-    public const int Keys = 7;
+    public const int KeyCount = 7;
 
     private static readonly Schema Order = Schema.OfStruct("Order", new Field("id", Schema.Int64));
 
     private readonly List<int> _ids = [];
     private PartitionHistory _history = PartitionHistory.Unforked;
-    private long? _sought;
+    private long? _seekOffset;
 
     /// <summary>The number of records ever appended, including lost ones. Ids start at 0.</summary>
     public int Written { get; private set; }
@@ -53,22 +53,22 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
         var config = connector.Config.Parse(
             settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value));
         await using var task = connector.CreateTask();
-        _sought = null;
+        _seekOffset = null;
         await task.StartAsync(this, config, default);
         await task.OpenAsync([new SinkPartition("orders", 0)], default);
-        for (var offset = (int)(_sought ?? committed); offset < _ids.Count; offset++)
+        for (var offset = (int)(_seekOffset ?? committed); offset < _ids.Count; offset++)
         {
             var origin = new RecordOrigin("orders", 0, _history.ToSinkOffset(offset));
             var value = new Struct(Order) { ["id"] = (long)_ids[offset] };
             var record =
-                new SinkRecord(origin, Schema.String, $"{_ids[offset] % Keys}", Order, value, DateTimeOffset.UnixEpoch);
+                new SinkRecord(origin, Schema.String, $"{_ids[offset] % KeyCount}", Order, value, DateTimeOffset.UnixEpoch);
             await task.PutAsync([record with { History = _history }], default);
         }
 
         await task.FlushAsync(default);
     }
 
-    public void Seek(SinkPartition partition, long offset) => _sought = _history.ToLogOffset(offset);
+    public void Seek(SinkPartition partition, long offset) => _seekOffset = _history.ToLogOffset(offset);
 
     public void Tell(string subject, string? sentence)
     {

@@ -9,7 +9,7 @@ public sealed class PartitionHistoryTests
     /// the range of offsets, and a later fork may start before an earlier one.
     /// </summary>
     [Fact]
-    public void A_sink_offset_leads_to_the_first_record_that_is_not_before_it()
+    public void ToLogOffset_returns_the_first_record_at_or_after_a_sink_offset()
     {
         var random = new Random(1);
         for (var round = 0; round < 200; round++)

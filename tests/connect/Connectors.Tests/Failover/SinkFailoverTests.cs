@@ -56,7 +56,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
 
     [SkippableTheory]
     [MemberData(nameof(Cases))]
-    public async Task No_record_is_skipped_replaced_or_doubled(string sink, int seed)
+    public async Task No_record_is_skipped_overwritten_or_duplicated_across_failovers(string sink, int seed)
     {
         var random = new Random(seed);
         var target = await Targets[sink](this);
@@ -90,7 +90,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
 
         var all = Enumerable.Range(0, log.Written);
         var found = (await target.ReadIdsAsync()).Order();
-        var expected = target.Promise == Promise.NewestOfEachKey ? all.TakeLast(ForkedLog.Keys) : all;
+        var expected = target.Promise == Promise.NewestOfEachKey ? all.TakeLast(ForkedLog.KeyCount) : all;
         var actual = target.Promise == Promise.AtLeastOnce ? found.Distinct() : found;
         Assert.Equal(expected, actual);
     }
@@ -102,12 +102,12 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
         var target = await CreateSearchTargetAsync(hasKeys: true);
         var log = new ForkedLog(target.Connector, target.Settings);
         log.Fork(0);
-        log.Append(ForkedLog.Keys);
+        log.Append(ForkedLog.KeyCount);
         await log.RunTaskAsync(committed: 0);
         log.ForgetForks();
         log.Append(1);
 
-        var error = await Assert.ThrowsAsync<ConnectException>(() => log.RunTaskAsync(committed: ForkedLog.Keys));
+        var error = await Assert.ThrowsAsync<ConnectException>(() => log.RunTaskAsync(committed: ForkedLog.KeyCount));
 
         Assert.Contains("has the version 180000000000000000", error.Message, StringComparison.Ordinal);
     }

@@ -28,11 +28,11 @@ public class AmbiguousFileTests
     [InlineData("Artikel,n\nTee,\"1,799\"\n", null, "Artikel=Tee n=1799", "as thousands: csv.decimal.char")]
     [InlineData("id;n\n1;1,250\n2;0,500\n", "FLOAT64", "n=1.25|n=0.5", "")]
     [InlineData("id;n\n1.5;1,250\n2.5;2,5\n", Decimal, "n=1.250|n=2.500", "")]
-    public Task The_decimal_sign_comes_from_the_whole_file(string text, string? type, string records, string notice) =>
+    public Task The_decimal_separator_is_inferred_from_the_whole_file(string text, string? type, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(type is null ? [] : [SchemaOf(("n", type))]), text, records, notice);
 
     [Fact]
-    public Task A_bad_cell_does_not_hide_how_its_column_is_spelled() => CheckAsync(
+    public Task An_invalid_cell_does_not_prevent_detecting_its_columns_format() => CheckAsync(
         FolderSource.OfCsv(SchemaOf(("n", "FLOAT64"), ("day", Date)), ("errors.tolerance", "all")),
         "n\tday\n1,250\t03/04/2025\n-\t?\n2,5\t13/04/2025\n",
         "n=1.25 day=2025-04-03|n=2.5 day=2025-04-13",
@@ -65,7 +65,7 @@ public class AmbiguousFileTests
     [InlineData("Anna,Oslo,\nBen,Rome,5\n", "Anna=Ben Oslo=Rome column03=5", "csv.first.row.as.header")]
     [InlineData("1,Oslo\n2,Lima\n", "column01=1 column02=Oslo|column01=2 column02=Lima", "")]
     [InlineData("Exported,2025-12-01\nid,a,b\n1,2,3\n", "id=1 a=2 b=3", "'Exported,2025-12-01'*csv.skip.lines=1")]
-    public Task The_header_is_found_by_all_of_its_cells(string text, string records, string notice) =>
+    public Task Header_detection_considers_all_cells_of_the_row(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
     [Theory]
@@ -74,7 +74,7 @@ public class AmbiguousFileTests
     [InlineData("id,Preis\n1,2.5\n", "id=1", "No column is named 'unit_price'*'Preis' is not read*value.schema")]
     [InlineData("Nr,Preis\n1,2.5\n", "id=1 unit_price=2.5", "'Nr', 'Preis' are taken in the order")]
     [InlineData("id\n1\n", "id=1", "")]
-    public Task Fields_of_a_schema_find_their_columns(string text, string records, string notice) =>
+    public Task Schema_fields_are_matched_to_columns_by_name_or_position(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(SchemaOf(("id", "INT64"), ("unit_price", "FLOAT64"))), text, records, notice);
 
     [Theory]
@@ -89,16 +89,16 @@ public class AmbiguousFileTests
     [InlineData("id;n\n1;5-\n", "id=1 n=-5", "'5-' in line 2*negative")]
     [InlineData("id,zip\n1,80331\n2,01234\n", "id=1 zip=80331|id=2 zip=01234", "")]
     [InlineData("id,day\n1,25/03/14\n", "id=1 day=2014-03-25", "'25/03/14' in line 2*parser.timestamp.date.formats")]
-    public Task A_cell_that_does_not_fit_its_column_is_named(string text, string records, string notice) =>
+    public Task A_cell_that_does_not_match_its_column_type_is_reported(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
     [Fact]
-    public async Task Unclear_dates_are_refused_with_the_setting_that_decides()
+    public async Task Ambiguous_dates_are_rejected_with_a_hint_about_the_format_setting()
     {
         const string Notice = "03/04/2025*day and month are unclear. parser.timestamp.date.formats";
         await CheckAsync(FolderSource.OfCsv(SchemaOf(("day", Date))), "day\n03/04/2025\n", "", Notice);
         await CheckAsync(FolderSource.OfCsv(("timestamp.field", "day")), "id,day\n1,03/04/2025\n", "", Notice);
-        await CheckAsync(OfJson(SchemaOf(("day", Date))), """{"day": "03/04/2025"}""", "", Notice);
+        await CheckAsync(CreateJsonSource(SchemaOf(("day", Date))), """{"day": "03/04/2025"}""", "", Notice);
     }
 
     [Theory]
@@ -106,15 +106,15 @@ public class AmbiguousFileTests
     [InlineData("[{\"id\":1} /* a */ ,\n{\"id\":2} // b\n]", 1)]
     [InlineData("{\"id\":1}\n{\"id\":2}\n// end", 3)]
     [InlineData("{\"id\":1}\n{\n\"id\": /* a */ 2}", 3)]
-    public Task Comments_may_stand_anywhere_in_json(string text, int line) =>
-        CheckAsync(OfJson(), text, "id=1|id=2", $"Comments*line {line}.");
+    public Task Comments_are_allowed_anywhere_in_json(string text, int line) =>
+        CheckAsync(CreateJsonSource(), text, "id=1|id=2", $"Comments*line {line}.");
 
     [Theory]
     [InlineData(
         """{"id": 1, "note": "", "Unit Price": 2.5}""", "id=1", "No object has 'unit_price'*'Unit Price' is not read")]
     [InlineData("""{"id": 1, "note": ""} {"unit_price": 2.5}""", "id=1|unit_price=2.5", "")]
-    public Task A_field_that_no_json_object_has_is_named(string text, string records, string notice) =>
-        CheckAsync(OfJson(SchemaOf(("id", "INT64"), ("unit_price", "FLOAT64"))), text, records, notice);
+    public Task A_schema_field_missing_from_every_json_object_is_reported(string text, string records, string notice) =>
+        CheckAsync(CreateJsonSource(SchemaOf(("id", "INT64"), ("unit_price", "FLOAT64"))), text, records, notice);
 
     /// <remarks>An offset without a "rules" entry comes from an older version, whose parsing rules must still apply.</remarks>
     [Theory]
@@ -125,7 +125,7 @@ public class AmbiguousFileTests
         "column01=2 id=Cake item=4 price=20|column01=3 id=Pie item=5 price=10")]
     [InlineData("id;n\n1;1,00\n2;850,00-\n3;2,50\n", "id=2 n=850,00-|id=3 n=2,50")]
     [InlineData("n;p\n1;1,5\n974 760 673;2,5\n5;3,5\n", "n=974760673 p=2.5|n=5 p=3.5")]
-    public async Task A_file_that_was_begun_before_an_upgrade_keeps_its_reading(string text, string rest)
+    public async Task A_file_partly_read_before_an_upgrade_is_finished_with_the_old_parsing_rules(string text, string rest)
     {
         await using var source = FolderSource.OfCsv(("batch.size", "1"));
         var modified = new DateTimeOffset(File.GetLastWriteTimeUtc(source.Write("a.csv", text)))
@@ -149,14 +149,14 @@ public class AmbiguousFileTests
     }
 
     [Fact]
-    public Task A_column_of_texts_does_not_decide_the_decimal_sign_of_another() => CheckAsync(
+    public Task A_string_column_does_not_influence_the_decimal_separator_of_another_column() => CheckAsync(
         FolderSource.OfCsv(SchemaOf(("floors", "STRING"), ("weight", "FLOAT64"))),
         "floors,weight\n\"1,2\",1.250\nall,2.500\n",
         "floors=1,2 weight=1.25|floors=all weight=2.5",
         "as decimals: csv.decimal.char");
 
     [Fact]
-    public Task Usual_names_that_their_columns_repeat_are_not_surely_a_header() => CheckAsync(
+    public Task A_first_row_of_typical_column_names_is_data_if_they_recur_in_their_columns() => CheckAsync(
         FolderSource.OfCsv(),
         "customer,name,Anna\ncustomer,city,Oslo\nproduct,name,Tea\n",
         "column01=customer column02=name column03=Anna|column01=customer column02=city column03=Oslo|column01=product column02=name column03=Tea",
@@ -166,25 +166,25 @@ public class AmbiguousFileTests
     [InlineData(
         "Main Street,12a\nHigh Street,14\nPark Lane,7\n", "a=Main Street b=12a|a=High Street b=14|a=Park Lane b=7")]
     [InlineData("Anna,Oslo,\nBen,Rome,tbd\nCy,Lima,5\n", "a=Anna b=Oslo c=|a=Ben b=Rome c=tbd|a=Cy b=Lima c=5")]
-    public Task A_first_row_that_fits_the_schema_and_has_none_of_its_names_is_data(string text, string records) =>
+    public Task A_first_row_that_matches_the_schema_types_but_no_field_name_is_data(string text, string records) =>
         CheckAsync(FolderSource.OfCsv(SchemaOf(("a", "STRING"), ("b", "STRING"), ("c", "STRING"))), text, records, "*");
 
     [Fact]
-    public Task A_header_with_an_unnamed_column_is_no_title() => CheckAsync(
+    public Task A_header_with_an_unnamed_column_is_not_mistaken_for_a_title() => CheckAsync(
         FolderSource.OfCsv(("csv.first.row.as.header", "true")),
         "Kunde,Betrag,\nAnna,offen,mahnen\nBen,5,\nCy,7,\n",
         "Kunde=Anna Betrag=offen column03=mahnen|Kunde=Ben Betrag=5 column03=|Kunde=Cy Betrag=7 column03=",
         "'Betrag'*'offen' in line 2");
 
     [Fact]
-    public Task A_title_with_a_comma_is_no_header() => CheckAsync(
+    public Task A_title_with_a_comma_is_not_mistaken_for_a_header() => CheckAsync(
         FolderSource.OfCsv(),
         "Population, by region\nRegion,2000,2010,2020\nNorth,5,6,9\nSouth,7,1,9\n",
         "Region=North 2000=5 2010=6 2020=9|Region=South 2000=7 2010=1 2020=9",
         "'Population, by region'*csv.skip.lines");
 
     [Fact]
-    public Task Hours_above_words_of_the_same_length_are_names() => CheckAsync(
+    public Task A_row_of_times_above_words_of_the_same_length_is_a_header() => CheckAsync(
         FolderSource.OfCsv(),
         "Navn,08:00,09:00\nAnna,Kasse,Lager\nBen,Lager,Kasse\n",
         "Navn=Anna 08:00=Kasse 09:00=Lager|Navn=Ben 08:00=Lager 09:00=Kasse",
@@ -204,14 +204,14 @@ public class AmbiguousFileTests
         "Kunde=Anna Ort=Oslo column03=tbd|Kunde=Ben Ort=Rom column03=5",
         "'tbd' in line 2")]
     [InlineData("name,city\nname,Oslo\n", "name=name city=Oslo", "taken for the names")]
-    public Task One_odd_cell_does_not_cost_a_row_silently(string text, string records, string notice) =>
+    public Task An_ambiguous_first_row_is_never_consumed_without_a_notice(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
     [Theory]
     [InlineData("\n")]
     [InlineData("\r\n")]
     [InlineData("\r")]
-    public async Task The_notice_about_titles_names_the_setting_that_reads_the_same(string lineEnd)
+    public async Task The_notice_about_skipped_title_lines_suggests_an_equivalent_setting(string lineEnd)
     {
         var text = "Konto:;DE02\n\nVon:;März\n\nTag;Text;Ort;Betrag\n1;Brot;Ulm;4\n2;Tee;Hof;5\n".ReplaceLineEndings(lineEnd);
         const string Records = "Tag=1 Text=Brot Ort=Ulm Betrag=4|Tag=2 Text=Tee Ort=Hof Betrag=5";
@@ -224,7 +224,7 @@ public class AmbiguousFileTests
     [InlineData("id,a,n\n1,x,2\nRows:\n1\n", "id=1 a=x n=2", "'Rows:' in line 3")]
     [InlineData("who,a,n\nAl,x,2\nBo\n", "who=Al a=x n=2", "'Bo' in line 3*end it with a separator")]
     [InlineData("who,a,n\nAl,x,2\nBo,\n", "who=Al a=x n=2|who=Bo a=", "")]
-    public Task A_short_last_row_that_fits_its_column_is_a_record(string text, string records, string notice) =>
+    public Task A_short_last_row_is_a_record_only_if_it_looks_like_data(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
     [Theory]
@@ -237,7 +237,7 @@ public class AmbiguousFileTests
         "id=1 n=4,00638E+12|id=2 n=4006381333931",
         "'n' stays*'4,00638E+12' in line 2*rounded")]
     [InlineData("id,n\n1,5\n2,1.5E+12\n", "id=1 n=5|id=2 n=1500000000000", "")]
-    public Task A_rounded_code_does_not_make_floating_point_numbers_of_the_others(
+    public Task One_code_in_scientific_notation_does_not_turn_its_column_into_floats(
         string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
@@ -248,7 +248,7 @@ public class AmbiguousFileTests
         "in line 3*not doubled")]
     [InlineData("id,a\n1,\"say \"hi\" now\"\n", "id=1 a=say \"hi\" now", "in line 2*not doubled")]
     [InlineData("id,a\n1,\"Big\" Joe\n2,\"\"\"a\"\"\"\"\"\n", "id=1 a=\"Big\" Joe|id=2 a=\"a\"\"", "")]
-    public Task A_quote_that_is_not_doubled_stays_in_its_place(string text, string records, string notice) =>
+    public Task An_unescaped_quote_is_preserved(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
     [Theory]
@@ -261,10 +261,10 @@ public class AmbiguousFileTests
     [InlineData(
         "\uFEFFid,who,n\n1,a,5\n\uFEFFid,who,n\n2,b,6\n", "id=1 who=a n=5|id=2 who=b n=6", "repeat the header*line 3")]
     [InlineData("id,who\n-,-\n1,a\n---,---\n", "id=- who=-|id=1 who=a|id=--- who=---", "'-' in line 2")]
-    public Task Rules_and_repeated_headers_are_no_records(string text, string records, string notice) =>
+    public Task Divider_lines_and_repeated_headers_are_skipped(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
-    private static FolderSource OfJson(params (string, string)[] settings) =>
+    private static FolderSource CreateJsonSource(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 
     private static (string, string) SchemaOf(params (string Name, string Type)[] fields)

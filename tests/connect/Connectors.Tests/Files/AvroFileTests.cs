@@ -15,7 +15,7 @@ public class AvroFileTests
     [Theory]
     [InlineData(Codec.Type.Null)]
     [InlineData(Codec.Type.Deflate)]
-    public async Task Each_value_is_a_record_and_comes_once_over_a_restart(Codec.Type codec)
+    public async Task Each_value_is_read_exactly_once_across_a_restart(Codec.Type codec)
     {
         await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>(("batch.size", "3")).StartAsync();
         source.Write("a.avro", CreateAvroFile(codec));
@@ -49,7 +49,7 @@ public class AvroFileTests
     [Theory]
     [InlineData("none")]
     [InlineData("all")]
-    public async Task Nothing_is_sent_of_a_file_that_is_cut_off(string tolerance)
+    public async Task A_truncated_file_produces_no_records(string tolerance)
     {
         await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>(
             ("errors.tolerance", tolerance), ("batch.size", "1"))
@@ -63,7 +63,7 @@ public class AvroFileTests
     }
 
     [Fact]
-    public async Task A_damaged_value_takes_the_rest_of_its_block_where_that_is_tolerated()
+    public async Task With_error_tolerance_a_corrupt_value_drops_only_the_rest_of_its_block()
     {
         await using var source =
             await FolderSource.Of<SpoolDirAvroSourceConnector>(("errors.tolerance", "all")).StartAsync();
@@ -79,7 +79,7 @@ public class AvroFileTests
     }
 
     [Fact]
-    public async Task A_block_whose_count_is_damaged_to_zero_does_not_vanish()
+    public async Task A_file_whose_block_count_is_corrupted_to_zero_is_rejected()
     {
         await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>().StartAsync();
         var file = CreateAvroFile(Codec.Type.Null);

@@ -8,7 +8,7 @@ public class BadFileTests
     private const string BadRow = "id,name\n1,a\n2,b,c\n3,d\n";
 
     [Fact]
-    public async Task Nothing_is_sent_of_a_file_with_a_bad_row_and_the_next_file_is_read()
+    public async Task A_file_with_a_bad_row_produces_no_records_and_the_next_file_is_read()
     {
         await using var source = await FolderSource.OfCsv().StartAsync();
         source.Write("bad.csv", BadRow);
@@ -26,7 +26,7 @@ public class BadFileTests
     }
 
     [Fact]
-    public async Task Bad_rows_are_left_out_and_notified_where_the_user_tolerates_them()
+    public async Task With_error_tolerance_bad_rows_are_skipped_and_reported()
     {
         await using var source = await FolderSource.OfCsv(("errors.tolerance", "all")).StartAsync();
         source.Write("bad.csv", BadRow);
@@ -41,7 +41,7 @@ public class BadFileTests
     }
 
     [Fact]
-    public async Task A_quote_that_is_never_closed_takes_one_row_and_not_the_rest_of_the_file()
+    public async Task An_unclosed_quote_drops_only_its_own_row()
     {
         await using var source = await FolderSource.OfCsv(("errors.tolerance", "all")).StartAsync();
         source.Write("quote.csv", "id,name\n1,\"a\n2,b\n3,\"c\"\n");
@@ -52,7 +52,7 @@ public class BadFileTests
     }
 
     [Fact]
-    public async Task The_task_fails_where_the_user_wants_it()
+    public async Task With_halt_on_error_a_bad_file_fails_the_task()
     {
         await using var source = await FolderSource.OfCsv(("halt.on.error", "true")).StartAsync();
         source.Write("bad.csv", BadRow);
@@ -64,7 +64,7 @@ public class BadFileTests
     }
 
     [Fact]
-    public async Task A_new_file_that_seems_bad_is_looked_at_again()
+    public async Task A_recently_modified_invalid_file_is_retried_instead_of_rejected()
     {
         await using var source = FolderSource.OfCsv(("file.minimum.age.ms", "1"));
         source.Time = new FakeTimeProvider();
@@ -81,7 +81,7 @@ public class BadFileTests
     [Theory]
     [InlineData("PK\u0003\u0004rest", "workbook")]
     [InlineData("%PDF-1.7", "PDF")]
-    public async Task Files_that_are_no_text_are_named(string text, string word)
+    public async Task A_binary_file_is_rejected_and_its_format_is_reported(string text, string word)
     {
         await using var source = await FolderSource.OfCsv().StartAsync();
         source.Write("table.csv", text);

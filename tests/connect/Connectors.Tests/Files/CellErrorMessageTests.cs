@@ -17,7 +17,7 @@ public sealed class CellErrorMessageTests
         "id;n\n1;2025-01-31\n2;28.02.2025\n", "'28.02.2025' in line 3 is spelled differently from the dates above it.")]
     [InlineData("id,n\n1,5\n2,6\n3,'01234\n", "\"'01234\" in line 4 is no plain number.")]
     [InlineData("id,name,city\n1,'Smith, John','Paris'\n", "single quotes: set csv.quote.char to 39.")]
-    public Task A_doubtful_cell_is_explained(string text, string notice) =>
+    public Task An_ambiguous_cell_is_explained_in_the_notice(string text, string notice) =>
         AssertReportedAsync(FolderSource.OfCsv(), "a.csv", text, notice);
 
     [Theory]
@@ -37,7 +37,7 @@ public sealed class CellErrorMessageTests
     [Theory]
     [InlineData(Float32, "1e300", "is 1e300, which is no float32")]
     [InlineData("""{"type": "FLOAT64"}""", "-1e999", "is -1e999, which is no float64")]
-    public Task A_number_of_JSON_does_not_become_infinite(string type, string number, string notice) =>
+    public Task An_out_of_range_JSON_number_is_rejected_instead_of_becoming_infinity(string type, string number, string notice) =>
         AssertReportedAsync(
             FolderSource.Of<SpoolDirJsonSourceConnector>(SchemaOf(type)), "a.json", $$"""{"n": {{number}}}""", notice);
 
@@ -61,7 +61,7 @@ public sealed class CellErrorMessageTests
     [Theory]
     [InlineData("254")]
     [InlineData("þ")]
-    public async Task A_separator_beyond_ASCII_is_refused_with_the_settings(string separator)
+    public async Task A_non_ASCII_separator_is_rejected_at_startup(string separator)
     {
         await using var source = FolderSource.OfCsv(("csv.separator.char", separator));
 

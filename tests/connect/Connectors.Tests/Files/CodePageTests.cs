@@ -10,23 +10,23 @@ public sealed class CodePageTests
     private static readonly byte[] Mixed = [.. "id,name\n1,Müller\n2,Köln\n3,B"u8, 0xE4, .. "r\n"u8];
 
     [Fact]
-    public Task CSV_is_read_and_the_guess_is_reported() =>
+    public Task Latin_1_CSV_is_read_and_the_detected_encoding_is_reported() =>
         AssertReadAsync<SpoolDirCsvSourceConnector>("a.csv", "id,name\r\n1,Smith\r\n2,Zoë\r\n", 2, "csv.file.charset");
 
     [Fact]
-    public Task JSON_is_read_and_the_guess_is_reported() =>
+    public Task Latin_1_JSON_is_read_and_the_detected_encoding_is_reported() =>
         AssertReadAsync<SpoolDirJsonSourceConnector>("a.json", """{"name":"Zoë"}""", 1);
 
     [Fact]
-    public Task JSON_without_a_schema_is_read_and_the_guess_is_reported() =>
+    public Task Latin_1_schemaless_JSON_is_read_and_the_detected_encoding_is_reported() =>
         AssertReadAsync<SpoolDirSchemaLessJsonSourceConnector>("a.json", """{"name":"Zoë"}""", 1);
 
     [Fact]
-    public Task Lines_are_read_and_the_guess_is_reported() =>
+    public Task Latin_1_lines_are_read_and_the_detected_encoding_is_reported() =>
         AssertReadAsync<SpoolDirLineDelimitedSourceConnector>("a.txt", "Zoë\n", 1);
 
     [Fact]
-    public async Task A_byte_order_mark_is_no_part_of_a_name_when_rows_in_a_code_page_follow()
+    public async Task A_UTF_8_byte_order_mark_is_stripped_even_if_the_content_is_Latin_1()
     {
         await using var source = await FolderSource.OfCsv().StartAsync();
         source.Write("a.csv", [.. Encoding.UTF8.Preamble, .. Encoding.Latin1.GetBytes("id,name\n1,Jürgen\n2,Köln\n")]);
@@ -35,7 +35,7 @@ public sealed class CodePageTests
     }
 
     [Fact]
-    public async Task One_invalid_byte_does_not_cost_a_file_in_UTF8_whose_bad_records_are_tolerated()
+    public async Task With_error_tolerance_one_invalid_byte_does_not_reject_a_UTF_8_file()
     {
         await using var source = await FolderSource.OfCsv(("errors.tolerance", "all")).StartAsync();
         source.Write("a.csv", [.. "id,name\n1,Jürgen\n2,Köln\n3,M"u8, 0xC3, .. "\n4,Zoë\n"u8]);
@@ -49,7 +49,7 @@ public sealed class CodePageTests
     }
 
     [Fact]
-    public async Task A_file_of_mixed_encodings_is_refused_and_no_setting_is_offered()
+    public async Task A_file_with_mixed_encodings_is_rejected_without_suggesting_a_setting()
     {
         await using var source = await FolderSource.OfCsv().StartAsync();
         source.Write("a.csv", Mixed);
@@ -63,7 +63,7 @@ public sealed class CodePageTests
     [Theory]
     [InlineData("UTF-8", "id=3 name=B\uFFFDr", "not UTF-8, first in line 4")]
     [InlineData("windows-1252", "id=1 name=MÃ¼ller", "reads as 'MÃ¼ller': csv.file.charset decides")]
-    public async Task Letters_that_the_given_character_set_spoils_are_reported(
+    public async Task Characters_garbled_by_the_configured_charset_are_reported(
         string charset, string row, string notice)
     {
         await using var source = await FolderSource.OfCsv(("csv.file.charset", charset)).StartAsync();
@@ -74,7 +74,7 @@ public sealed class CodePageTests
     }
 
     [Fact]
-    public async Task A_file_that_has_been_begun_is_read_on_behind_an_invalid_byte()
+    public async Task A_partly_read_file_is_continued_past_an_invalid_byte()
     {
         await using var source =
             await FolderSource.Of<SpoolDirJsonSourceConnector>(("cleanup.policy", "NONE")).StartAsync();
@@ -96,7 +96,7 @@ public sealed class CodePageTests
     [InlineData(
         "windows-1252", "Name;Ort\rMüller;Köln\rBär;Zürich\r", "Name=Bär Ort=Zürich", "is read as windows-1252")]
     [InlineData("windows-1252", "id;name\n1;Anna\n2;Zoë", "id=2 name=Zoë", "is read as windows-1252")]
-    public async Task The_ends_of_lines_do_not_mislead_the_guess(string page, string text, string last, string notice)
+    public async Task Line_endings_do_not_mislead_encoding_detection(string page, string text, string last, string notice)
     {
         await using var source = await FolderSource.OfCsv().StartAsync();
         source.Write("a.csv", text, CodePagesEncodingProvider.Instance.GetEncoding(page));
@@ -106,7 +106,7 @@ public sealed class CodePageTests
     }
 
     [Fact]
-    public async Task A_character_set_may_have_its_name_in_Java_and_a_right_one_gets_no_notice()
+    public async Task A_Java_charset_name_is_accepted_and_a_correct_charset_causes_no_notice()
     {
         await using var source = await FolderSource.OfCsv(("csv.file.charset", "MacRoman")).StartAsync();
         source.Write("a.csv", "id,name\n1,Köln\n", CodePagesEncodingProvider.Instance.GetEncoding("macintosh"));
@@ -116,7 +116,7 @@ public sealed class CodePageTests
     }
 
     [Fact]
-    public async Task The_end_mark_of_DOS_is_no_record()
+    public async Task The_DOS_end_of_file_character_is_ignored()
     {
         await using var source = await FolderSource.OfCsv().StartAsync();
         source.Write("a.csv", "id,name\r\n1,Anna\r\n2,Ben\r\n\u001A");

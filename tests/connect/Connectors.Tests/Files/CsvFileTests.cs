@@ -8,7 +8,7 @@ public class CsvFileTests
     static CsvFileTests() => Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
 
     [Fact]
-    public async Task A_plain_file_has_types_and_moves_to_the_finished_folder()
+    public async Task A_file_is_read_with_inferred_types_and_moved_to_the_finished_folder()
     {
         await using var source =
             await FolderSource.OfCsv(("value.converter", "io.confluent.connect.avro.AvroConverter")).StartAsync();
@@ -34,7 +34,7 @@ public class CsvFileTests
     }
 
     [Fact]
-    public async Task Dates_are_readable_texts_where_no_schema_tells_what_they_are()
+    public async Task Dates_are_ISO_strings_when_the_converter_has_no_schema()
     {
         await using var source = await FolderSource.OfCsv(("timestamp.field", "seen")).StartAsync();
         source.Write("a.csv", "id;day;seen\n1;31.12.2025;31.12.2025 14:05\n2;;1.1.2026 0:00\n");
@@ -55,7 +55,7 @@ public class CsvFileTests
     [InlineData("n;price\n974.760.673;12,50\n5;3,00\n", "n=974760673 price=12.5", "n:int64 price:float64")]
     [InlineData("n;price\n974.760.673;12.50\n5;3.00\n", "n=974760673 price=12.5", "n:int64 price:float64")]
     [InlineData("n,price\n\"1,234\",1e+3\n5,3.5\n", "n=1234 price=1000", "n:int64 price:float64")]
-    public async Task Groups_of_digits_without_decimals_are_no_floating_point_numbers(
+    public async Task Integers_with_digit_grouping_are_not_inferred_as_floats(
         string text, string firstRow, string types)
     {
         await using var source = await FolderSource.OfCsv().StartAsync();
@@ -70,7 +70,7 @@ public class CsvFileTests
     [Theory]
     [InlineData("INT64")]
     [InlineData("FLOAT64")]
-    public async Task A_schema_makes_numbers_of_groups_of_digits(string type)
+    public async Task A_numeric_schema_type_accepts_digit_grouping(string type)
     {
         var schema = $$"""{"name": "Row", "type": "STRUCT", "fieldSchemas": {"n": {"type": "{{type}}"}, "m": {"type": "{{type}}"} } }""";
         await using var source = await FolderSource.OfCsv(("value.schema", schema)).StartAsync();

@@ -33,7 +33,7 @@ public class ExtendedLogTests
     }
 
     [Fact]
-    public async Task Apostrophes_in_two_fields_do_not_make_one_value_of_them()
+    public async Task Apostrophes_in_two_fields_are_not_treated_as_quotes()
     {
         await using var source = await FolderSource.Of<SpoolDirElfSourceConnector>().StartAsync();
         source.Write("a.log", "#Fields: query user agent ip\n'tis ann dogs' 10.0.0.1\n'a b' ann curl 10.0.0.2\n");
@@ -44,7 +44,7 @@ public class ExtendedLogTests
     }
 
     [Fact]
-    public async Task A_later_directive_changes_the_fields_also_after_a_restart()
+    public async Task A_later_Fields_directive_still_applies_after_a_restart()
     {
         await using var source = await FolderSource.Of<SpoolDirElfSourceConnector>(("batch.size", "1")).StartAsync();
         source.Write("a.log", "#Fields: a b\r\n1 2\r\n#Fields: b a\r\n3 4\r\n5 6\r\n7 8\r\n");
@@ -64,7 +64,7 @@ public class ExtendedLogTests
     [InlineData("200 a b", "more values than the 2")]
     [InlineData("OK a", "the field 'sc-status' has 'OK'")]
     [InlineData("200 \"a", "a quote is opened")]
-    public async Task A_bad_entry_refuses_its_file_or_is_left_out_where_that_is_tolerated(string entry, string reason)
+    public async Task A_bad_entry_rejects_its_file_unless_errors_are_tolerated(string entry, string reason)
     {
         var text = $"#Fields: sc-status x\n1 a\n2 b\n{entry}\n3 c\n";
         await using var strict = await FolderSource.Of<SpoolDirElfSourceConnector>(("batch.size", "1")).StartAsync();

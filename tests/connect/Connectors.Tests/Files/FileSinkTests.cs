@@ -41,7 +41,7 @@ public sealed class FileSinkTests : IDisposable
     }
 
     [Fact]
-    public async Task What_another_program_has_added_stays()
+    public async Task Lines_appended_by_another_program_are_preserved()
     {
         await using var sink = await StartAsync();
         await sink.PutAsync(Records("ours"), default);
@@ -53,7 +53,7 @@ public sealed class FileSinkTests : IDisposable
     }
 
     [Fact]
-    public async Task A_line_that_was_cut_does_not_become_one_with_the_next()
+    public async Task An_unterminated_last_line_is_not_joined_with_the_next_record()
     {
         await File.WriteAllTextAsync(Path, "whole\nhal");
         await using var sink = await StartAsync();

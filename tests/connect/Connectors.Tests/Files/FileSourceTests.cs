@@ -11,7 +11,7 @@ public sealed class FileSourceTests : IDisposable
     private string File => Path.Combine(_folder, "lines");
 
     [Fact]
-    public async Task Tasks_that_write_to_the_same_file_spare_the_lines_of_each_other()
+    public async Task Tasks_that_write_to_the_same_file_do_not_corrupt_each_others_lines()
     {
         const int Batches = 20;
         const int Lines = 300;
@@ -38,7 +38,7 @@ public sealed class FileSourceTests : IDisposable
     }
 
     [Fact]
-    public async Task Half_a_line_at_the_end_of_a_file_stays_alone()
+    public async Task The_sink_starts_a_new_line_after_an_unterminated_last_line()
     {
         await System.IO.File.WriteAllTextAsync(File, "whole\nha");
         await using var task = await StartSinkAsync();
@@ -49,7 +49,7 @@ public sealed class FileSourceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_byte_order_mark_is_no_part_of_the_first_record()
+    public async Task A_byte_order_mark_is_stripped_from_the_first_record()
     {
         await System.IO.File.WriteAllTextAsync(
             File, "a\r\nb\r\n", new UTF8Encoding(encoderShouldEmitUTF8Identifier: true));
@@ -64,7 +64,7 @@ public sealed class FileSourceTests : IDisposable
     }
 
     [Fact]
-    public async Task UTF_16_is_refused_with_the_connector_that_reads_it()
+    public async Task UTF_16_is_rejected_with_a_hint_about_a_connector_that_supports_it()
     {
         await System.IO.File.WriteAllTextAsync(File, "a\r\nb\r\n", Encoding.Unicode);
         await using var source =
@@ -107,7 +107,7 @@ public sealed class FileSourceTests : IDisposable
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public async Task A_rotated_file_that_has_outgrown_the_position_is_not_read_from_its_middle(
+    public async Task A_rotated_file_is_detected_even_if_it_is_longer_than_the_stored_position(
         bool isRenamed, bool restarts)
     {
         await System.IO.File.WriteAllTextAsync(File, "a\nb\n");
@@ -135,7 +135,7 @@ public sealed class FileSourceTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(5000)]
-    public async Task A_file_that_is_saved_again_with_more_lines_is_read_on(int length)
+    public async Task Reading_continues_in_a_file_rewritten_with_the_same_content_and_more_lines(int length)
     {
         var first = new string('a', length);
         await System.IO.File.WriteAllTextAsync(File, $"{first}\n");

@@ -8,7 +8,7 @@ public class FolderChangeTests
     private const string FiveRows = "id\n1\n2\n3\n4\n5\n";
 
     [Fact]
-    public async Task A_task_that_restarts_goes_on_in_the_middle_of_a_file()
+    public async Task A_restarted_task_resumes_in_the_middle_of_a_file()
     {
         await using var source = await FolderSource.OfCsv(("batch.size", "2")).StartAsync();
         source.Write("a.csv", FiveRows);
@@ -22,7 +22,7 @@ public class FolderChangeTests
     }
 
     [Fact]
-    public async Task Files_that_stay_are_read_once_and_what_is_added_to_them_later()
+    public async Task Without_cleanup_a_file_is_read_once_and_later_changes_are_picked_up()
     {
         await using var source = await FolderSource.OfCsv(("cleanup.policy", "NONE")).StartAsync();
         var path = source.Write("a.csv", FiveRows);
@@ -55,7 +55,7 @@ public class FolderChangeTests
     }
 
     [Fact]
-    public async Task What_is_written_while_a_file_is_read_comes_once_also_behind_half_a_row()
+    public async Task Data_appended_during_a_read_completes_a_partial_row_and_is_read_once()
     {
         await using var source =
             await FolderSource.OfCsv(("batch.size", "1"), ("file.minimum.age.ms", "0")).StartAsync();
@@ -73,7 +73,7 @@ public class FolderChangeTests
     [InlineData("1\n2", "\n3\n", "1 2 3")]
     [InlineData("1\n2", "\r\n3\r\n", "1 2 3")]
     [InlineData("1\n2\n", "3\n", "1 2 3")]
-    public async Task A_line_that_was_read_half_comes_again_whole(string before, string after, string expected)
+    public async Task A_partially_read_line_is_emitted_again_once_complete(string before, string after, string expected)
     {
         await using var source =
             await FolderSource.Of<SpoolDirLineDelimitedSourceConnector>(("cleanup.policy", "NONE")).StartAsync();
@@ -89,7 +89,7 @@ public class FolderChangeTests
     [Theory]
     [InlineData("Hat,36,38,40\nCap,1,2,3\n", "Tie,5,0,7\nBag,1,1,9\nPin,4,0,3\n", "Tie Bag Pin")]
     [InlineData("Anna,Oslo\nBen,Rome\n", "Cy,Oslo\n", "Cy")]
-    public async Task Rows_that_are_added_come_once_even_if_they_change_the_guess_of_the_header(
+    public async Task Appended_rows_are_read_once_even_if_they_would_change_header_detection(
         string before, string after, string expected)
     {
         await using var source = await FolderSource.OfCsv(("cleanup.policy", "NONE")).StartAsync();
@@ -102,7 +102,7 @@ public class FolderChangeTests
     }
 
     [Fact]
-    public async Task A_file_that_ends_within_a_character_is_read_on()
+    public async Task A_file_that_ends_in_a_partial_UTF_8_character_is_continued_later()
     {
         await using var source =
             await FolderSource.Of<SpoolDirLineDelimitedSourceConnector>(("cleanup.policy", "NONE")).StartAsync();
@@ -135,7 +135,7 @@ public class FolderChangeTests
     [InlineData("Anna,Oslo\nBen,Rome\n", "csv.first.row.as.header", "false", "column01=Cy column02=Oslo")]
     [InlineData("7,town\n8,Rome\n", "csv.first.row.as.header", "true", "7=Cy town=Oslo")]
     [InlineData("Staff\n\nname,city\nBen,Rome\n", "csv.skip.lines", "2", "name=Cy city=Oslo")]
-    public async Task Rows_that_are_added_come_once_after_a_restart_with_other_settings(
+    public async Task Appended_rows_are_read_once_after_a_restart_with_different_settings(
         string before, string name, string value, string expected)
     {
         await using var source = await FolderSource.OfCsv(("cleanup.policy", "NONE")).StartAsync();
@@ -149,7 +149,7 @@ public class FolderChangeTests
     }
 
     [Fact]
-    public async Task A_file_waits_until_it_is_old_enough()
+    public async Task A_file_is_not_read_until_it_reaches_the_minimum_age()
     {
         await using var source = await FolderSource.OfCsv(("file.minimum.age.ms", "3600000")).StartAsync();
         var path = source.Write("a.csv", FiveRows);
@@ -161,7 +161,7 @@ public class FolderChangeTests
     }
 
     [Fact]
-    public async Task Only_the_files_that_are_meant_are_read()
+    public async Task Hidden_and_temporary_files_and_broken_links_are_skipped()
     {
         await using var source = await FolderSource.OfCsv(
             ("input.path.walk.recursively", "true"), ("cleanup.policy", "MOVEBYDATE")).StartAsync();

@@ -7,7 +7,7 @@ public class FolderSettingsTests
 {
     /// <remarks>The schemas use the format documented for the Java SpoolDir connector.</remarks>
     [Fact]
-    public async Task Schemas_of_existing_configurations_are_understood()
+    public async Task Schemas_in_the_Java_connectors_format_are_supported()
     {
         await using var source = await FolderSource.OfCsv(
             ("csv.first.row.as.header", "true"),
@@ -30,7 +30,7 @@ public class FolderSettingsTests
     }
 
     [Fact]
-    public async Task A_value_that_does_not_fit_the_schema_is_named_with_its_place()
+    public async Task A_value_that_violates_the_schema_is_reported_with_its_line_and_column()
     {
         await using var source = await FolderSource.OfCsv(
             ("value.schema", """{"type": "STRUCT", "fieldSchemas": {"id": {"type": "INT32"}}}"""))
@@ -45,7 +45,7 @@ public class FolderSettingsTests
     }
 
     [Fact]
-    public async Task Generated_schemas_of_existing_configurations_stay_texts()
+    public async Task With_schema_generation_enabled_all_fields_are_strings_for_compatibility()
     {
         await using var source = await FolderSource.OfCsv(
             ("schema.generation.enabled", "true"), ("csv.first.row.as.header", "true")).StartAsync();
@@ -69,7 +69,7 @@ public class FolderSettingsTests
         "",
         "",
         "")]
-    public async Task What_may_mean_two_things_stays_a_text_and_the_status_names_the_setting(
+    public async Task An_ambiguous_value_stays_a_string_and_the_status_suggests_a_setting(
         string text, string expected, string format, string point, string settings)
     {
         (string, string)[] dateSetting = format.Length > 0 ? [("parser.timestamp.date.formats", format)] : [];
@@ -85,7 +85,7 @@ public class FolderSettingsTests
     }
 
     [Fact]
-    public void Wrong_settings_are_refused_with_their_names()
+    public void Validation_reports_each_invalid_setting()
     {
         var results = new SpoolDirCsvSourceConnector().Config.Validate(new Dictionary<string, string?>
         {
@@ -109,7 +109,7 @@ public class FolderSettingsTests
     }
 
     [Fact]
-    public async Task A_time_from_a_field_needs_the_name_of_the_field()
+    public async Task Timestamp_mode_FIELD_requires_a_timestamp_field()
     {
         var connector = new SpoolDirCsvSourceConnector();
 
@@ -122,7 +122,7 @@ public class FolderSettingsTests
     }
 
     [Fact]
-    public async Task A_user_can_set_where_to_go_on()
+    public async Task Reading_resumes_from_an_offset_set_by_the_user()
     {
         await using var source = FolderSource.OfCsv();
         source.Write("a.csv", "id\n1\n2\n3\n");

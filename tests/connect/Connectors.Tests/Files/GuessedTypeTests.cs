@@ -15,7 +15,7 @@ public class GuessedTypeTests
 {
     private const int Columns = 8;
 
-    private static readonly CultureInfo Plain = CultureInfo.InvariantCulture;
+    private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
     private static readonly string[] NumberFormats =
     [
@@ -39,7 +39,7 @@ public class GuessedTypeTests
     ];
 
     [Fact]
-    public async Task No_text_is_lost_without_a_notice()
+    public async Task Type_inference_loses_no_information_without_a_notice()
     {
         var typed = 0;
         var reported = 0;
@@ -82,7 +82,7 @@ public class GuessedTypeTests
     [InlineData("3 4.25 1.5E-07 NULL NULL", "float64", "")]
     [InlineData("0.000000e+00 1.500000e+02 -2.000000e-03", "float64", "")]
     [InlineData("2025-01-31T10:00:00.120000+01:00 2025-01-31T10:00:01+01:00", "timestamp", "")]
-    public async Task Only_what_no_program_writes_gets_a_notice(string cells, string type, string expected)
+    public async Task Only_inconsistent_or_lossy_formats_cause_a_notice(string cells, string type, string expected)
     {
         var (rows, notice) = await ReadAsync([cells.Split(' ')]);
 
@@ -93,7 +93,7 @@ public class GuessedTypeTests
     }
 
     [Fact]
-    public async Task A_file_that_was_begun_with_codes_as_numbers_keeps_that_type_and_gets_a_notice()
+    public async Task A_file_partly_read_with_older_rules_keeps_its_numeric_type_and_causes_a_notice()
     {
         await using var source = await FolderSource.OfCsv(("batch.size", "1")).StartAsync();
         source.Write("a.csv", "id,clone\n1,2310009E13\n2,2610028E06\n");
@@ -114,7 +114,7 @@ public class GuessedTypeTests
     [InlineData(false, "0.0", false)]
     [InlineData(true, "1e-400", true)]
     [InlineData(true, "1.5e-7", false)]
-    public async Task A_number_of_json_that_is_rounded_gets_a_notice(bool hasSchema, string number, bool isRounded)
+    public async Task A_rounded_JSON_number_causes_a_notice(bool hasSchema, string number, bool isRounded)
     {
         await using var source = hasSchema
             ? FolderSource.Of<SpoolDirJsonSourceConnector>()
@@ -167,7 +167,7 @@ public class GuessedTypeTests
             <= 3 => GenerateNumber,
             4 => () => new DateTimeOffset(2025, Pick(random, 1, 11), Pick(random, 2, 20), 9, 0, 0, zone)
                 .AddTicks(Pick(random, 0, 10_000, 10_010))
-                .ToString(format, Plain),
+                .ToString(format, Invariant),
             5 => () => Pick(random, "true", "false", Pick(random, "true", "TRUE", "False")),
             _ => () => Pick(
                 random, "7", "7", "12", "007", "+7", "-0", "0", "2E10", "2310009E13", "0E12", "1e-400",
@@ -178,7 +178,7 @@ public class GuessedTypeTests
         string GenerateNumber()
         {
             var fraction = kind == 3 ? 0.0015 : 0.5;
-            var text = Pick(random, 1, 3.1, 3.9, 31, 1500, 1500.25, -2.5, 1234567, fraction).ToString(format, Plain);
+            var text = Pick(random, 1, 3.1, 3.9, 31, 1500, 1500.25, -2.5, 1234567, fraction).ToString(format, Invariant);
             return text.Length > 0 ? text : "0";
         }
     }
@@ -190,12 +190,12 @@ public class GuessedTypeTests
             string => cells.SequenceEqual(values),
             bool => cells.Distinct().Count() == values.Distinct().Count(),
             DateOnly => DateFormats.Any(
-                format => MatchesCells(value => ((DateOnly)value).ToDateTime(default).ToString(format, Plain))),
+                format => MatchesCells(value => ((DateOnly)value).ToDateTime(default).ToString(format, Invariant))),
             // Timestamps in a topic have only millisecond precision.
             DateTime => DateFormats.Any(format => Enumerable.Range(0, 2).Any(hours => MatchesCells(value => DateTimeOffset
                 .FromUnixTimeMilliseconds(((WideTime)(DateTime)value).Milliseconds)
                 .ToOffset(TimeSpan.FromHours(hours))
-                .ToString(format, Plain)))),
+                .ToString(format, Invariant)))),
             _ => NumberFormats.Any(format => MatchesCells(value => FormatNumber(value, format))) || MatchesCellsWithExponents(),
         };
 
@@ -203,7 +203,7 @@ public class GuessedTypeTests
 
         // Use the same minus character as the column, and write "0" where the format would give an empty string.
         string FormatNumber(object value, string format) =>
-            Regex.Replace(((IFormattable)value).ToString(format, Plain), "^$", "0")
+            Regex.Replace(((IFormattable)value).ToString(format, Invariant), "^$", "0")
                 .Replace('-', string.Concat(cells).Contains('\u2212') ? '\u2212' : '-');
 
         // Also accept a plain format for numbers within some range, combined with an exponent format outside it.
@@ -211,7 +211,7 @@ public class GuessedTypeTests
         {
             var parts = cells.Zip(values)
                 .ToLookup(pair => pair.First.ContainsAny('e', 'E'), pair => (Cell: pair.First, Value: pair.Second!));
-            var plainMagnitudes = parts[false].Select(pair => Math.Abs(Convert.ToDouble(pair.Value, Plain)))
+            var plainMagnitudes = parts[false].Select(pair => Math.Abs(Convert.ToDouble(pair.Value, Invariant)))
                 .Where(size => size > 0)
                 .ToList();
             return parts[true].Any()

@@ -13,7 +13,7 @@ public sealed class InputFolderTests : IDisposable
     [InlineData("MOVE", false)]
     [InlineData("MOVE", true)]
     [InlineData("MOVEBYDATE", false)]
-    public async Task A_finished_file_stays_and_is_read_once(string policy, bool isLink)
+    public async Task A_finished_file_stays_in_place_and_is_read_only_once(string policy, bool isLink)
     {
         Skip.If(isLink && OperatingSystem.IsWindows(), "Windows permits links only to administrators.");
         var finished = isLink ? Directory.CreateSymbolicLink(Path.Combine(_root, "done"), Input).FullName : Input + "/";
@@ -34,7 +34,7 @@ public sealed class InputFolderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_bad_file_stays_under_its_name()
+    public async Task A_rejected_file_stays_in_place_and_keeps_its_name()
     {
         const string Schema = """{"type": "STRUCT", "fieldSchemas": {"id": {"type": "INT32"}}}""";
         await using var source = await FolderSource.OfCsv(

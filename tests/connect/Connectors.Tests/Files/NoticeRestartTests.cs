@@ -3,7 +3,7 @@ namespace Milena.Connectors.Tests.Files;
 public class NoticeRestartTests
 {
     [Fact]
-    public async Task A_refused_file_is_named_until_it_is_gone_and_its_notice_ends_when_it_is_read()
+    public async Task A_rejected_file_is_reported_across_restarts_until_it_is_replaced_with_a_valid_one()
     {
         await using var source = FolderSource.OfCsv(("halt.on.error", "false"));
         source.Write("a.csv", "id,n\n1,3,50\n2,4,20\n3,5,10\n");

@@ -13,7 +13,7 @@ internal sealed record RandomTable(IReadOnlyList<RandomTable.Column> Columns, IR
 
     private static readonly string[] Cities = ["Oslo", "Lima", "Köln", "New York", "São Paulo", "Rome", "Mexico City"];
 
-    public static RandomTable Of(Random random)
+    public static RandomTable Generate(Random random)
     {
         var firstDate = new DateOnly(2025, 1, 1);
         var scale = random.Next(1, 4);

@@ -35,7 +35,7 @@ public class RandomTableTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Plain_files_arrive_as_they_are_and_get_no_notice()
+    public async Task Standard_CSV_files_are_read_unchanged_and_without_a_notice()
     {
         var files = 0;
         var faults = new List<string>();
@@ -62,7 +62,7 @@ public class RandomTableTests(ITestOutputHelper output)
     private static async Task<Reading> ReadAsync(int seed, bool isPlain)
     {
         var random = new Random(seed);
-        var table = RandomTable.Of(random);
+        var table = RandomTable.Generate(random);
         var hasSchema = random.Next(3) == 0;
         var saved = new SavedTable(table, random, isPlain);
         await using var source = await FolderSource.OfCsv(
@@ -118,11 +118,11 @@ public class RandomTableTests(ITestOutputHelper output)
                 var hasNonDataCells = Saved.HasPlaceholder
                     || (Saved.UnitsLine ?? Saved.TotalsLine ?? Saved.FooterLine) is not null;
                 var isUnclear = NoticeContains("day and month are unclear") || NoticeContains("csv.decimal.char about");
-                var hasCause = Saved.IsBroken || (HasSchema && (hasNonDataCells || isUnclear));
+                var hasCause = Saved.HasUnquotedSeparator || (HasSchema && (hasNonDataCells || isUnclear));
                 return hasCause && NoticeContains(", line ") ? null : "refused without a cause";
             }
 
-            if (Saved.IsBroken)
+            if (Saved.HasUnquotedSeparator)
             {
                 return NoticeContains("more cells") || NoticeContains("csv.separator.char")
                     ? null

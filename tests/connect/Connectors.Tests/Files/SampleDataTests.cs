@@ -9,7 +9,7 @@ public class SampleDataTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Every_kind_makes_whole_records_and_the_same_ones_from_the_same_seed(string kind)
+    public async Task Every_quickstart_generates_valid_records_that_are_reproducible_from_the_seed(string kind)
     {
         (string, string)[] settings =
         [
@@ -49,7 +49,7 @@ public class SampleDataTests
     }
 
     [Fact]
-    public async Task Records_are_made_by_a_schema_of_the_user()
+    public async Task Records_are_generated_from_a_custom_schema()
     {
         const string Schema = """
             {"type": "record", "name": "visit", "namespace": "shop", "fields": [

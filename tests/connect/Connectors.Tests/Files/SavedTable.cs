@@ -11,7 +11,7 @@ internal sealed class SavedTable
     private readonly NumberFormatInfo _numbers = new();
     private readonly string _separator = ",";
     private readonly string _lineEnd = "\n";
-    private readonly string _dates = "yyyy-MM-dd";
+    private readonly string _dateFormat = "yyyy-MM-dd";
     private readonly string _numberFormat = "F";
     private readonly bool _hasTrailingMinus;
     private readonly bool _quotesAll;
@@ -27,7 +27,7 @@ internal sealed class SavedTable
             _lineEnd = Pick(random, "\n", "\r\n");
             (_numbers.NumberDecimalSeparator, _numbers.NumberGroupSeparator) =
                 Pick(random, (".", ","), (".", ","), (",", "."), (",", "."), (",", "\u00A0"), (".", "'"));
-            _dates = Pick(
+            _dateFormat = Pick(
                 random, "yyyy-MM-dd", "dd.MM.yyyy", "dd/MM/yyyy", "M/d/yyyy", "d MMM yyyy", "dd.MM.yy", "yy/MM/dd",
                 "dd-MM-yyyy");
             Encoding = Pick(
@@ -107,7 +107,7 @@ internal sealed class SavedTable
     public bool HasPlaceholder { get; }
 
     /// <summary>Whether an unquoted cell contains the separator.</summary>
-    public bool IsBroken { get; private set; }
+    public bool HasUnquotedSeparator { get; private set; }
 
     /// <summary>
     /// The line of the row of units below the header; null if there is none. Likewise for totals and footer.
@@ -123,7 +123,7 @@ internal sealed class SavedTable
         long number => FormatCell((decimal)number),
         decimal number when number < 0 && _hasTrailingMinus => $"{FormatCell(-number)}-",
         decimal number => number.ToString($"{_numberFormat}{number.Scale}", _numbers),
-        DateOnly date => date.ToString(_dates, CultureInfo.InvariantCulture),
+        DateOnly date => date.ToString(_dateFormat, CultureInfo.InvariantCulture),
         _ => cell?.ToString() ?? "",
     };
 
@@ -137,7 +137,7 @@ internal sealed class SavedTable
     private string Quote(string cell)
     {
         var hasSeparator = cell.Contains(_separator, StringComparison.Ordinal);
-        IsBroken |= hasSeparator && _quotesNothing;
+        HasUnquotedSeparator |= hasSeparator && _quotesNothing;
         return !_quotesNothing && (_quotesAll || hasSeparator || cell.Contains('"', StringComparison.Ordinal))
             ? $"\"{cell.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
             : cell;

@@ -8,7 +8,7 @@ public class StrictQuoteTests
     [InlineData("\"1\",\"a\"-\"b\"", "id=1 name=ab")]
     [InlineData("\"1\",\"a \"\"b\"\"\"\r\n", "id=1 name=a \"b\"")]
     [InlineData("\"1\",=\"a\\\"b\nc\";\n", "id=1 name=a\"b\nc")]
-    public async Task What_stands_outside_of_quotes_is_left_out(string row, string expected)
+    public async Task Text_outside_quotes_is_ignored(string row, string expected)
     {
         await using var source = await FolderSource.OfCsv(
             ("csv.strict.quotes", "true"), ("csv.first.row.as.header", "true"), ("csv.escape.char", "92")).StartAsync();

@@ -26,10 +26,10 @@ public class HttpFailureTests
     [InlineData("""{"items": [{"id": 1, "at": "soon"}]}""", "application/json", "has 'soon' at /at, which is no time.")]
     [InlineData("[]", "application/json; charset=klingon", "The character set 'klingon' is unknown.")]
     [InlineData("[1", "application/json", "that is no JSON: [1")]
-    public async Task Responses_that_are_wrong_are_reported_in_plain_words(string body, string type, string message)
+    public async Task An_invalid_response_fails_with_a_clear_message(string body, string type, string message)
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse(body, type: type));
-        await using var source = await SourceOf(
+        await using var source = await CreateSource(
             service.Address,
             ("http.response.list.pointer", "/items"),
             ("http.response.record.offset.pointer", "key=/id, timestamp=/at")).StartAsync();
@@ -52,7 +52,7 @@ public class HttpFailureTests
 
         await using var service = await TestService.StartAsync(
             _ => new TestResponse(packed.ToArray(), 200, "application/json", ("Content-Encoding", "gzip")));
-        await using var source = await SourceOf(service.Address).StartAsync();
+        await using var source = await CreateSource(service.Address).StartAsync();
         var error = await Assert.ThrowsAsync<ConnectException>(source.PollAsync);
         Assert.Contains(
             "is larger than 67108864 bytes (http.response.max.bytes)", error.Message, StringComparison.Ordinal);
@@ -63,13 +63,13 @@ public class HttpFailureTests
     [InlineData(401, false)]
     [InlineData(503, true)]
     [InlineData(429, true)]
-    public async Task Statuses_end_the_task_or_are_waited_for(int status, bool isPassing)
+    public async Task An_error_status_is_fatal_unless_it_is_transient(int status, bool isPassing)
     {
         var isHealthy = false;
         await using var service = await TestService.StartAsync(
             _ => isHealthy ? new TestResponse("[1]") : new TestResponse("no\nluck", status, "text/plain"));
         await using var source =
-            await SourceOf(service.Address, ("http.request.params", "api_key=secret")).StartAsync();
+            await CreateSource(service.Address, ("http.request.params", "api_key=secret")).StartAsync();
 
         var error = await Assert.ThrowsAnyAsync<ConnectException>(source.PollAsync);
 
@@ -82,21 +82,21 @@ public class HttpFailureTests
     }
 
     [Fact]
-    public async Task Statuses_that_are_skipped_are_no_error()
+    public async Task A_status_configured_to_be_skipped_is_not_an_error()
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse("busy", 404, "text/plain"));
         await using var source =
-            await SourceOf(service.Address, ("http.response.policy.codes.skip", "300..399, 404")).StartAsync();
+            await CreateSource(service.Address, ("http.response.policy.codes.skip", "300..399, 404")).StartAsync();
         Assert.Empty(await source.PollAsync());
     }
 
     [Fact]
-    public async Task A_service_that_is_silent_is_waited_for()
+    public async Task A_read_timeout_is_retriable()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         // The timeout for the first byte is the connection timeout plus the read timeout.
-        await using var source = await SourceOf(
+        await using var source = await CreateSource(
             new Uri($"http://{listener.LocalEndpoint}"),
             ("http.client.connection.timeout.millis", "100"),
             ("http.client.read.timeout.millis", "100")).StartAsync();
@@ -107,9 +107,9 @@ public class HttpFailureTests
     }
 
     [Fact]
-    public async Task A_service_that_is_away_is_waited_for()
+    public async Task A_refused_connection_is_retriable()
     {
-        await using var source = await SourceOf(new Uri($"http://127.0.0.1:{FreePorts.One()}")).StartAsync();
+        await using var source = await CreateSource(new Uri($"http://127.0.0.1:{FreePorts.One()}")).StartAsync();
         Assert.Contains(
             $"cannot be reached: {new SocketException((int)SocketError.ConnectionRefused).Message.TrimEnd('.')}",
             (await Assert.ThrowsAsync<RetriableException>(source.PollAsync)).Message,
@@ -118,7 +118,7 @@ public class HttpFailureTests
     }
 
     [Fact]
-    public async Task Redirects_are_followed_and_another_host_gets_no_secrets()
+    public async Task Redirects_are_followed_without_sending_secrets_to_another_host()
     {
         await using var other = await TestService.StartAsync(_ => new TestResponse("[1]"));
         var elsewhere = new UriBuilder(other.Address) { Host = "localhost", Path = "/there" }.Uri;
@@ -127,7 +127,7 @@ public class HttpFailureTests
                 request.Path == "/items"
                     ? new TestResponse("", 302, null, ("Location", "/new?x=1"))
                     : new TestResponse("", 307, null, ("Location", elsewhere.ToString())));
-        await using var source = await SourceOf(
+        await using var source = await CreateSource(
             service.Address,
             ("http.auth.type", "Basic"),
             ("http.auth.user", "alice"),
@@ -154,26 +154,26 @@ public class HttpFailureTests
     [InlineData("http://a/", "http://b/", false)]
     [InlineData("http://a/", "http://a:81/", false)]
     [InlineData("http://a:81/", "https://a/", false)]
-    public void Secrets_go_to_the_service_that_they_are_for(string known, string other, bool isOne) =>
+    public void Addresses_are_the_same_service_only_for_the_same_origin_or_an_upgrade_to_https(string known, string other, bool isOne) =>
         Assert.Equal(isOne, Addresses.AreSameService(new Uri(known), new Uri(other)));
 
     [Theory]
     [InlineData("http://localhost:1/items?page=2", "names a next page at another service, http://localhost:1.")]
     [InlineData("/items", "names the page that it has just sent as the next one.")]
-    public async Task A_next_page_that_leads_astray_is_not_asked_for(string next, string message)
+    public async Task A_next_page_link_to_another_service_or_to_the_same_page_is_rejected(string next, string message)
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse($$"""{"next": "{{next}}"}"""));
-        await using var source = await SourceOf(service.Address, ("http.page.next.pointer", "/next")).StartAsync();
+        await using var source = await CreateSource(service.Address, ("http.page.next.pointer", "/next")).StartAsync();
         Assert.Contains(
             message, (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Redirects_in_a_circle_end()
+    public async Task A_redirect_loop_fails_after_five_redirects()
     {
         await using var service =
             await TestService.StartAsync(_ => new TestResponse("", 302, null, ("Location", "/items")));
-        await using var source = await SourceOf(service.Address).StartAsync();
+        await using var source = await CreateSource(service.Address).StartAsync();
         Assert.EndsWith(
             "redirects more than 5 times.",
             (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message,
@@ -183,7 +183,7 @@ public class HttpFailureTests
     [Theory]
     [InlineData("OAuth2")]
     [InlineData("Token_Endpoint")]
-    public async Task A_token_is_asked_for_once_and_again_when_it_is_refused(string type)
+    public async Task A_token_is_cached_and_renewed_after_a_401(string type)
     {
         var tokens = 0;
         await using var service = await TestService.StartAsync(request =>
@@ -208,7 +208,7 @@ public class HttpFailureTests
                 ("oauth2.client.authorization.mode", "URL")
             ]
             : [("http.auth.uri", url), ("http.auth.payload", """{"user": "me"}""")];
-        await using var source = await SourceOf(
+        await using var source = await CreateSource(
             service.Address,
             [
                 .. settings,
@@ -241,7 +241,7 @@ public class HttpFailureTests
     [InlineData("http.response.record.offset.pointer", "/updated", "'/updated' is no pair such as name=value.")]
     [InlineData("http.offset.initial", "timestamp=yesterday", "The offset's timestamp is 'yesterday'.")]
     [InlineData("http.auth.type", "OAuth2", "oauth2.access.token.url")]
-    public async Task Wrong_settings_are_reported_before_the_start(string name, string value, string message)
+    public async Task Invalid_settings_fail_validation(string name, string value, string message)
     {
         var connector = new HttpSourceConnector();
         var config = connector.Config.Parse(

@@ -14,7 +14,7 @@ public class HttpSinkTests
         new Field("price", LogicalTypes.DecimalSchema(2)));
 
     [Fact]
-    public async Task An_address_is_enough()
+    public async Task With_only_a_url_each_record_is_posted_with_a_content_type_and_an_idempotency_key()
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse("", 201));
         await using var sink = await StartAsync(new HttpSinkConnector(), ("http.url", service.Address.ToString()));
@@ -36,7 +36,7 @@ public class HttpSinkTests
     }
 
     [Fact]
-    public async Task Values_in_addresses_and_headers_stay_values()
+    public async Task Record_values_cannot_inject_url_parts_or_headers()
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse(""));
         await using var sink = await StartAsync(
@@ -70,7 +70,7 @@ public class HttpSinkTests
         ">")]
     [InlineData("{\"a\":1}\t\"x\"\n", "batching.enabled", "true", "batch.separator", "\\t")]
     [InlineData("[{\"a\":1},\"x\"]", "batch.json.as.array", "true")]
-    public async Task Several_records_make_one_request(string body, params string[] settings)
+    public async Task Batching_combines_the_records_of_a_partition_into_one_request(string body, params string[] settings)
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse(""));
         await using var sink = await StartAsync(
@@ -91,7 +91,7 @@ public class HttpSinkTests
     }
 
     [Fact]
-    public async Task Configurations_for_Confluents_connector_have_its_defaults()
+    public async Task A_Confluent_style_configuration_gets_Confluents_defaults()
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse(""));
         await using var sink = await StartAsync(
@@ -114,7 +114,7 @@ public class HttpSinkTests
     }
 
     [Fact]
-    public async Task A_record_that_is_refused_is_rejected_and_the_others_of_its_batch_are_sent()
+    public async Task A_bad_record_is_rejected_and_the_rest_of_its_batch_is_sent()
     {
         await using var service = await TestService.StartAsync(
             request =>
@@ -139,7 +139,7 @@ public class HttpSinkTests
     }
 
     [Fact]
-    public async Task While_a_service_is_busy_records_wait_and_none_is_sent_twice()
+    public async Task Retries_after_a_503_do_not_resend_accepted_records()
     {
         var failures = 3;
         await using var service = await TestService.StartAsync(request =>
@@ -157,7 +157,7 @@ public class HttpSinkTests
 
         Assert.Equal(
             4,
-            await sink.PutUntilTakenAsync([.. Enumerable.Range(0, 5).Select(number => Record(number, $"{number}"))]));
+            await sink.PutWithRetriesAsync([.. Enumerable.Range(0, 5).Select(number => Record(number, $"{number}"))]));
 
         Assert.Equal("0 1 2 2 2 2 3 4", string.Join(' ', service.Requests.Select(request => request.Body)));
         Assert.Empty(sink.Rejected);
@@ -174,14 +174,14 @@ public class HttpSinkTests
             ("retry.backoff.ms", "1"),
             ("max.retries", "2"));
         var error =
-            await Assert.ThrowsAsync<ConnectException>(() => sink.PutUntilTakenAsync(Record(0, "0"), Record(1, "1")));
+            await Assert.ThrowsAsync<ConnectException>(() => sink.PutWithRetriesAsync(Record(0, "0"), Record(1, "1")));
         Assert.StartsWith("Tried 3 times (max.retries)", error.Message, StringComparison.Ordinal);
         Assert.Equal("0 0 0", string.Join(' ', service.Requests.Select(request => request.Body)));
         Assert.Empty(sink.Rejected);
     }
 
     [Fact]
-    public async Task A_setting_names_further_statuses_of_bad_records()
+    public async Task Additional_status_codes_can_be_configured_to_reject_a_record()
     {
         await using var service = await TestService.StartAsync(
             request => request.Body == "1" ? new TestResponse("crash", 500, "text/plain") : new TestResponse(""));
@@ -198,7 +198,7 @@ public class HttpSinkTests
     [InlineData(401, "responded with 401 Unauthorized")]
     [InlineData(404, "responded with 404 Not Found")]
     [InlineData(301, "set the new address in http.url")]
-    public async Task What_is_no_records_fault_ends_the_task_and_rejects_none(int status, string message)
+    public async Task An_error_unrelated_to_the_record_fails_the_task_without_rejecting_records(int status, string message)
     {
         await using var service =
             await TestService.StartAsync(_ => new TestResponse("", status, null, ("Location", "/new")));
@@ -220,7 +220,7 @@ public class HttpSinkTests
         "http://127.0.0.1/",
         "http.authorization.type",
         "static")]
-    public async Task Wrong_settings_are_reported_before_the_start(string message, params string[] settings)
+    public async Task Invalid_settings_fail_validation(string message, params string[] settings)
     {
         var connector = new HttpSinkConnector();
         var problems = await connector.FindProblemsAsync(

@@ -9,10 +9,10 @@ namespace Milena.Connectors.Tests.Http;
 public class HttpSourceTests
 {
     [Fact]
-    public async Task An_address_and_a_topic_are_enough()
+    public async Task With_only_a_url_and_a_topic_every_response_item_becomes_a_record()
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse("""[{"id": 1, "name": "Åse"}]"""));
-        await using var source = await SourceOf(service.Address).StartAsync();
+        await using var source = await CreateSource(service.Address).StartAsync();
 
         var record = Assert.Single(await source.ReadAsync(1));
 
@@ -25,11 +25,11 @@ public class HttpSourceTests
     [Theory]
     [InlineData("StringKvSourceRecordMapper", """{"id":1,"tags":["a"],"size":1.5}""")]
     [InlineData("com.github.castorm.kafka.connect.http.record.JsonSourceRecordMapper", null)]
-    public async Task Values_are_texts_or_data(string mapper, string? text)
+    public async Task The_record_mapper_chooses_between_string_and_structured_values(string mapper, string? text)
     {
         await using var service =
             await TestService.StartAsync(_ => new TestResponse("""{"items": {"id": 1, "tags": ["a"], "size": 1.5}}"""));
-        await using var source = await SourceOf(
+        await using var source = await CreateSource(
             service.Address,
             ("http.response.record.mapper", mapper),
             ("http.response.list.pointer", "/items"),
@@ -49,13 +49,13 @@ public class HttpSourceTests
     }
 
     [Fact]
-    public async Task Records_of_one_time_come_once_also_late_ones_and_after_a_restart()
+    public async Task Records_with_equal_timestamps_are_read_once_including_late_ones_after_a_restart()
     {
         var items = new List<string> { Item("b", 1), Item("a", 2), Item("c", 2) };
         // Like many real services, this one also returns items that the source has already read.
         await using var service =
             await TestService.StartAsync(_ => new TestResponse($$"""{"items": [{{string.Join(',', items)}}]}"""));
-        await using var source = await SourceOf(service.Address, Feed).StartAsync();
+        await using var source = await CreateSource(service.Address, ItemFeedSettings).StartAsync();
         Assert.Equal(["b", "a", "c"], Keys(await source.ReadAsync(3)));
         Assert.Empty(await source.PollAsync());
 
@@ -72,16 +72,16 @@ public class HttpSourceTests
     }
 
     [Fact]
-    public async Task A_restart_in_the_middle_of_a_response_goes_on_with_the_next_record()
+    public async Task A_restart_in_the_middle_of_a_response_resumes_at_the_next_record()
     {
         await using var service = await TestService.StartAsync(
             _ => new TestResponse(
                 $$"""{"items": [{{string.Join(',', Enumerable.Range(0, 2000).Select(number => Item($"{number}", number / 1500)))}}]}"""));
-        await using var source = await SourceOf(service.Address, Feed).StartAsync();
+        await using var source = await CreateSource(service.Address, ItemFeedSettings).StartAsync();
         var records = await source.Task.PollAsync(default);
         Assert.Equal(2000, records.Count);
 
-        source.Store(records.Take(1234));
+        source.StoreOffsets(records.Take(1234));
         await source.RestartAsync();
 
         Assert.Equal(Enumerable.Range(1234, 766).Select(number => $"{number}"), Keys(await source.ReadAsync(766)));
@@ -94,30 +94,30 @@ public class HttpSourceTests
         await using var service = await TestService.StartAsync(
             _ => new TestResponse(
                 $$"""{"items": [{{string.Join(',', Enumerable.Repeat(Item("same", 1), count))}}]}"""));
-        await using var source = await SourceOf(service.Address, Feed).StartAsync();
+        await using var source = await CreateSource(service.Address, ItemFeedSettings).StartAsync();
         Assert.Equal(2, (await source.ReadAsync(2)).Count);
         count = 3;
         Assert.Single(await source.ReadAsync(1));
     }
 
     [Fact]
-    public async Task Offsets_of_the_connector_that_is_replaced_are_taken_over()
+    public async Task Offsets_stored_by_the_Java_connector_are_honored()
     {
         await using var service = await TestService.StartAsync(
             _ => new TestResponse($$"""{"items": [{{Item("a", 1)}}, {{Item("b", 1)}}]}"""));
-        await using var source = SourceOf(service.Address, Feed);
+        await using var source = CreateSource(service.Address, ItemFeedSettings);
         source.Offsets["[]"] = """{"key": "a", "timestamp": "2026-01-01T00:00:01Z"}""";
         await source.StartAsync();
         Assert.Equal(["b"], Keys(await source.ReadAsync(1)));
     }
 
     [Fact]
-    public async Task Values_of_the_last_record_are_in_the_next_request_and_stay_values()
+    public async Task Offset_values_are_escaped_and_substituted_into_the_next_request()
     {
         var responses = new Queue<string>(["""[{"id": "a&b=c \"d\"", "at": "2026-05-08T07:55:44.099+0000"}]""", "[]"]);
         await using var service =
             await TestService.StartAsync(_ => new TestResponse(responses.Count > 0 ? responses.Dequeue() : "[]"));
-        await using var source = SourceOf(
+        await using var source = CreateSource(
             service.Address,
             ("http.request.method", "POST"),
             ("http.request.params",
@@ -148,11 +148,11 @@ public class HttpSourceTests
     }
 
     [Fact]
-    public async Task Without_an_offset_parameters_that_need_one_are_left_out()
+    public async Task Parameters_that_reference_a_missing_offset_are_omitted()
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse("[]"));
         await using var source =
-            await SourceOf(service.Address, ("http.request.params", "since=${offset.timestamp}&max=5")).StartAsync();
+            await CreateSource(service.Address, ("http.request.params", "since=${offset.timestamp}&max=5")).StartAsync();
         await source.PollAsync();
         Assert.Equal("/items?max=5", Assert.Single(service.Requests).Path);
     }
@@ -163,7 +163,7 @@ public class HttpSourceTests
     [InlineData("token")]
     [InlineData("offset")]
     [InlineData("number")]
-    public async Task All_pages_are_read_the_newest_first_and_nothing_is_lost_in_between(string way)
+    public async Task Every_paging_style_reads_a_newest_first_list_completely_across_restarts(string way)
     {
         var newest = 9;
         await using var service = await TestService.StartAsync(request =>
@@ -191,11 +191,11 @@ public class HttpSourceTests
             "offset" => [("http.page.offset.param", "start")],
             _ => [("http.page.number.param", "page"), ("http.page.number.first", "0")],
         };
-        await using var source = await SourceOf(service.Address, [.. Feed, .. paging]).StartAsync();
+        await using var source = await CreateSource(service.Address, [.. ItemFeedSettings, .. paging]).StartAsync();
 
         // After a restart in the middle of paging, the source reads the list again from the first page.
-        source.Store(await source.Task.PollAsync(default));
-        source.Store(await source.Task.PollAsync(default));
+        source.StoreOffsets(await source.Task.PollAsync(default));
+        source.StoreOffsets(await source.Task.PollAsync(default));
         await source.RestartAsync();
         Assert.Equal(Enumerable.Range(0, 10), Keys(await source.ReadAsync(10)).Select(int.Parse).Order());
 
@@ -224,11 +224,11 @@ public class HttpSourceTests
             ? new TestResponse(compressed.ToArray(), 200, "application/json", ("Content-Encoding", way))
             : new TestResponse(Encoding.GetEncoding(way).GetBytes(Text), 200, $"application/json; charset={way}"));
         await using var source =
-            await SourceOf(service.Address, ("http.response.record.mapper", "StringKvSourceRecordMapper")).StartAsync();
+            await CreateSource(service.Address, ("http.response.record.mapper", "StringKvSourceRecordMapper")).StartAsync();
         Assert.Equal("""{"name":"Åse"}""", Assert.Single(await source.ReadAsync(1)).Value);
     }
 
-    internal static TestSource SourceOf(Uri address, params (string Name, string Value)[] settings)
+    internal static TestSource CreateSource(Uri address, params (string Name, string Value)[] settings)
     {
         var all = new Dictionary<string, string?>
         {
@@ -247,7 +247,7 @@ public class HttpSourceTests
         return new TestSource(new HttpSourceConnector(), all);
     }
 
-    private static readonly (string, string)[] Feed =
+    private static readonly (string, string)[] ItemFeedSettings =
     [
         ("http.response.list.pointer", "/items"), ("http.response.record.offset.pointer", "key=/id, timestamp=/at")
     ];

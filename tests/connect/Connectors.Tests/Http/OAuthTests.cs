@@ -24,7 +24,7 @@ public sealed class OAuthTests
     }
 
     [Fact]
-    public async Task A_service_that_does_not_decode_them_gets_them_as_they_are_from_then_on()
+    public async Task The_sink_switches_to_unencoded_credentials_if_the_service_rejects_encoded_ones()
     {
         await using var service = await StartServiceAsync(login => login == $"{Id}:{Secret}");
         await using var sink = await StartSinkAsync(service);
@@ -46,7 +46,7 @@ public sealed class OAuthTests
     }
 
     [Fact]
-    public async Task The_client_of_brokers_form_encodes_them_too()
+    public async Task The_SASL_OAUTHBEARER_client_also_form_encodes_the_id_and_secret()
     {
         await using var service =
             await StartServiceAsync(login => login.Split(':').Select(WebUtility.UrlDecode).SequenceEqual([Id, Secret]));

@@ -60,7 +60,7 @@ internal sealed class TestSink(SinkTask task) : ISinkTaskContext, IAsyncDisposab
     }
 
     /// <returns>The number of attempts.</returns>
-    public async Task<int> PutUntilTakenAsync(params IReadOnlyList<SinkRecord> records)
+    public async Task<int> PutWithRetriesAsync(params IReadOnlyList<SinkRecord> records)
     {
         for (var tries = 1; ; tries++)
         {

@@ -79,12 +79,12 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
     public async Task<IReadOnlyList<SourceRecord>> PollAsync()
     {
         var records = await _task!.PollAsync(default);
-        Store(records);
+        StoreOffsets(records);
         await _task.ArrivedAsync(records, default);
         return records;
     }
 
-    public void Store(IEnumerable<SourceRecord> records)
+    public void StoreOffsets(IEnumerable<SourceRecord> records)
     {
         foreach (var record in records)
         {

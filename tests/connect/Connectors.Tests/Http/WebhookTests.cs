@@ -17,7 +17,7 @@ public class WebhookTests
     [InlineData("application/x-www-form-urlencoded", "name=%C3%85se&id=7&id=8")]
     [InlineData("text/plain", "Åse")]
     [InlineData("image/png", "Åse")]
-    public async Task Bodies_become_records_by_their_type(string type, string body)
+    public async Task A_request_body_is_converted_according_to_its_content_type(string type, string body)
     {
         await using var source = await StartAsync(("webhook.key.pointer", "/id"), ("webhook.headers", "X-Event"));
         var sending = SendAsync(source, "/orders/", body, type, ("X-Event", "push"));
@@ -45,7 +45,7 @@ public class WebhookTests
     [InlineData("http://page.test", "localhost")]
     [InlineData("http://page.test", "page.test")]
     [InlineData("null", "localhost")]
-    public async Task Pages_of_other_sites_cannot_post_by_default(string origin, string host)
+    public async Task Cross_origin_posts_are_rejected_by_default(string origin, string host)
     {
         await using var source = await StartAsync();
 
@@ -73,7 +73,7 @@ public class WebhookTests
     }
 
     [Fact]
-    public async Task The_response_waits_until_the_record_has_arrived()
+    public async Task The_response_is_sent_only_after_the_record_is_delivered()
     {
         await using var source = await StartAsync();
         var sending = SendAsync(source, "/orders", "1");
@@ -86,7 +86,7 @@ public class WebhookTests
     }
 
     [Fact]
-    public async Task A_record_that_does_not_arrive_is_not_confirmed()
+    public async Task A_request_whose_record_is_not_delivered_in_time_gets_a_503()
     {
         await using var source = await StartAsync(("webhook.timeout.ms", "50"));
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await SendAsync(source, "/orders", "1")).Status);
@@ -95,7 +95,7 @@ public class WebhookTests
     }
 
     [Fact]
-    public async Task A_task_that_ends_confirms_no_record_that_is_on_its_way()
+    public async Task A_stopping_task_does_not_acknowledge_in_flight_requests()
     {
         await using var source = await StartAsync();
         var sending = SendAsync(source, "/orders", "1");
@@ -115,7 +115,7 @@ public class WebhookTests
     [InlineData("/orders", "x", "multipart/form-data; boundary=y", 415, "are not taken")]
     [InlineData("/orders", "a long body", "text/plain", 413, "larger than 10 bytes")]
     [InlineData("/else", "1", "application/json", 404, "no topic")]
-    public async Task Requests_that_are_wrong_are_refused_with_the_cause(
+    public async Task An_invalid_request_is_rejected_with_a_reason(
         string path, string body, string type, int status, string message)
     {
         await using var source = await StartAsync(("webhook.max.bytes", "10"));
@@ -127,7 +127,7 @@ public class WebhookTests
     }
 
     [Fact]
-    public async Task More_requests_than_the_limit_are_asked_to_come_again()
+    public async Task Requests_over_the_concurrency_limit_get_a_503()
     {
         await using var source = await StartAsync(("webhook.max.requests", "1"));
         var first = SendAsync(source, "/orders", "1");
@@ -145,7 +145,7 @@ public class WebhookTests
     [InlineData("github", false)]
     [InlineData("stripe", true)]
     [InlineData("stripe", false)]
-    public async Task Only_senders_that_know_the_secret_are_heard(string signature, bool knowsSecret)
+    public async Task Only_requests_with_the_correct_secret_or_signature_are_accepted(string signature, bool knowsSecret)
     {
         await using var source = await StartAsync(("webhook.secret", "right"), ("webhook.signature", signature));
         var secret = knowsSecret ? "right" : "wrong";
@@ -184,7 +184,7 @@ public class WebhookTests
     [InlineData("webhook.listen", "8089", "webhook.listen must be an address and a port")]
     [InlineData("webhook.topics", "orders", "webhook.topics: 'orders' is no pair")]
     [InlineData("webhook.signature", "github", "Signatures are checked with webhook.secret, which is missing.")]
-    public async Task Wrong_settings_are_reported_before_the_start(string name, string value, string message)
+    public async Task Invalid_settings_fail_validation(string name, string value, string message)
     {
         var connector = new WebhookSourceConnector();
         var config = connector.Config.Parse(

@@ -63,7 +63,7 @@ public sealed class ChangeSinkTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Columns_of_the_underlying_types_get_those()
+    public async Task Existing_integer_and_text_columns_receive_the_raw_values_of_logical_types()
     {
         await using var source = new CapturedDatabase(servers);
         var copy = servers.Create("postgresql");

@@ -25,7 +25,7 @@ internal sealed class ColumnSamples(string kind, int seed)
     {
         "postgresql" =>
         [
-            Of("BOOLEAN", ("true", true), ("false", false)),
+            Sample("BOOLEAN", ("true", true), ("false", false)),
             Integers("SMALLINT", short.MinValue, short.MaxValue, number => (short)number),
             Integers("INTEGER", int.MinValue, int.MaxValue, number => (int)number),
             Integers("BIGINT", long.MinValue, long.MaxValue, number => number),
@@ -34,17 +34,17 @@ internal sealed class ColumnSamples(string kind, int seed)
             Floats("REAL", float.NaN, float.PositiveInfinity, float.NegativeInfinity, float.Epsilon),
             Doubles("DOUBLE PRECISION", double.NaN, double.PositiveInfinity, double.NegativeInfinity, double.Epsilon),
             Texts("TEXT"), Bytes("BYTEA"),
-            Of("DATE", [
+            Sample("DATE", [
                 ("'0044-03-15 BC'", -735_160), ("'5874897-12-31'", 2_145_042_905),
                 .. Days(FirstWideDay, LastWideDay).Select(day => ($"DATE '1970-01-01' + {day}", DateOf(day)))]),
             Times("TIME"),
-            Of("TIMESTAMPTZ", Moments(FirstWideDay, LastWideDay, ms => $"({PostgreSqlTime(ms)}) AT TIME ZONE 'UTC'")),
-            Of("TIMESTAMP", [.. WallClocks(), ("'20000-01-01 01:00:00'", 568_971_820_800_000L)]),
-            Of("UUID", ("'6f1ff5ba-0000-4000-8000-000000000001'", "6f1ff5ba-0000-4000-8000-000000000001")),
-            Of("JSONB", ("'{\"a\": [1e2, null]}'", "{\"a\": [100, null]}")),
-            Of("INT[]", ("'{{1,NULL},{3,4}}'", "{{1,NULL},{3,4}}")),
-            Of("INTERVAL", ("'-178000000 years'", "-178000000 years")),
-            Of("TIMETZ", ("'24:00:00-15:59'", "24:00:00-15:59")),
+            Sample("TIMESTAMPTZ", Moments(FirstWideDay, LastWideDay, ms => $"({PostgreSqlTime(ms)}) AT TIME ZONE 'UTC'")),
+            Sample("TIMESTAMP", [.. WallClocks(), ("'20000-01-01 01:00:00'", 568_971_820_800_000L)]),
+            Sample("UUID", ("'6f1ff5ba-0000-4000-8000-000000000001'", "6f1ff5ba-0000-4000-8000-000000000001")),
+            Sample("JSONB", ("'{\"a\": [1e2, null]}'", "{\"a\": [100, null]}")),
+            Sample("INT[]", ("'{{1,NULL},{3,4}}'", "{{1,NULL},{3,4}}")),
+            Sample("INTERVAL", ("'-178000000 years'", "-178000000 years")),
+            Sample("TIMETZ", ("'24:00:00-15:59'", "24:00:00-15:59")),
         ],
         "mariadb" or "mysql" =>
         [
@@ -57,35 +57,35 @@ internal sealed class ColumnSamples(string kind, int seed)
             Integers("BIGINT", long.MinValue, long.MaxValue, number => number),
             Decimals("DECIMAL(65,0)", 65, 0), Decimals("DECIMAL(65,30)", 65, 30), Decimals("DECIMAL(4,4)", 4, 4),
             Floats("FLOAT"), Doubles("DOUBLE"), Texts("LONGTEXT", "a\0b"), Bytes("LONGBLOB"),
-            Of("DATE", [
+            Sample("DATE", [
                 ("'0000-12-30'", FirstDay - 2), .. Days(FirstDay, LastDay).Select(day => ($"DATE '1970-01-01' + INTERVAL {day} DAY", DateOf(day)))]),
-            Of("YEAR", ("1901", new DateOnly(1901, 1, 1)), ("2155", new DateOnly(2155, 1, 1))),
+            Sample("YEAR", ("1901", new DateOnly(1901, 1, 1)), ("2155", new DateOnly(2155, 1, 1))),
             Times("TIME(6)"),
-            Of("TIMESTAMP(3)", Moments(1, 24_854, ms => $"TIMESTAMP '1970-01-01 00:00:00' + INTERVAL {ms}000 MICROSECOND")),
-            Of("DATETIME(6)", WallClocks()),
-            Of("BIT(1)", ("0", (sbyte)0), ("1", (sbyte)1)),
-            Of("BIT(64)", ("0xffffffffffffffff", Enumerable.Repeat(byte.MaxValue, 8).ToArray())),
-            Of("ENUM('a', '1')", ("'a'", "a"), ("'1'", "1")),
+            Sample("TIMESTAMP(3)", Moments(1, 24_854, ms => $"TIMESTAMP '1970-01-01 00:00:00' + INTERVAL {ms}000 MICROSECOND")),
+            Sample("DATETIME(6)", WallClocks()),
+            Sample("BIT(1)", ("0", (sbyte)0), ("1", (sbyte)1)),
+            Sample("BIT(64)", ("0xffffffffffffffff", Enumerable.Repeat(byte.MaxValue, 8).ToArray())),
+            Sample("ENUM('a', '1')", ("'a'", "a"), ("'1'", "1")),
             // MariaDB stores JSON text verbatim, whereas MySQL normalizes it.
-            Of("JSON", ("'{\"a\": [1e2, null]}'", kind == "mysql" ? "{\"a\": [100.0, null]}" : "{\"a\": [1e2, null]}")),
+            Sample("JSON", ("'{\"a\": [1e2, null]}'", kind == "mysql" ? "{\"a\": [100.0, null]}" : "{\"a\": [1e2, null]}")),
         ],
         _ =>
         [
-            Of("BOOLEAN", ("1", true), ("0", false)),
+            Sample("BOOLEAN", ("1", true), ("0", false)),
             Integers("INTEGER", long.MinValue, long.MaxValue, number => number),
             Decimals("DECIMAL(15,4)", 15, 4),
-            Of("REAL", ("0.5", 0.5), ("9e999", double.PositiveInfinity), ("-9e999", double.NegativeInfinity), ("16777215", 16777215d)),
+            Sample("REAL", ("0.5", 0.5), ("9e999", double.PositiveInfinity), ("-9e999", double.NegativeInfinity), ("16777215", 16777215d)),
             Texts("TEXT", "a\0b"), Bytes("BLOB"),
-            Of("DATE", [
+            Sample("DATE", [
                 ("'-0043-03-15'", -735_160), ("'+20000-01-01'", 6_585_322),
                 .. Days(FirstDay, LastDay).Select(day => ($"date({day * 86_400L}, 'unixepoch')", DateOf(day)))]),
             Times("TIME"),
-            Of("DATETIME", [.. WallClocks(), ("'+20000-01-01 01:00:00.000'", 568_971_820_800_000L)]),
+            Sample("DATETIME", [.. WallClocks(), ("'+20000-01-01 01:00:00.000'", 568_971_820_800_000L)]),
         ],
     };
 
     /// <summary>Boundary values of Connect's types, for tables that the sink creates. Not every database can store all of them.</summary>
-    public IReadOnlyList<(Schema Schema, IReadOnlyList<object> Values)> OfRecords() =>
+    public IReadOnlyList<(Schema Schema, IReadOnlyList<object> Values)> GetRecordSamples() =>
     [
         (Schema.Int8, [sbyte.MinValue, sbyte.MaxValue]),
         (Schema.Int16, [short.MinValue, short.MaxValue]),
@@ -102,7 +102,7 @@ internal sealed class ColumnSamples(string kind, int seed)
         (LogicalTypes.TimestampSchema, [-62_135_769_600_000L, .. Moments(FirstWideDay, LastWideDay, _ => "").Select(moment => moment.Value!)]),
     ];
 
-    private static ColumnSample Of(string type, params IEnumerable<(string Sql, object? Value)> values) => new(type, [("NULL", null), .. values]);
+    private static ColumnSample Sample(string type, params IEnumerable<(string Sql, object? Value)> values) => new(type, [("NULL", null), .. values]);
 
     private static object[] ValuesOf(ColumnSample sample) => [.. sample.Values.Select(entry => entry.Value).OfType<object>()];
 
@@ -122,29 +122,29 @@ internal sealed class ColumnSamples(string kind, int seed)
     private IEnumerable<T> DrawValues<T>(Func<T> draw) => Enumerable.Range(0, RandomValues).Select(_ => draw());
 
     private ColumnSample Integers(string type, long min, long max, Func<long, object> convert) =>
-        Of(type, new[] { min, max, 0 }.Concat(DrawValues(() => _random.NextInt64(min, max))).Select(number => ($"{number}", (object?)convert(number))));
+        Sample(type, new[] { min, max, 0 }.Concat(DrawValues(() => _random.NextInt64(min, max))).Select(number => ($"{number}", (object?)convert(number))));
 
     private ColumnSample Decimals(string type, int precision, int scale)
     {
         var nines = new string('9', precision);
-        return Of(type, new[] { nines, $"-{nines}", "0", "1" }
+        return Sample(type, new[] { nines, $"-{nines}", "0", "1" }
             .Concat(DrawValues(() => new string(_random.GetItems<char>("0123456789", _random.Next(1, precision + 1)))))
             .Select(digits => BigDecimal.Parse(digits) with { Scale = scale })
             .Select(number => ($"'{number}'", (object?)number)));
     }
 
-    private ColumnSample Floats(string type, params float[] more) => Of(type, new[] { 16_777_215f, 0.1f, float.MaxValue, float.MinValue }
+    private ColumnSample Floats(string type, params float[] more) => Sample(type, new[] { 16_777_215f, 0.1f, float.MaxValue, float.MinValue }
         .Concat(more)
         .Concat(DrawValues(() => float.ScaleB(_random.NextSingle(), _random.Next(-100, 100))))
         .Select(number => (string.Create(CultureInfo.InvariantCulture, $"'{(double)number}'"), (object?)number)));
 
-    private ColumnSample Doubles(string type, params double[] more) => Of(type, new[] { 0.1 + 0.2, double.MaxValue, double.MinValue }
+    private ColumnSample Doubles(string type, params double[] more) => Sample(type, new[] { 0.1 + 0.2, double.MaxValue, double.MinValue }
         .Concat(more)
         .Concat(DrawValues(() => double.ScaleB(_random.NextDouble(), _random.Next(-1000, 1000))))
         .Select(number => (string.Create(CultureInfo.InvariantCulture, $"'{number}'"), (object?)number)));
 
     private ColumnSample Texts(string type, params string[] more) =>
-        Of(type, new[] { "", " ", @"C:\temp\", "it's \"so\"\r\n", "\uFEFFmark", "😀", "@p0 ? $1" }
+        Sample(type, new[] { "", " ", @"C:\temp\", "it's \"so\"\r\n", "\uFEFFmark", "😀", "@p0 ? $1" }
             .Concat(more)
             .Concat(DrawValues(() => string.Concat(_random.GetItems<string>(["\\", "'", "\"", "%", "ø", "😀", "\n", "\u001a", " "], 12))))
             .Select(text => (ToTextLiteral(text), (object?)text)));
@@ -155,11 +155,11 @@ internal sealed class ColumnSamples(string kind, int seed)
         return kind == "postgresql" ? $"convert_from('\\x{hex}', 'UTF8')" : $"CAST(x'{hex}' AS CHAR)";
     }
 
-    private ColumnSample Bytes(string type) => Of(type, new byte[][] { [], [0], [.. Enumerable.Range(0, 256).Select(number => (byte)number)] }
+    private ColumnSample Bytes(string type) => Sample(type, new byte[][] { [], [0], [.. Enumerable.Range(0, 256).Select(number => (byte)number)] }
         .Concat(DrawValues(() => _random.GetItems<byte>([0, 0x22, 0x27, 0x5c, 0xff], 12)))
         .Select(bytes => (kind == "postgresql" ? $"'\\x{Convert.ToHexString(bytes)}'" : $"x'{Convert.ToHexString(bytes)}'", (object?)bytes)));
 
-    private ColumnSample Times(string type) => Of(type, [
+    private ColumnSample Times(string type) => Sample(type, [
         ("'24:00:00.000'", (int)DayMs),
         .. new[] { 0, DayMs - 1 }.Concat(DrawValues(() => _random.NextInt64(DayMs)))
             .Select(ms => new TimeOnly(ms * TimeSpan.TicksPerMillisecond))

@@ -61,7 +61,7 @@ public sealed class DatabaseFilesTests : IDisposable
     [InlineData("duckdb", "EXPORT DATABASE '#/a'")]
     [InlineData("duckdb", "SET log_query_path = '#/a'")]
     [InlineData("duckdb", "PRAGMA enable_profiling = 'json'; PRAGMA profiling_output = '#/a.json'")]
-    public async Task SQL_writes_no_file_but_its_database(string scheme, string sql)
+    public async Task SQL_cannot_write_files_other_than_the_database(string scheme, string sql)
     {
         var other = _folder.CreateSubdirectory("other");
         var database = Database.From(
@@ -79,7 +79,7 @@ public sealed class DatabaseFilesTests : IDisposable
     [InlineData("query.masked", "SELECT 1")]
     [InlineData("query.suffix", "LIMIT 1")]
     [InlineData("quote.sql.identifiers", "never")]
-    public void Free_SQL_for_DuckDB_counts_as_any_file(string name, string value)
+    public void Custom_SQL_for_DuckDB_is_reported_as_able_to_access_any_file(string name, string value)
     {
         var config = _connector.Config.Parse(
             new Dictionary<string, string?> { [Database.Url] = "jdbc:duckdb:a", [name] = value });
@@ -91,7 +91,7 @@ public sealed class DatabaseFilesTests : IDisposable
     [InlineData("sqlite", ";\nvacuum into '#/a'", true)]
     [InlineData("sqlite", "WHERE 'vacuum' <> '';", false)]
     [InlineData("duckdb", "; SET threads = 1", true)]
-    public async Task SQL_of_the_settings_runs_and_is_left_to_the_worker_to_refuse(
+    public async Task Configured_SQL_that_can_access_files_is_reported_to_the_worker_but_not_blocked(
         string scheme, string suffix, bool reachesAnyFile)
     {
         var sql = suffix.Replace("#", _folder.FullName, StringComparison.Ordinal);

@@ -15,7 +15,7 @@ public sealed class DatabasePackageTests : IDisposable
     private readonly string _plugins = Directory.CreateTempSubdirectory("milena-dialects-").FullName;
 
     [Fact]
-    public async Task A_running_worker_knows_a_database_as_soon_as_its_package_is_there()
+    public async Task A_running_worker_supports_a_database_as_soon_as_its_package_is_installed()
     {
         var connector = new PluginCatalog([typeof(JdbcSinkConnector).Assembly], [_plugins])
             .FindConnector("JdbcSink")!.Create<Connector>();
@@ -39,9 +39,9 @@ public sealed class DatabasePackageTests : IDisposable
         "",
         "")]
     [InlineData("thin:@(DESCRIPTION=(ADDRESS=(HOST=asgard)))", "(DESCRIPTION=(ADDRESS=(HOST=asgard)))", "", "")]
-    public void Oracles_urls_name_the_server_and_the_user(string url, string source, string user, string password)
+    public void An_Oracle_url_is_parsed_into_data_source_user_and_password(string url, string source, string user, string password)
     {
-        var database = Open($"jdbc:oracle:{url}");
+        var database = ParseDatabaseUrl($"jdbc:oracle:{url}");
 
         var connection = new OracleConnectionStringBuilder(database.ConnectionString);
         Assert.Equal(
@@ -56,10 +56,10 @@ public sealed class DatabasePackageTests : IDisposable
         "jdbc:firebirdsql://asgard:3051//data/shop.fdb?user=thor&password=hammer", "Firebird at asgard//data/shop.fdb")]
     [InlineData("jdbc:firebird:asgard/3051:shop", "Firebird at asgard/shop")]
     [InlineData("jdbc:duckdb:/data/./shop.duckdb", "DuckDB at /data/shop.duckdb")]
-    public void Messages_name_the_database(string url, string where) => Assert.Equal(where, Open(url).Where);
+    public void Messages_name_the_database(string url, string where) => Assert.Equal(where, ParseDatabaseUrl(url).Where);
 
     [Fact]
-    public void A_connection_string_needs_the_name_of_its_dialect() => Assert.Equal(
+    public void A_native_connection_string_is_accepted_with_a_dialect_name() => Assert.Equal(
         "Oracle at asgard/shop",
         Database.From(
             Config("Data Source=asgard/shop;User Id=thor;Password=hammer", "OracleDatabaseDialect"),
@@ -73,21 +73,21 @@ public sealed class DatabasePackageTests : IDisposable
     [InlineData("jdbc:duckdb:", "needs a file")]
     [InlineData("jdbc:duckdb:/data/shop.duckdb?nonsense=1", "nonsense")]
     [InlineData("jdbc:db2://asgard/shop", "jdbc:sqlite:, jdbc:bare:")]
-    public void What_is_wrong_with_a_url_is_said(string url, string expected) =>
-        Assert.Contains(expected, Assert.Throws<ConfigException>(() => Open(url)).Message, StringComparison.Ordinal);
+    public void An_invalid_url_is_rejected_with_a_reason(string url, string expected) =>
+        Assert.Contains(expected, Assert.Throws<ConfigException>(() => ParseDatabaseUrl(url)).Message, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("jdbc:oracle:thin:thor/hammer@//127.0.0.1:PORT/shop")]
     [InlineData("jdbc:firebirdsql://127.0.0.1:PORT/shop?user=thor&password=hammer")]
-    public async Task A_server_that_does_not_respond_may_do_so_later(string url)
+    public async Task A_refused_connection_is_a_transient_error(string url)
     {
-        var database = Open(url.Replace("PORT", $"{FreePorts.One()}", StringComparison.Ordinal));
+        var database = ParseDatabaseUrl(url.Replace("PORT", $"{FreePorts.One()}", StringComparison.Ordinal));
         var error = await Record.ExceptionAsync(() => database.OpenAsync(default));
         Assert.True(database.Dialect.IsTransient(error), error.ToString());
     }
 
     [Fact]
-    public void Oracles_upsert_is_a_merge_that_sets_no_key() => Assert.Equal(
+    public void The_Oracle_upsert_is_a_MERGE_that_does_not_update_key_columns() => Assert.Equal(
         "MERGE INTO T existing USING (SELECT :p0 K, :p1 V FROM DUAL) incoming ON (existing.K = incoming.K) "
         + "WHEN MATCHED THEN UPDATE SET V = incoming.V WHEN NOT MATCHED THEN INSERT (K, V) VALUES (incoming.K, incoming.V)",
         new OracleDatabaseDialect().Upsert("T", ["K"], ["V"], [":p0", ":p1"]));
@@ -103,10 +103,10 @@ public sealed class DatabasePackageTests : IDisposable
     [InlineData("timestamp(6) with local time zone", ColumnKind.Moment, 0, 0)]
     [InlineData("clob", ColumnKind.String, 0, 0)]
     [InlineData("raw", ColumnKind.Bytes, 0, 0)]
-    public void Oracles_types_keep_all_that_they_hold(string type, ColumnKind kind, int precision, int scale) =>
+    public void Oracle_types_map_to_lossless_column_types(string type, ColumnKind kind, int precision, int scale) =>
         Assert.Equal(
             new ColumnType(kind, precision, scale),
-            Open("jdbc:oracle:thin:@asgard").Dialect.Classify(TypeName.Parse(type)));
+            ParseDatabaseUrl("jdbc:oracle:thin:@asgard").Dialect.Classify(TypeName.Parse(type)));
 
     [Theory]
     [InlineData("number", "-0.50", "Varchar2 -0.5")]
@@ -128,7 +128,7 @@ public sealed class DatabasePackageTests : IDisposable
     [Theory]
     [InlineData("timestamp(9) with time zone")]
     [InlineData("timestamp(9) with local time zone")]
-    public void Oracle_gets_a_moment_in_UTC_with_all_its_digits(string type)
+    public void A_zoned_timestamp_is_sent_to_Oracle_in_UTC_at_full_precision(string type)
     {
         using var parameter = Bind(type, "2024-07-01T12:00:00.1234567+02:00");
 
@@ -143,7 +143,7 @@ public sealed class DatabasePackageTests : IDisposable
     [InlineData("float(126)", "best_fit_eager_double", SchemaType.Bytes)]
     [InlineData("number(10,2)", "best_fit", SchemaType.Float64)]
     [InlineData("number(18,0)", "best_fit", SchemaType.Int64)]
-    public void Only_Oracles_numbers_with_a_scale_are_fitted(string type, string mapping, SchemaType expected)
+    public void Best_fit_mapping_applies_only_to_Oracle_numbers_with_a_declared_scale(string type, string mapping, SchemaType expected)
     {
         var config = new JdbcSourceConnector().Config.Parse(
             new Dictionary<string, string?>
@@ -164,7 +164,7 @@ public sealed class DatabasePackageTests : IDisposable
     [InlineData("date", "2024-07-01T12:00:01", null)]
     [InlineData("timestamp(6)", "2024-07-01T12:00:01.5", null)]
     [InlineData("varchar2", "", "holds null")]
-    public async Task The_status_says_what_Oracle_changes(string type, string value, string? expected)
+    public async Task The_status_reports_values_that_Oracle_will_alter(string type, string value, string? expected)
     {
         const string Url = "jdbc:oracle:thin:@asgard";
         await using var status = new TestSource(Url);
@@ -172,7 +172,7 @@ public sealed class DatabasePackageTests : IDisposable
         var table = new TableName(null, null, "T");
         var column = new Column("C", type, IsNullable: true);
 
-        new ColumnWriter(Open(Url).Dialect, table, column, Schema.String, SinkSettings.From(Config(Url)).Clock, status)
+        new ColumnWriter(ParseDatabaseUrl(Url).Dialect, table, column, Schema.String, SinkSettings.From(Config(Url)).Clock, status)
             .Set(parameter, value);
 
         Assert.Matches(expected ?? "^$", string.Concat(status.Reported.Values));
@@ -201,14 +201,14 @@ public sealed class DatabasePackageTests : IDisposable
 
     private static OracleParameter Bind(string type, object? value)
     {
-        var dialect = Open("jdbc:oracle:thin:@asgard").Dialect;
+        var dialect = ParseDatabaseUrl("jdbc:oracle:thin:@asgard").Dialect;
         var name = TypeName.Parse(type);
         var parameter = new OracleParameter();
         dialect.SetValue(parameter, Schema.String, value, name, dialect.Classify(name));
         return parameter;
     }
 
-    private static Database Open(string url) => Database.From(Config(url), TestDatabase.Installed);
+    private static Database ParseDatabaseUrl(string url) => Database.From(Config(url), TestDatabase.Installed);
 
     private static ConfigValues Config(string url, string? dialect = null) =>
         new JdbcSinkConnector().Config.Parse(

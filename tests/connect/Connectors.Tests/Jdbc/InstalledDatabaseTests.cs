@@ -14,18 +14,18 @@ public class InstalledDatabaseTests(DatabaseServers servers)
     private static readonly Schema Sale = Schema.OfStruct(
         "sale", new Field("id", Schema.Int32), new Field("item", Schema.String.Optional()));
 
-    private static readonly (string, string)[] ByKey =
+    private static readonly (string, string)[] RecordKeySettings =
         [("pk.mode", "record_key"), ("pk.fields", "id"), ("delete.enabled", "true")];
 
     public static TheoryData<string> Kinds { get; } = ["bare", "duckdb", "firebird", "oracle"];
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task The_talks_configuration_finds_new_and_changed_rows_over_restarts(string kind)
+    public async Task A_minimal_configuration_finds_new_and_changed_rows_across_restarts(string kind)
     {
         var database = servers.Create(kind);
         database.Run(
-            $"CREATE TABLE sales (id {database.Counter}, item VARCHAR(20), updated_at TIMESTAMP NOT NULL)",
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, item VARCHAR(20), updated_at TIMESTAMP NOT NULL)",
             InsertSale("hammer", 1), InsertSale("nail", 1), InsertSale("saw", 1));
         await using var source =
             await new TestSource(database.Url, ("table.whitelist", "sales"), ("batch.max.rows", "2")).StartAsync();
@@ -70,7 +70,7 @@ public class InstalledDatabaseTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task A_table_that_was_dropped_is_read_again_when_it_is_back(string kind)
+    public async Task A_dropped_table_is_read_again_after_it_is_recreated(string kind)
     {
         var database = servers.Create(kind);
         const string Create = "CREATE TABLE sales (id INT PRIMARY KEY, item VARCHAR(20))";
@@ -79,7 +79,7 @@ public class InstalledDatabaseTests(DatabaseServers servers)
             database.Url, ("table.whitelist", "sales"), ("incrementing.column.name", "id")).StartAsync();
         await source.ReadAsync(1);
 
-        database.RunTogether("DROP TABLE sales");
+        database.RunInTransaction("DROP TABLE sales");
         await source.ReadNothingUntilAsync(
             () => source.Reported.Values.Any(reported => reported.StartsWith("Waits for", StringComparison.Ordinal)));
         database.Run(Create, "INSERT INTO sales VALUES (1, 'saw')");
@@ -94,7 +94,7 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         var database = servers.Create(kind);
         (string, string)[] settings =
             [
-                .. ByKey,
+                .. RecordKeySettings,
                 ("insert.mode", "upsert"),
                 ("auto.create", "true"),
                 ("auto.evolve", "true"),
@@ -103,15 +103,15 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         var wider = Schema.OfStruct("sale", [.. Sale.Fields, new Field("count", Schema.Int64)]);
         await using (var first = await TestSink.StartAsync(database, settings))
         {
-            await first.PutAsync(Write(0, 1, "hammer"), Write(1, 2, "nail"), Write(2, 1, "saw"));
-            await first.PutAsync(Delete(3, 2), Write(4, 3, null));
+            await first.PutAsync(SaleRecord(0, 1, "hammer"), SaleRecord(1, 2, "nail"), SaleRecord(2, 1, "saw"));
+            await first.PutAsync(Tombstone(3, 2), SaleRecord(4, 3, null));
             Assert.Empty(first.Rejected);
         }
 
         await using var second = await TestSink.StartAsync(database, settings);
         await second.PutAsync(
-            Write(1, 2, "nail"),
-            Delete(5, 1),
+            SaleRecord(1, 2, "nail"),
+            Tombstone(5, 1),
             Record(6, 1, new Struct(wider) { ["id"] = 1, ["item"] = "axe", ["count"] = 5L }));
 
         Assert.Equal(5, second.SoughtOffset);
@@ -125,9 +125,9 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         var database = servers.Create(kind);
         database.Run(
             "CREATE TABLE sales (id INT PRIMARY KEY, item VARCHAR(20))", "INSERT INTO sales VALUES (1, 'nail')");
-        await using var sink = await TestSink.StartAsync(database, [.. ByKey, ("insert.mode", "update")]);
+        await using var sink = await TestSink.StartAsync(database, [.. RecordKeySettings, ("insert.mode", "update")]);
 
-        await sink.PutAsync(Write(0, 1, "saw"), Write(1, 2, "axe"));
+        await sink.PutAsync(SaleRecord(0, 1, "saw"), SaleRecord(1, 2, "axe"));
 
         Assert.Equal(["1,saw"], database.Query("SELECT * FROM sales"));
     }
@@ -140,8 +140,8 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         database.Run("CREATE TABLE sales (id INT PRIMARY KEY, item VARCHAR(20) NOT NULL)");
         SinkRecord[] records =
             [
-                Write(0, 1, "nail"), Write(1, 1, "twice"), Write(2, 2, "saw"), Delete(3, 9), Write(4, 3, null),
-                Write(5, 4, "axe"), Delete(6, 9),
+                SaleRecord(0, 1, "nail"), SaleRecord(1, 1, "twice"), SaleRecord(2, 2, "saw"), Tombstone(3, 9), SaleRecord(4, 3, null),
+                SaleRecord(5, 4, "axe"), Tombstone(6, 9),
             ];
         await using (var strict = await TestSink.StartAsync(database, ("milena.exactly.once", "true")))
         {
@@ -159,19 +159,19 @@ public class InstalledDatabaseTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Source_and_sink_go_on_when_a_killed_Firebird_is_back()
+    public async Task Source_and_sink_resume_after_Firebird_is_killed_and_restarted()
     {
         var database = servers.Create("firebird");
         database.Run("CREATE TABLE sales (id INT PRIMARY KEY, item VARCHAR(20))");
         await using var sink = await TestSink.StartAsync(database);
         await using var source = await new TestSource(database.Url, ("incrementing.column.name", "id")).StartAsync();
-        await sink.PutAsync(Write(0, 1, "nail"));
+        await sink.PutAsync(SaleRecord(0, 1, "nail"));
         await source.ReadAsync(1);
 
         servers.Firebird.Kill();
         try
         {
-            await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Write(1, 2, "saw")));
+            await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(SaleRecord(1, 2, "saw")));
             await source.ReadNothingUntilAsync(() => source.Reported.ContainsKey("database"));
         }
         finally
@@ -179,12 +179,12 @@ public class InstalledDatabaseTests(DatabaseServers servers)
             servers.Firebird.Start();
         }
 
-        await sink.PutAsync(Write(1, 2, "saw"));
+        await sink.PutAsync(SaleRecord(1, 2, "saw"));
         Assert.Equal(["saw"], Items(await source.ReadAsync(1)));
     }
 
     [Fact]
-    public async Task A_query_of_DuckDB_reaches_other_files_only_if_the_url_says_so()
+    public async Task A_DuckDB_query_can_read_other_files_only_with_external_access_enabled()
     {
         var database = servers.Create("duckdb");
         var file = $"{database.Url["jdbc:duckdb:".Length..]}.csv";
@@ -206,10 +206,10 @@ public class InstalledDatabaseTests(DatabaseServers servers)
     private static IEnumerable<string?> Items(IEnumerable<SourceRecord> records) =>
         records.Select(record => Convert.ToString(((Struct)record.Value!)[1], CultureInfo.InvariantCulture));
 
-    private static SinkRecord Write(long offset, int id, string? item) =>
+    private static SinkRecord SaleRecord(long offset, int id, string? item) =>
         Record(offset, id, new Struct(Sale) { ["id"] = id, ["item"] = item });
 
-    private static SinkRecord Delete(long offset, int id) => Record(offset, id, null);
+    private static SinkRecord Tombstone(long offset, int id) => Record(offset, id, null);
 
     private static SinkRecord Record(long offset, int id, Struct? value) =>
         new(new RecordOrigin("sales", 0, offset), Schema.Int32, id, value?.Schema, value);

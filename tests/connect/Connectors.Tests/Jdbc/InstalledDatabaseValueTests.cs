@@ -15,7 +15,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(InstalledDatabaseTests.Kinds), MemberType = typeof(InstalledDatabaseTests))]
-    public async Task The_samples_of_the_matrix_pass_through_a_table_that_the_sink_makes(string kind)
+    public async Task Sample_values_round_trip_through_an_auto_created_table(string kind)
     {
         var database = servers.Create(kind);
 
@@ -25,7 +25,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
             .ToList();
         var cells = shapes.SelectMany(
             (shape, at) => Samples.Of(shape, seed: 1).Select(value => (Column: $"c{at}", Shape: shape, Value: value!)))
-            .Where(cell => cell.Value is not Samples.HalfAnEmoji && !IsLeftToTheDatabase(kind, cell.Shape, cell.Value))
+            .Where(cell => cell.Value is not Samples.UnpairedSurrogateText && !IsKnownToBeAltered(kind, cell.Shape, cell.Value))
             .ToList();
         var fields = shapes.Select((shape, at) => new Field($"c{at}", SchemaOf(shape).Optional()));
         var schema = Schema.OfStruct("thing", [new("id", Schema.Int32), .. fields]);
@@ -65,10 +65,10 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
     [InlineData("duckdb")]
     [InlineData("firebird")]
     [InlineData("oracle")]
-    public async Task The_databases_own_types_reach_records_and_another_table(string kind)
+    public async Task Database_specific_types_survive_a_copy_to_another_table(string kind)
     {
         var database = servers.Create(kind);
-        var samples = OwnTypes(kind);
+        var samples = GetDatabaseSpecificSamples(kind);
         var columns = string.Join(", ", samples.Select((sample, at) => $"c{at} {sample.Type}"));
         string[] tables = ["things", "copies", "plain_copies"];
         database.Run([
@@ -103,7 +103,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(InstalledDatabaseTests.Kinds), MemberType = typeof(InstalledDatabaseTests))]
-    public async Task A_value_without_a_schema_is_converted_or_refused_by_name(string kind)
+    public async Task A_schemaless_value_is_converted_or_rejected_with_the_value_in_the_error(string kind)
     {
         var database = servers.Create(kind);
         database.Run("CREATE TABLE sales (id INT, price DECIMAL(10,2), sold TIMESTAMP)");
@@ -129,7 +129,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
     }
 
     /// <returns>Each type with a SQL literal, and the text expected with <c>milena.column.types=plain</c>.</returns>
-    private static (string Type, string Sql, string Plain)[] OwnTypes(string kind) => kind switch
+    private static (string Type, string Sql, string Plain)[] GetDatabaseSpecificSamples(string kind) => kind switch
     {
         "duckdb" =>
         [
@@ -193,10 +193,10 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
     /// Whether the database is documented to alter the value. For example, Npgsql treats .NET's minimum and maximum
     /// times as infinity.
     /// </summary>
-    private static bool IsLeftToTheDatabase(string kind, Shape shape, object value) => (kind, value) switch
+    private static bool IsKnownToBeAltered(string kind, Shape shape, object value) => (kind, value) switch
     {
         ("oracle", "" or byte[] { Length: 0 } or 0f or 0d) => true,
-        ("bare", Samples.FirstDay or (Samples.FirstDay * Samples.Day)) => true,
+        ("bare", Samples.FirstDay or (Samples.FirstDay * Samples.MillisecondsPerDay)) => true,
         ("duckdb", long day) when shape.Kind == Kind.Date => WideTime.OfDays((int)day).IsInfinite,
         _ => false,
     };
@@ -210,7 +210,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
         ("bare", _, BigDecimal number) => BigInteger.Abs(number.Unscaled).GetBitLength() <= 96,
         (_, _, float or double) => double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
         (_, Kind.Date, long day) => day is >= Samples.FirstDay and <= Samples.LastDay,
-        (_, Kind.Time, long ms) => ms < Samples.Day,
+        (_, Kind.Time, long ms) => ms < Samples.MillisecondsPerDay,
         (_, Kind.Timestamp, long ms) => WideTime.OfMilliseconds(ms).FitsDateTime,
         _ => true,
     };
@@ -237,7 +237,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
         (Kind.Int32, long number) => (int)number,
         (Kind.Date, long day) => WideTime.OfDays((int)day).ToDate(),
         (Kind.Time, long ms) =>
-            ms == Samples.Day ? LogicalTypes.EndOfDay : new TimeOnly(ms * TimeSpan.TicksPerMillisecond),
+            ms == Samples.MillisecondsPerDay ? LogicalTypes.EndOfDay : new TimeOnly(ms * TimeSpan.TicksPerMillisecond),
         (Kind.Timestamp, long ms) => WideTime.OfMilliseconds(ms).ToTimestamp(),
         _ => value,
     };

@@ -7,7 +7,7 @@ namespace Milena.Connectors.Tests.Jdbc;
 [Trait("Set", "Full")]
 public sealed class InvalidDateTests(DatabaseServers servers)
 {
-    private const string Mode = "SET sql_mode = 'ALLOW_INVALID_DATES'";
+    private const string AllowInvalidDates = "SET sql_mode = 'ALLOW_INVALID_DATES'";
 
     private static readonly string[] Times =
     [
@@ -18,12 +18,12 @@ public sealed class InvalidDateTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("mariadb")]
     [InlineData("mysql")]
-    public async Task Such_a_date_is_null_or_the_start_of_1970_and_the_status_names_its_column(string kind)
+    public async Task An_invalid_date_is_read_as_null_or_the_epoch_and_its_column_is_reported(string kind)
     {
         var database = servers.Create(kind);
         database.Run(
-            Mode,
-            $"CREATE TABLE sales (id {database.Counter}, zero DATE, day DATE, needed DATE NOT NULL, moment DATETIME)",
+            AllowInvalidDates,
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, zero DATE, day DATE, needed DATE NOT NULL, moment DATETIME)",
             "INSERT INTO sales VALUES (1, 0, '2025-02-30', '2025-03-00', '2025-04-31 10:00:00')");
         await using var source = await new TestSource(database.Url, ("milena.column.types", "plain")).StartAsync();
 
@@ -43,7 +43,7 @@ public sealed class InvalidDateTests(DatabaseServers servers)
     [InlineData("mysql", "id INT AUTO_INCREMENT PRIMARY KEY, updated_at DATETIME(3) NOT NULL")]
     [InlineData("mysql", "id INT AUTO_INCREMENT PRIMARY KEY, updated_at DATETIME")]
     [InlineData("mysql", "id INT, updated_at DATETIME NOT NULL")]
-    public async Task A_row_with_such_a_time_of_change_arrives_once(string kind, string columns)
+    public async Task A_row_with_an_invalid_timestamp_is_read_exactly_once(string kind, string columns)
     {
         var database = servers.Create(kind);
         database.Run($"CREATE TABLE sales ({columns})");
@@ -52,7 +52,7 @@ public sealed class InvalidDateTests(DatabaseServers servers)
         // With a primary key, the source also finds later rows with an equal timestamp, so use each timestamp twice.
         foreach (var time in Times.SelectMany(time => Enumerable.Repeat(time, columns.Contains("KEY") ? 2 : 1)))
         {
-            database.Run(Mode, $"INSERT INTO sales VALUES ({++id}, '{time}'), ({++id}, '{time}')");
+            database.Run(AllowInvalidDates, $"INSERT INTO sales VALUES ({++id}, '{time}'), ({++id}, '{time}')");
 
             Assert.Equal(
                 [id - 1, id],

@@ -12,7 +12,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData(null, "123.45")]
     [InlineData("CREATE TABLE sales (price TEXT)", """{"scale":2,"value":"MDk="}""")]
-    public async Task A_decimal_without_a_fixed_scale_is_digits_in_a_new_column_of_SQLite_and_stays_JSON_in_an_old_one(
+    public async Task A_variable_scale_decimal_is_written_as_digits_to_a_new_SQLite_column_and_as_JSON_to_an_existing_one(
         string? table, string expected)
     {
         var database = servers.Create("sqlite");
@@ -38,7 +38,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
-    public async Task A_key_may_be_deleted_before_there_is_a_table(string kind)
+    public async Task A_tombstone_is_accepted_before_the_table_exists(string kind)
     {
         var database = servers.Create(kind);
         await using var sink = await TestSink.StartAsync(
@@ -108,7 +108,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
-    public async Task Nothing_of_a_batch_is_written_when_a_bad_record_ends_the_task(string kind)
+    public async Task The_whole_batch_is_rolled_back_when_a_bad_record_fails_the_task(string kind)
     {
         // The worker commits no offset after the failure, so the next task receives the whole batch again.
         var database = servers.Create(kind);
@@ -160,7 +160,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
-    public async Task Values_of_all_types_are_written_and_read_again(string kind)
+    public async Task Values_of_all_types_round_trip(string kind)
     {
         var schema = Schema.OfStruct(
             "all",
@@ -220,7 +220,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
-    public async Task Missing_columns_are_added_where_the_user_wants_that(string kind)
+    public async Task Missing_columns_are_added_only_with_auto_evolve(string kind)
     {
         var database = servers.Create(kind);
         database.Run("CREATE TABLE sales (id BIGINT)", "INSERT INTO sales VALUES (0)");
@@ -240,7 +240,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
-    public async Task Keys_may_be_the_records_places_or_fields_of_their_values(string kind)
+    public async Task The_primary_key_can_be_the_Kafka_coordinates_or_value_fields(string kind)
     {
         var database = servers.Create(kind);
         await using (var coordinateSink = await TestSink.StartAsync(
@@ -269,7 +269,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("mariadb")]
     [InlineData("mysql")]
-    public async Task A_record_that_the_server_does_not_take_for_its_size_is_rejected(string kind)
+    public async Task A_record_larger_than_the_servers_packet_limit_is_rejected(string kind)
     {
         // max_allowed_packet is 16 MiB. The 20 MiB record exceeds it, and the eight 3 MiB records do so only together.
         var database = servers.Create(kind);
@@ -287,7 +287,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Json_without_a_schema_fills_tables_too()
+    public async Task Schemaless_Json_can_be_written_to_a_table()
     {
         var database = servers.Create("postgresql");
         database.Run("CREATE TABLE sales (id BIGINT, price NUMERIC(10,2), doc JSONB)");
@@ -311,7 +311,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_date_beyond_the_year_9999_is_a_date_in_a_list()
+    public async Task A_date_after_the_year_9999_in_a_list_is_formatted_as_a_date()
     {
         var database = servers.Create("sqlite");
         var schema = Schema.OfStruct("sale", new Field("days", Schema.OfArray(LogicalTypes.DateSchema)));
@@ -324,7 +324,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Records_wait_while_the_database_is_away()
+    public async Task A_database_outage_is_retriable_and_rejects_no_records()
     {
         var database = servers.Create("postgresql");
         await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));

@@ -10,7 +10,7 @@ namespace Milena.Connectors.Tests.Jdbc;
 public class JdbcSourceTests(DatabaseServers servers)
 {
     [SkippableFact]
-    public async Task Rows_of_the_present_second_wait_for_its_end_where_a_column_has_whole_seconds()
+    public async Task With_second_precision_a_row_is_read_only_after_its_second_has_ended()
     {
         // Until the second ends, another row may get the same timestamp. Reading earlier would skip that row forever.
         var database = servers.Create("postgresql");
@@ -27,7 +27,7 @@ public class JdbcSourceTests(DatabaseServers servers)
     }
 
     [Fact]
-    public async Task The_cause_of_a_failed_connection_follows_a_colon()
+    public async Task The_status_includes_the_cause_of_a_failed_connection()
     {
         // The socket holds the port without listening, so connections to it are refused.
         using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -40,7 +40,7 @@ public class JdbcSourceTests(DatabaseServers servers)
     }
 
     [Fact]
-    public async Task A_database_that_goes_away_replaces_a_missing_table_as_the_reason()
+    public async Task An_unavailable_database_replaces_the_missing_table_message_in_the_status()
     {
         var folder = Directory.CreateTempSubdirectory();
         await using var source =
@@ -54,13 +54,13 @@ public class JdbcSourceTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task The_configuration_that_everybody_knows_works_unchanged()
+    public async Task With_only_a_url_and_a_table_list_a_mode_is_chosen_for_each_table()
     {
         var database = servers.Create("mariadb");
         database.Run(
             "CREATE USER IF NOT EXISTS ''@'127.0.0.1'", "GRANT ALL ON *.* TO ''@'127.0.0.1'",
-            $"CREATE TABLE sales (id {database.Counter}, amount INT)", "INSERT INTO sales (amount) VALUES (5)",
-            $"CREATE TABLE orders (id {database.Counter}, updated_at DATETIME NOT NULL)",
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)", "INSERT INTO sales (amount) VALUES (5)",
+            $"CREATE TABLE orders (id {database.AutoIncrementKey}, updated_at DATETIME NOT NULL)",
             "INSERT INTO orders (updated_at) VALUES ('2024-05-01 12:00:00')",
             "CREATE TABLE customers (name VARCHAR(20))", "INSERT INTO customers VALUES ('Åse')",
             "CREATE TABLE secrets (name VARCHAR(20))");
@@ -85,11 +85,11 @@ public class JdbcSourceTests(DatabaseServers servers)
     [InlineData("mysql", "demo.sales")]
     [InlineData("postgresql", "public.sales")]
     [InlineData("sqlite", "sales")]
-    public async Task New_rows_come_once_also_after_a_restart(string kind, string name)
+    public async Task New_rows_are_read_exactly_once_across_a_restart(string kind, string name)
     {
         var database = servers.Create(kind);
         database.Run(
-            $"CREATE TABLE sales (id {database.Counter}, amount INT)",
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)",
             "INSERT INTO sales (amount) VALUES (1), (2), (3)");
         await using var source = await new TestSource(
             database.Url, ("mode", "incrementing"), ("topic.prefix", "shop-"), ("batch.max.rows", "2"))
@@ -118,13 +118,13 @@ public class JdbcSourceTests(DatabaseServers servers)
     [InlineData("postgresql", false)]
     [InlineData("sqlite", true)]
     [InlineData("sqlite", false)]
-    public async Task Rows_of_one_time_at_the_end_of_a_batch_are_neither_lost_nor_repeated(string kind, bool hasKey)
+    public async Task Rows_with_equal_timestamps_across_a_batch_boundary_are_neither_lost_nor_repeated(string kind, bool hasKey)
     {
         var database = servers.Create(kind);
         var rows = string.Join(
             ", ", Enumerable.Range(1, 25).Select(id => $"({id}, '2024-05-01 12:00:{(id > 20 ? 2 : 1):00}.5')"));
         database.Run(
-            $"CREATE TABLE sales (amount INT{(hasKey ? " PRIMARY KEY" : "")}, changed {database.Time} NOT NULL)",
+            $"CREATE TABLE sales (amount INT{(hasKey ? " PRIMARY KEY" : "")}, changed {database.TimestampType} NOT NULL)",
             $"INSERT INTO sales VALUES {rows}");
         await using var source = await new TestSource(
             database.Url,
@@ -157,11 +157,11 @@ public class JdbcSourceTests(DatabaseServers servers)
     [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
-    public async Task Queries_may_have_conditions_of_their_own(string kind)
+    public async Task A_custom_query_may_have_a_WHERE_clause(string kind)
     {
         var database = servers.Create(kind);
         database.Run(
-            $"CREATE TABLE sales (id {database.Counter}, amount INT)",
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)",
             "INSERT INTO sales (amount) VALUES (1), (20), (30)");
         await using var source = await new TestSource(
             database.Url,
@@ -180,11 +180,11 @@ public class JdbcSourceTests(DatabaseServers servers)
     [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
-    public async Task Queries_know_the_types_of_their_columns(string kind)
+    public async Task A_custom_query_preserves_column_types(string kind)
     {
         var database = servers.Create(kind);
         database.Run(
-            $"CREATE TABLE sales (amount INT, price DECIMAL(10,2), born {database.Time} NOT NULL)",
+            $"CREATE TABLE sales (amount INT, price DECIMAL(10,2), born {database.TimestampType} NOT NULL)",
             "INSERT INTO sales VALUES (1, 2.5, '2024-05-01 12:00:00'), (2, 3.5, '2024-05-01 12:00:01')");
         await using var source = await new TestSource(
             database.Url,
@@ -210,7 +210,7 @@ public class JdbcSourceTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         database.Run(
-            $"CREATE TABLE {table} (id {database.Counter}, {column} INT)",
+            $"CREATE TABLE {table} (id {database.AutoIncrementKey}, {column} INT)",
             $"INSERT INTO {table} ({column}) VALUES (7)",
             "CREATE TABLE unused (id INT)");
         await using var source = await new TestSource(database.Url).StartAsync();
@@ -231,7 +231,7 @@ public class JdbcSourceTests(DatabaseServers servers)
         var database = servers.Create(kind);
         var rows = string.Join(", ", Enumerable.Range(1, 5000).Select(id => $"({id})"));
         database.Run(
-            $"CREATE TABLE sales (id {database.Counter}, amount INT)", $"INSERT INTO sales (amount) VALUES {rows}");
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)", $"INSERT INTO sales (amount) VALUES {rows}");
         await using var source = await new TestSource(database.Url, ("batch.max.rows", "100")).StartAsync();
         var read = new List<SourceRecord>(await source.PollAsync());
 
@@ -249,11 +249,11 @@ public class JdbcSourceTests(DatabaseServers servers)
     [InlineData("mysql", "NOW()", "NOW() - INTERVAL 2 HOUR")]
     [InlineData("postgresql", "LOCALTIMESTAMP", "LOCALTIMESTAMP - INTERVAL '2 hours'")]
     [InlineData("sqlite", "datetime('now')", "datetime('now', '-2 hours')")]
-    public async Task Young_changes_wait_for_the_delay(string kind, string now, string before)
+    public async Task Recent_changes_are_held_back_by_the_timestamp_delay(string kind, string now, string before)
     {
         var database = servers.Create(kind);
         database.Run(
-            $"CREATE TABLE sales (id {database.Counter}, amount INT, updated_at {database.Time} NOT NULL)",
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT, updated_at {database.TimestampType} NOT NULL)",
             $"INSERT INTO sales (amount, updated_at) VALUES (1, {before}), (2, {now})");
         await using var delayed =
             await new TestSource(database.Url, ("timestamp.delay.interval.ms", "3600000")).StartAsync();
@@ -272,7 +272,7 @@ public class JdbcSourceTests(DatabaseServers servers)
     [InlineData("mariadb", "UTC_TIMESTAMP", "UTC_TIMESTAMP - INTERVAL 2 HOUR")]
     [InlineData("mysql", "UTC_TIMESTAMP", "UTC_TIMESTAMP - INTERVAL 2 HOUR")]
     [InlineData("postgresql", "now() AT TIME ZONE 'UTC'", "now() AT TIME ZONE 'UTC' - INTERVAL '2 hours'")]
-    public async Task Young_changes_wait_for_the_delay_where_the_servers_clock_is_ahead_of_the_column(
+    public async Task The_timestamp_delay_also_applies_when_the_server_time_zone_is_ahead_of_UTC(
         string kind, string now, string before)
     {
         var database = servers.Create(kind);
@@ -283,7 +283,7 @@ public class JdbcSourceTests(DatabaseServers servers)
         try
         {
             database.Run(
-                $"CREATE TABLE sales (id {database.Counter}, amount INT, updated_at {database.Time} NOT NULL)",
+                $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT, updated_at {database.TimestampType} NOT NULL)",
                 $"INSERT INTO sales (amount, updated_at) VALUES (1, {before}), (2, {now})");
             await using var source =
                 await new TestSource(database.Url, ("timestamp.delay.interval.ms", "3600000")).StartAsync();
@@ -303,7 +303,7 @@ public class JdbcSourceTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_column_that_cannot_tell_what_is_new_is_refused()
+    public async Task An_unsuitable_timestamp_column_or_a_missing_incrementing_column_is_rejected()
     {
         var database = servers.Create("mariadb");
         database.Run("CREATE TABLE sales (name VARCHAR(20), amount INT)");
@@ -340,11 +340,11 @@ public class JdbcSourceTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_database_that_is_away_is_waited_for_and_the_cause_is_reported()
+    public async Task A_database_outage_is_reported_and_the_source_resumes_afterwards()
     {
         var database = servers.Create("postgresql");
         database.Run(
-            $"CREATE TABLE sales (id {database.Counter}, amount INT)", "INSERT INTO sales (amount) VALUES (1)");
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)", "INSERT INTO sales (amount) VALUES (1)");
         await using var source = await new TestSource(database.Url, ("connection.backoff.ms", "50")).StartAsync();
         Assert.Equal([1], Amounts(await source.ReadAsync(1)));
 
@@ -362,12 +362,12 @@ public class JdbcSourceTests(DatabaseServers servers)
     [InlineData("""{"protocol": "1", "table": "public.sales"}""", "public.sales")]
     [InlineData("""{"protocol": "1", "table": "DATABASE.public.sales"}""", "DATABASE.public.sales")]
     [InlineData("""{"table": "sales"}""", "public.sales")]
-    public async Task Offsets_of_Confluents_connector_are_gone_on_with(string partition, string kept)
+    public async Task The_source_resumes_from_offsets_stored_by_Confluents_connector(string partition, string kept)
     {
         var database = servers.Create("postgresql");
         var name = new Uri(database.Url["jdbc:".Length..]).AbsolutePath[1..];
         database.Run(
-            $"CREATE TABLE sales (id {database.Counter}, amount INT)",
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)",
             "INSERT INTO sales (amount) VALUES (1), (2), (3)");
         await using var source = new TestSource(database.Url, ("mode", "incrementing"));
         var sourcePartition = System.Text.Json.JsonSerializer.Deserialize<Dictionary<string, string>>(

@@ -8,7 +8,7 @@ namespace Milena.Connectors.Tests.Jdbc;
 [Trait("Set", "Full")]
 public sealed class NullableTimestampTests(DatabaseServers servers)
 {
-    private const string OnUpdate = "updated_at TIMESTAMP NULL DEFAULT CURRENT_TIMESTAMP ON UPDATE CURRENT_TIMESTAMP";
+    private const string AutoUpdatedTimestampColumn = "updated_at TIMESTAMP NULL DEFAULT CURRENT_TIMESTAMP ON UPDATE CURRENT_TIMESTAMP";
 
     public static TheoryData<string, int> Seeds
     {
@@ -30,7 +30,7 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         var random = new Random(seed);
-        database.Run($"CREATE TABLE sales (id {database.Counter}, n INT, updated_at {database.Time})");
+        database.Run($"CREATE TABLE sales (id {database.AutoIncrementKey}, n INT, updated_at {database.TimestampType})");
         // Otherwise the source's open query would lock out this test's writes.
         database.Run(kind == "sqlite" ? ["PRAGMA journal_mode = WAL"] : []);
         await using var source =
@@ -45,7 +45,7 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
             var updated = Enumerable.Range(1, rows).Where(_ => random.Next(4) == 0).ToList();
             var firstVersion = version + 1;
             var inserted = random.Next(1, 8);
-            database.RunTogether(
+            database.RunInTransaction(
             [
                 .. updated.Select(id => $"UPDATE sales SET n = {++version}, updated_at = {now} WHERE id = {id}"),
                 .. Enumerable.Range(0, inserted)
@@ -69,11 +69,11 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task An_offset_with_only_a_counter_goes_on_and_gets_the_updates_of_its_rows()
+    public async Task An_incrementing_only_offset_is_resumed_and_updates_to_earlier_rows_are_read()
     {
         var database = servers.Create("mariadb");
         database.Run(
-            $"CREATE TABLE sales (id {database.Counter}, n INT, {OnUpdate})",
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, n INT, {AutoUpdatedTimestampColumn})",
             "INSERT INTO sales VALUES (1, 1, NULL), (2, 2, '2020-01-02'), (3, 3, NULL), (4, 4, '2020-01-01')");
         await using var source = new TestSource(database.Url);
         source.Offsets[TestSource.KeyOf(new Dictionary<string, object?> { ["table"] = "sales" })] =
@@ -90,11 +90,11 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Without_a_counter_a_time_that_the_database_sets_is_followed_and_rows_without_one_are_read_in_bulk()
+    public async Task Without_an_incrementing_column_an_auto_updated_timestamp_is_tracked_and_null_rows_are_read_in_bulk()
     {
         var database = servers.Create("mariadb");
         database.Run(
-            $"CREATE TABLE sales (code CHAR(1) PRIMARY KEY, n INT, {OnUpdate})",
+            $"CREATE TABLE sales (code CHAR(1) PRIMARY KEY, n INT, {AutoUpdatedTimestampColumn})",
             "INSERT INTO sales VALUES ('a', 1, NULL), ('b', 2, '2020-01-01')");
         await using var source = await new TestSource(database.Url, ("poll.interval.ms", "3600000")).StartAsync();
         Assert.Equal([1, 2], Versions(await source.ReadAsync(2)));
@@ -106,7 +106,7 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
     }
 
     [Fact]
-    public async Task A_time_column_that_is_not_followed_is_named_in_the_status()
+    public async Task The_status_suggests_an_unused_timestamp_column()
     {
         var database = servers.Create("sqlite");
         database.Run("CREATE TABLE sales (n INT, updated_at TIMESTAMP)", "INSERT INTO sales VALUES (1, NULL)");

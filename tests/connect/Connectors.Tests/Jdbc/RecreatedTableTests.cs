@@ -12,14 +12,14 @@ public class RecreatedTableTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task A_missing_table_is_waited_for_and_read_whole_when_it_counts_again(string kind)
+    public async Task A_recreated_table_whose_ids_restart_is_read_from_the_beginning(string kind)
     {
         var database = Create(kind);
         await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
         await source.ReadAsync(2);
 
         await DropAsync(database, source);
-        database.Run(Definition(database));
+        database.Run(CreateTableSql(database));
         await source.ReadNothingUntilAsync(() => source.Reported.IsEmpty);
         database.Run("INSERT INTO sales (amount) VALUES (10), (20), (30)");
 
@@ -29,14 +29,14 @@ public class RecreatedTableTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task A_table_that_comes_back_with_its_rows_is_read_on(string kind)
+    public async Task A_table_recreated_with_the_same_rows_is_resumed_at_the_stored_offset(string kind)
     {
         var database = Create(kind);
         await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
         await source.ReadAsync(2);
 
         await DropAsync(database, source);
-        database.Run(Definition(database), "INSERT INTO sales (amount) VALUES (1), (2), (3)");
+        database.Run(CreateTableSql(database), "INSERT INTO sales (amount) VALUES (1), (2), (3)");
 
         Assert.Equal([3], Amounts(await source.ReadAsync(1)));
         Assert.Empty(source.Reported);
@@ -48,7 +48,7 @@ public class RecreatedTableTests(DatabaseServers servers)
     [InlineData("postgresql", 3)]
     [InlineData("sqlite", 3)]
     [InlineData("sqlite", 1)]
-    public async Task A_table_that_was_replaced_while_no_task_ran_is_read_whole(string kind, int rows)
+    public async Task A_table_replaced_between_task_runs_is_read_from_the_beginning(string kind, int rows)
     {
         var database = Create(kind);
         await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
@@ -64,7 +64,7 @@ public class RecreatedTableTests(DatabaseServers servers)
         int[] amounts = [.. Enumerable.Range(10, rows)];
         database.Run(
             "DROP TABLE sales",
-            Definition(database),
+            CreateTableSql(database),
             $"INSERT INTO sales (amount) VALUES ({string.Join("), (", amounts)})");
         await source.RestartAsync();
 
@@ -72,7 +72,7 @@ public class RecreatedTableTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_table_that_is_replaced_in_a_transaction_for_which_the_task_waits_is_read_whole()
+    public async Task A_table_replaced_while_the_task_waits_for_its_lock_is_read_from_the_beginning()
     {
         const string Locks =
             "FROM pg_locks WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database())";
@@ -84,7 +84,7 @@ public class RecreatedTableTests(DatabaseServers servers)
         var loading = Task.Run(() => database.Run(
             "BEGIN",
             "DROP TABLE sales",
-            Definition(database),
+            CreateTableSql(database),
             "INSERT INTO sales (amount) VALUES (10), (20), (30)",
             $"DO $$ BEGIN WHILE NOT EXISTS (SELECT {Locks} AND NOT granted) LOOP PERFORM pg_sleep(0.01); END LOOP; END $$",
             "COMMIT"));
@@ -100,7 +100,7 @@ public class RecreatedTableTests(DatabaseServers servers)
     [InlineData("BIGSERIAL", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
     [InlineData(
         "BIGINT GENERATED ALWAYS AS IDENTITY", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
-    public async Task A_truncated_table_that_counts_again_is_read_whole(string counter, string partitions)
+    public async Task A_table_truncated_with_RESTART_IDENTITY_is_read_from_the_beginning(string counter, string partitions)
     {
         var database = servers.Create("postgresql");
         database.Run(
@@ -117,7 +117,7 @@ public class RecreatedTableTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task Changed_rows_and_new_columns_do_not_make_another_table(string kind)
+    public async Task Updates_and_new_columns_are_not_mistaken_for_a_recreated_table(string kind)
     {
         var database = Create(kind);
         await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
@@ -134,7 +134,7 @@ public class RecreatedTableTests(DatabaseServers servers)
     [InlineData("postgresql", "UPDATE sales SET amount = 9 WHERE id = 2", "VACUUM FULL sales")]
     [InlineData("postgresql", "DELETE FROM sales WHERE id = 2", "VACUUM FULL sales")]
     [InlineData("sqlite", "UPDATE sales SET amount = 9 WHERE id = 2", "CREATE INDEX amounts ON sales (amount)")]
-    public async Task Upkeep_after_a_change_of_the_last_row_repeats_no_row(string kind, string change, string upkeep)
+    public async Task Table_maintenance_after_a_change_to_the_last_row_does_not_repeat_rows(string kind, string change, string upkeep)
     {
         var database = Create(kind);
         await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
@@ -163,13 +163,13 @@ public class RecreatedTableTests(DatabaseServers servers)
         await source.ReadAsync(2);
 
         await DropAsync(database, source);
-        database.Run(Definition(database), "INSERT INTO sales (amount) VALUES (10), (20), (30)");
+        database.Run(CreateTableSql(database), "INSERT INTO sales (amount) VALUES (10), (20), (30)");
 
         Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(3)));
     }
 
-    private static string Definition(TestDatabase database) =>
-        $"CREATE TABLE sales (id {database.Counter}, amount INT)";
+    private static string CreateTableSql(TestDatabase database) =>
+        $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)";
 
     private static IEnumerable<int> Amounts(IEnumerable<SourceRecord> records) =>
         records.Select(record => Convert.ToInt32(((Struct)record.Value!)["amount"], CultureInfo.InvariantCulture));
@@ -184,7 +184,7 @@ public class RecreatedTableTests(DatabaseServers servers)
     private TestDatabase Create(string kind)
     {
         var database = servers.Create(kind);
-        database.Run(Definition(database), "INSERT INTO sales (amount) VALUES (1), (2)");
+        database.Run(CreateTableSql(database), "INSERT INTO sales (amount) VALUES (1), (2)");
         return database;
     }
 }

@@ -7,7 +7,7 @@ namespace Milena.Connectors.Tests.Jdbc;
 [Trait("Set", "Full")]
 public class TimestampModeTests(DatabaseServers servers)
 {
-    private const string Sales = "CREATE TABLE sales (id INT PRIMARY KEY, updated_at TIMESTAMP NOT NULL)";
+    private const string CreateSalesTable = "CREATE TABLE sales (id INT PRIMARY KEY, updated_at TIMESTAMP NOT NULL)";
 
     /// <summary>2024-07-01 12:00 UTC.</summary>
     private const long NoonMs = 1_719_835_200_000;
@@ -16,10 +16,10 @@ public class TimestampModeTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("mariadb")]
     [InlineData("mysql")]
-    public async Task Rows_of_the_hour_that_comes_twice_all_arrive(string kind)
+    public async Task No_row_is_skipped_in_the_repeated_hour_at_the_end_of_daylight_saving_time(string kind)
     {
         var database = servers.Create(kind);
-        database.Run(Sales, "INSERT INTO sales VALUES (1, '2024-10-27 00:50:00')");
+        database.Run(CreateSalesTable, "INSERT INTO sales VALUES (1, '2024-10-27 00:50:00')");
         using var server = new MySqlSettings(database, MySqlSettings.Oslo);
         await using var source = await new TestSource(database.Url).StartAsync();
         Assert.Equal(
@@ -42,12 +42,12 @@ public class TimestampModeTests(DatabaseServers servers)
     [InlineData(MySqlSettings.Oslo, "UTC", 2, new[] { 3 })]
     [InlineData("-05:00", "UTC", -5, new[] { 1, 2, 3 })]
     [InlineData("-05:00", "UTC", 0, new[] { 3 })]
-    public async Task An_offset_that_was_taken_by_the_servers_clock_skips_no_row(
+    public async Task Resuming_from_an_offset_in_server_local_time_skips_no_row(
         string zone, string setting, int storedHours, int[] expected)
     {
         var database = servers.Create("mariadb");
         database.Run(
-            Sales,
+            CreateSalesTable,
             "INSERT INTO sales VALUES (1, '2024-07-01 11:00:00'), (2, '2024-07-01 12:00:00'), (3, '2024-07-01 12:00:01')");
         using var server = new MySqlSettings(database, zone);
         await using var source = new TestSource(database.Url, ("db.timezone", setting));
@@ -65,10 +65,10 @@ public class TimestampModeTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("mariadb")]
     [InlineData("mysql")]
-    public async Task A_worker_that_reads_offsets_by_the_servers_clock_skips_no_row(string kind)
+    public async Task The_stored_offset_is_safe_for_a_worker_that_reads_it_as_server_local_time(string kind)
     {
         var database = servers.Create(kind);
-        database.Run(Sales, "INSERT INTO sales VALUES (1, '2024-07-01 12:00:00')");
+        database.Run(CreateSalesTable, "INSERT INTO sales VALUES (1, '2024-07-01 12:00:00')");
         using var server = new MySqlSettings(database, "-05:00");
         await using var source = await new TestSource(database.Url).StartAsync();
 
@@ -80,7 +80,7 @@ public class TimestampModeTests(DatabaseServers servers)
     [InlineData("mariadb", "-05:00")]
     [InlineData("mysql", "+09:00")]
     [InlineData("mysql", "-05:00")]
-    public async Task Times_of_the_servers_clock_and_moments_tell_changes_together(string kind, string zone)
+    public async Task Local_DATETIME_and_UTC_TIMESTAMP_columns_can_be_combined_to_detect_changes(string kind, string zone)
     {
         var database = servers.Create(kind);
         using var server = new MySqlSettings(database, zone);
@@ -97,11 +97,11 @@ public class TimestampModeTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_task_continues_behind_times_before_the_year_1()
+    public async Task A_task_resumes_after_timestamps_before_the_year_1()
     {
         var database = servers.Create("postgresql");
         database.Run(
-            Sales,
+            CreateSalesTable,
             "INSERT INTO sales VALUES (1, '-infinity'), (2, '-infinity'), (3, '0044-03-15 12:00:00.000001 BC'), (4, '0001-01-02')");
         await using var source =
             await new TestSource(database.Url, ("batch.max.rows", "1"), ("db.timezone", "Europe/Oslo")).StartAsync();

@@ -30,7 +30,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Runs))]
-    public async Task Values_of_a_table_reach_records_and_another_table(string kind, int seed)
+    public async Task Column_values_are_read_correctly_and_survive_a_copy_to_another_table(string kind, int seed)
     {
         var database = servers.Create(kind);
         var samples = new ColumnSamples(kind, seed).All();
@@ -73,10 +73,10 @@ public class TypeRoundTripTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Runs))]
-    public async Task Values_of_records_reach_the_table_that_a_sink_makes_or_are_refused_by_name(string kind, int seed)
+    public async Task Record_values_round_trip_through_an_auto_created_table_or_are_rejected_with_their_column_name(string kind, int seed)
     {
         var database = servers.Create(kind);
-        var samples = new ColumnSamples(kind, seed).OfRecords();
+        var samples = new ColumnSamples(kind, seed).GetRecordSamples();
         var cells = samples.SelectMany(
             (sample, at) => sample.Values.Select(value => (Column: $"c{at}", sample.Schema, Value: value))).ToList();
         var schema = Schema.OfStruct("thing",
@@ -153,7 +153,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
     [InlineData("sqlite", "INTEGER", "2.5", "2.5", "CAST")]
     [InlineData("sqlite", "INTEGER", "'many'", "many", "CAST")]
     [InlineData("sqlite", "TEXT", "x'ff00'", "FF00", "CAST")]
-    public async Task A_value_that_its_field_cannot_hold_is_named(
+    public async Task A_value_that_does_not_fit_its_field_is_reported_with_a_fix(
         string kind, string type, string sql, string shown, string fix)
     {
         var database = servers.Create(kind);
@@ -169,7 +169,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
     [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
-    public async Task A_table_that_was_made_by_its_first_values_loses_no_digits_of_later_ones(string kind)
+    public async Task A_table_created_from_the_first_record_does_not_truncate_later_values(string kind)
     {
         var database = servers.Create(kind);
         await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
@@ -200,7 +200,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
     [InlineData("mariadb")]
     [InlineData("mysql")]
     [InlineData("postgresql")]
-    public async Task Values_that_their_columns_change_are_reported(string kind)
+    public async Task Values_that_are_rounded_or_altered_to_fit_their_columns_are_reported(string kind)
     {
         var database = servers.Create(kind);
         database.Run("CREATE TABLE sales (id INT, price DECIMAL(10,2), part FLOAT4, name TEXT)");
@@ -215,7 +215,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task PostgreSql_names_the_values_that_it_has_no_room_for()
+    public async Task Values_too_large_for_a_PostgreSql_column_are_named_in_the_error()
     {
         var database = servers.Create("postgresql");
         database.Run("CREATE TABLE sales (id INT, small SMALLINT, name VARCHAR(3))");
@@ -231,7 +231,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("mariadb")]
     [InlineData("mysql")]
-    public async Task A_lenient_server_cuts_values_only_if_the_url_says_so(string kind)
+    public async Task A_non_strict_server_truncates_values_only_if_the_url_allows_it(string kind)
     {
         var database = servers.Create(kind);
         database.Run("CREATE TABLE sales (id INT, small TINYINT, name VARCHAR(3), day DATE)");
@@ -250,7 +250,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Prices_and_dates_are_readable_on_request_and_the_status_says_how()
+    public async Task Plain_column_types_give_readable_decimals_and_dates_and_the_status_suggests_them()
     {
         var database = servers.Create("postgresql");
         database.Run(
@@ -274,7 +274,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task The_infinite_times_of_Javas_driver_are_written_as_such()
+    public async Task The_Java_drivers_infinity_values_are_written_as_infinity()
     {
         var database = servers.Create("postgresql");
         var schema = Schema.OfStruct(

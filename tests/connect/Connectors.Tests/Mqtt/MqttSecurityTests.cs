@@ -29,7 +29,7 @@ public sealed class MqttSecurityTests : IDisposable
 
     [SkippableFact]
     [Trait("Set", "Full")]
-    public async Task Certificates_come_from_files()
+    public async Task Client_certificates_can_be_loaded_from_PKCS12_and_PEM_files()
     {
         using var broker = new Mosquitto(Listener);
         await using var pkcs12 = await Source(
@@ -50,7 +50,7 @@ public sealed class MqttSecurityTests : IDisposable
 
     [SkippableFact]
     [Trait("Set", "Full")]
-    public async Task A_broker_that_is_not_trusted_ends_the_task()
+    public async Task An_untrusted_broker_certificate_fails_the_task()
     {
         using var broker = new Mosquitto(Listener);
         await using var source = await Source(broker).StartAsync();
@@ -96,7 +96,7 @@ public sealed class MqttSecurityTests : IDisposable
     [Theory]
     [InlineData("java.jks", "keytool -importkeystore")]
     [InlineData("missing.pem", "Could not find file")]
-    public async Task Files_that_cannot_be_read_are_named(string file, string problem)
+    public async Task An_unreadable_trust_store_fails_validation_with_a_reason(string file, string problem)
     {
         var connector = new MqttSourceConnector();
         var config = connector.Config.Parse(

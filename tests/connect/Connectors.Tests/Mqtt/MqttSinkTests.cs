@@ -35,7 +35,7 @@ public class MqttSinkTests
     }
 
     [SkippableFact]
-    public async Task Values_of_all_kinds_are_payloads()
+    public async Task Values_of_each_type_are_converted_to_payloads()
     {
         using var broker = new Mosquitto();
         using var listener = await broker.ListenAsync("#");
@@ -87,7 +87,7 @@ public class MqttSinkTests
     }
 
     [SkippableFact]
-    public async Task The_broker_is_waited_for()
+    public async Task The_sink_reports_a_stopped_broker_and_resumes_when_it_restarts()
     {
         using var broker = new Mosquitto();
         using var gone = new Mosquitto();

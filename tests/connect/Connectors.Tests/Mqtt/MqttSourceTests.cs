@@ -54,7 +54,7 @@ public class MqttSourceTests
     [InlineData("2", "3.1.1")]
     [InlineData("1", "5")]
     [InlineData("2", "5")]
-    public async Task A_message_is_confirmed_when_its_record_has_arrived(string qos, string version)
+    public async Task A_message_is_acknowledged_only_after_its_record_is_delivered(string qos, string version)
     {
         const string Confirmation = "Received PUB(ACK|COMP) from milena";
         using var broker = new Mosquitto();
@@ -89,7 +89,7 @@ public class MqttSourceTests
     [SkippableTheory]
     [InlineData("1")]
     [InlineData("2")]
-    public async Task The_broker_is_waited_for_and_repeats_nothing_that_is_here(string qos)
+    public async Task Messages_already_received_are_not_duplicated_after_a_broker_restart(string qos)
     {
         using var broker = new Mosquitto();
         await using var source = new RunningSource(
@@ -119,7 +119,7 @@ public class MqttSourceTests
     }
 
     [SkippableFact]
-    public async Task A_broker_that_sends_faster_than_records_are_taken_waits()
+    public async Task A_full_inbox_applies_backpressure_to_the_broker()
     {
         const int Count = Inbox.MaxMessages + 1000;
         using var broker = new Mosquitto("allow_anonymous true\nmax_inflight_messages 0");
@@ -179,7 +179,7 @@ public class MqttSourceTests
     }
 
     [SkippableFact]
-    public async Task Topics_that_are_no_longer_wanted_are_left()
+    public async Task The_source_unsubscribes_from_topics_removed_from_its_settings()
     {
         using var broker = new Mosquitto();
         await using var source = await Source(
@@ -206,7 +206,7 @@ public class MqttSourceTests
     [InlineData(
         "connect.mqtt.kcql", "SELECT * FROM a", "A statement looks like INSERT INTO target SELECT * FROM source")]
     [InlineData("connect.mqtt.kcql", "INSERT INTO a SELECT * FROM b WITHKEY(id)", "'WITHKEY(id)' is not supported")]
-    public async Task Wrong_settings_are_named(string name, string value, string problem)
+    public async Task Invalid_settings_are_reported(string name, string value, string problem)
     {
         var connector = new MqttSourceConnector();
         var settings = new Dictionary<string, string?>

@@ -16,10 +16,10 @@ public sealed class AddedTableTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task Rows_come_in_chunks_between_changes_and_continue_after_a_restart(string kind)
+    public async Task Snapshot_chunks_interleave_with_changes_and_resume_after_a_restart(string kind)
     {
         await using var db = await StartAsync(kind, ("incremental.snapshot.chunk.size", "2"), ("max.batch.size", "1"));
-        await AddLateAsync(db);
+        await IncludeLateTableAsync(db);
         var first = Assert.Single(await db.ExpectAsync("r 1"));
         Assert.Equal("incremental", ((Struct)((Struct)first.Value!)["source"]!)["snapshot"]);
         await db.DisposeAsync();
@@ -36,12 +36,12 @@ public sealed class AddedTableTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task Changes_go_on_while_the_added_table_is_locked(string kind)
+    public async Task Streaming_continues_while_the_added_table_is_locked(string kind)
     {
         await using var db = await StartAsync(kind);
         await using var locker = await db.OpenAsync();
         await locker.QueryAsync($"LOCK TABLES {db.Name}.late WRITE", default);
-        await AddLateAsync(db);
+        await IncludeLateTableAsync(db);
         await db.ReadNothingUntilAsync(
             () => db.Notes.GetValueOrDefault("incremental snapshot")?.Contains("not read yet") == true);
 
@@ -54,7 +54,7 @@ public sealed class AddedTableTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task A_table_that_is_created_is_not_read_twice_and_one_that_is_renamed_into_the_lists_is_read(
+    public async Task A_table_renamed_into_the_include_list_is_snapshotted_but_a_newly_created_one_is_not(
         string kind)
     {
         await using var db = await StartAsync(kind, (Tables, @".*\.(t|new.*)"));
@@ -68,7 +68,7 @@ public sealed class AddedTableTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_table_that_has_left_the_lists_for_a_while_is_read_again()
+    public async Task A_temporarily_excluded_table_is_snapshotted_again()
     {
         await using var db = await StartAsync("mariadb", ("max.batch.size", "1"));
         db.Run("UPDATE t SET a = 'missed'", "CREATE TABLE other (id INT)", "INSERT INTO other VALUES (1)");
@@ -101,7 +101,7 @@ public sealed class AddedTableTests(DatabaseServers servers)
             "DROP TABLE late", $"CREATE TABLE other (id INT, k {type} NOT NULL, PRIMARY KEY (k, id))",
             $"INSERT IGNORE INTO other VALUES {string.Join(", ", rows)}", "RENAME TABLE other TO late");
 
-        await AddLateAsync(db);
+        await IncludeLateTableAsync(db);
 
         var driver = new KillDriver(db, random, isExactlyOnce: true);
         var expected = Enumerable.Range(0, 30)
@@ -121,7 +121,7 @@ public sealed class AddedTableTests(DatabaseServers servers)
             [StoredValues.ReadTimestamp(new ByteReader(new byte[6]), digits: 3)]);
     }
 
-    private static Task AddLateAsync(CapturedServer db)
+    private static Task IncludeLateTableAsync(CapturedServer db)
     {
         db.Set((Tables, @".*\.(t|late)"));
         return db.RestartAsync();

@@ -15,7 +15,7 @@ public sealed class BinlogTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task Rows_come_first_and_then_their_changes_in_Debeziums_envelope(string kind)
+    public async Task Snapshot_rows_are_followed_by_changes_in_Debeziums_envelope(string kind)
     {
         await using var db = new CapturedServer(
             servers.Create(kind), "FULL", ("skipped.operations", "none"), ("table.exclude.list", @".*\.other"));
@@ -46,7 +46,7 @@ public sealed class BinlogTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task A_task_that_ends_within_a_transaction_continues_behind_its_last_row(string kind)
+    public async Task A_task_restarted_mid_transaction_resumes_after_its_last_row(string kind)
     {
         await using var db = new CapturedServer(servers.Create(kind), "FULL", ("provide.transaction.metadata", "true"));
         await db.StartWithTableAsync();
@@ -63,7 +63,7 @@ public sealed class BinlogTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task A_snapshot_that_was_cut_short_is_read_again_and_rows_deleted_meanwhile_are_deleted(string kind)
+    public async Task An_interrupted_snapshot_restarts_and_emits_deletes_for_rows_removed_in_between(string kind)
     {
         await using var db = new CapturedServer(servers.Create(kind), "FULL", ("max.batch.size", "1"));
         db.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1), (2), (3)");
@@ -79,7 +79,7 @@ public sealed class BinlogTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task Each_row_that_is_written_while_the_snapshot_begins_comes_once(string kind)
+    public async Task Rows_written_while_the_snapshot_starts_are_emitted_exactly_once(string kind)
     {
         const int Rows = 400;
         await using var db = new CapturedServer(servers.Create(kind));
@@ -121,7 +121,7 @@ public sealed class BinlogTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(KindsAndMetadata))]
-    public async Task A_row_from_before_a_change_of_its_table_has_its_old_columns_or_stops_the_task(
+    public async Task A_row_logged_before_ALTER_TABLE_keeps_its_old_columns_or_fails_the_task(
         string kind, string metadata)
     {
         await using var db = new CapturedServer(servers.Create(kind), metadata);
@@ -141,13 +141,13 @@ public sealed class BinlogTests(DatabaseServers servers)
         else
         {
             Assert.Matches(
-                "cannot be known: the table was changed later.*binlog_row_metadata=FULL", await db.FailAsync());
+                "cannot be known: the table was changed later.*binlog_row_metadata=FULL", await db.ExpectFailureAsync());
         }
     }
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task Rotated_files_are_followed_and_purged_changes_are_not_passed_over_in_silence(string kind)
+    public async Task Binlog_rotation_is_followed_and_purged_changes_fail_the_task(string kind)
     {
         await using var db = new CapturedServer(servers.Create(kind));
         await db.StartWithTableAsync();
@@ -169,7 +169,7 @@ public sealed class BinlogTests(DatabaseServers servers)
             () => "the old files are purged");
 
         await db.StartAsync();
-        Assert.StartsWith("Changes are missed: the server cannot send its log", await db.FailAsync());
+        Assert.StartsWith("Changes are missed: the server cannot send its log", await db.ExpectFailureAsync());
 
         db.Set(("snapshot.mode", "when_needed"));
         await db.RestartAsync();
@@ -178,7 +178,7 @@ public sealed class BinlogTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task An_offset_of_Debezium_is_continued_by_its_file_or_by_its_GTIDs(string kind)
+    public async Task The_source_resumes_from_a_Debezium_offset_by_file_or_GTIDs(string kind)
     {
         await using var db = new CapturedServer(servers.Create(kind));
         db.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
@@ -199,7 +199,7 @@ public sealed class BinlogTests(DatabaseServers servers)
             new Dictionary<string, object?>(offset) { ["file"] = "elsewhere.000009", ["gtids"] = gtids });
         await db.ExpectAsync("c 2");
         await db.RestartAsync(new Dictionary<string, object?>(offset) { ["log_of_server"] = "another" });
-        Assert.Contains("Only GTIDs are valid on another server", await db.FailAsync());
+        Assert.Contains("Only GTIDs are valid on another server", await db.ExpectFailureAsync());
     }
 
     [SkippableTheory]
@@ -217,7 +217,7 @@ public sealed class BinlogTests(DatabaseServers servers)
         "mysql",
         "ALTER TABLE t ADD j JSON;SET binlog_row_value_options = PARTIAL_JSON;UPDATE t SET a = 'b'",
         "parts of JSON")]
-    public async Task Changes_that_the_log_does_not_have_in_full_stop_the_task_by_name(
+    public async Task Incompletely_logged_changes_fail_the_task_with_the_cause(
         string kind, string statements, string named)
     {
         await using var db = new CapturedServer(servers.Create(kind), "MINIMAL");
@@ -228,11 +228,11 @@ public sealed class BinlogTests(DatabaseServers servers)
 
         db.Run(statements.Split(';'));
 
-        Assert.Contains(named, await db.FailAsync());
+        Assert.Contains(named, await db.ExpectFailureAsync());
     }
 
     [SkippableFact]
-    public async Task Rows_that_are_rolled_back_do_not_come_or_stop_the_task()
+    public async Task Rolled_back_rows_are_either_omitted_or_fail_the_task()
     {
         await using var db = new CapturedServer(servers.Create("mariadb"), "FULL", ("table.include.list", @".*\.t"));
         await db.StartWithTableAsync();
@@ -250,7 +250,7 @@ public sealed class BinlogTests(DatabaseServers servers)
             "INSERT INTO m VALUES (1)", "INSERT INTO t VALUES (4, 'd')", "ROLLBACK TO s", "COMMIT");
 
         await db.ExpectAsync("c 3|c", "c 4|d");
-        Assert.Contains("takes back rows", await db.FailAsync());
+        Assert.Contains("takes back rows", await db.ExpectFailureAsync());
     }
 
     [SkippableTheory]
@@ -291,10 +291,10 @@ public sealed class BinlogTests(DatabaseServers servers)
 
         db.Set(("database.password", "wrong"));
         await db.RestartAsync();
-        Assert.Contains("Access denied", await db.FailAsync());
+        Assert.Contains("Access denied", await db.ExpectFailureAsync());
         // One server has no TLS, and the other has a self-signed certificate.
         db.Set(("database.ssl.mode", "verify_ca"));
         await db.RestartAsync();
-        Assert.Contains("TLS", await db.FailAsync());
+        Assert.Contains("TLS", await db.ExpectFailureAsync());
     }
 }

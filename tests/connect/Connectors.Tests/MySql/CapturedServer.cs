@@ -82,7 +82,7 @@ internal sealed class CapturedServer : Capture
         await ExpectAsync("r 0|old");
     }
 
-    public async Task<string> FailAsync() => (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(1))).Message;
+    public async Task<string> ExpectFailureAsync() => (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(1))).Message;
 
     protected override SourceConnector CreateConnector() =>
         IsMariaDb ? new MariaDbConnector() : new Connectors.MySql.MySqlConnector();

@@ -31,9 +31,9 @@ public sealed class MySqlCertificateTests
 
         db.Set(("database.ssl.mode", "verify_identity"));
         await db.RestartAsync();
-        Assert.StartsWith("TLS with", await db.FailAsync());
+        Assert.StartsWith("TLS with", await db.ExpectFailureAsync());
         db.Set(("database.ssl.mode", "verify_ca"), ("database.ssl.truststore", ""));
         await db.RestartAsync();
-        Assert.StartsWith("TLS with", await db.FailAsync());
+        Assert.StartsWith("TLS with", await db.ExpectFailureAsync());
     }
 }

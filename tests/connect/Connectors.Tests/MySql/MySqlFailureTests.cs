@@ -5,15 +5,15 @@ namespace Milena.Connectors.Tests.MySql;
 
 public sealed class MySqlFailureTests
 {
-    private const string Nightly = "it starts servers of its own; PROFILE=nightly has it";
+    private const string NightlySkipReason = "it starts servers of its own; PROFILE=nightly has it";
 
     [SkippableTheory]
     [InlineData("mariadb", "--binlog-checksum=CRC32")]
     [InlineData("mysql", "--gtid-mode=OFF")]
     [InlineData("mysql", "--binlog-checksum=NONE")]
-    public async Task Changes_go_on_when_a_killed_server_is_back(string kind, string option)
+    public async Task Streaming_resumes_after_a_killed_server_restarts(string kind, string option)
     {
-        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
         using var server = new MySqlServer(kind, option, "--innodb-flush-log-at-trx-commit=1");
         await using var db = new CapturedServer(server.Create("shop"));
         await db.StartWithTableAsync();
@@ -30,9 +30,9 @@ public sealed class MySqlFailureTests
     [SkippableTheory]
     [InlineData("mariadb")]
     [InlineData("mysql")]
-    public async Task A_replica_that_takes_over_continues_in_the_middle_of_a_transaction(string kind)
+    public async Task The_source_resumes_mid_transaction_after_failover_to_a_replica(string kind)
     {
-        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
         using var primary = new MySqlServer(kind);
         using var replica =
             new MySqlServer(kind, "--log-bin=other", "--relay-log=relay", "--binlog-row-event-max-size=256");
@@ -44,7 +44,7 @@ public sealed class MySqlFailureTests
 
         db.Set(("database.port", $"{replica.Port}"));
         await db.RestartAsync(records[1].SourceOffset);
-        Assert.Contains("the server lacks transactions that were read already", await db.FailAsync());
+        Assert.Contains("the server lacks transactions that were read already", await db.ExpectFailureAsync());
 
         replica.Open().Run(
             db.IsMariaDb
@@ -68,10 +68,10 @@ public sealed class MySqlFailureTests
     [InlineData("mysql", "--gtid-mode=ON", false, "")]
     [InlineData("mysql", "--gtid-mode=ON", false, " TO 100")]
     [InlineData("mysql", "--gtid-mode=OFF", true, "")]
-    public async Task A_reset_log_is_noticed_when_it_has_passed_the_offset(
+    public async Task A_binlog_reset_is_detected_even_if_the_new_log_has_grown_past_the_offset(
         string kind, string option, bool rotates, string to)
     {
-        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
         using var server = new MySqlServer(kind, option);
         await using var db = new CapturedServer(server.Create("shop"));
         await db.StartWithTableAsync();
@@ -85,7 +85,7 @@ public sealed class MySqlFailureTests
         db.Run([.. Enumerable.Range(2, 9).Select(id => $"INSERT INTO t VALUES ({id}, 'new')")]);
 
         await db.StartAsync();
-        Assert.Matches("^Changes are missed: .*log was reset", await db.FailAsync());
+        Assert.Matches("^Changes are missed: .*log was reset", await db.ExpectFailureAsync());
 
         db.Set(("snapshot.mode", "when_needed"));
         await db.RestartAsync();
@@ -100,9 +100,9 @@ public sealed class MySqlFailureTests
     [InlineData("mariadb", "RESET MASTER TO 100")]
     [InlineData("mysql", "RESET BINARY LOGS AND GTIDS")]
     [InlineData("mysql", "RESET BINARY LOGS AND GTIDS TO 100")]
-    public async Task A_log_that_is_reset_while_it_is_read_is_noticed(string kind, string reset)
+    public async Task A_binlog_reset_is_detected_while_streaming(string kind, string reset)
     {
-        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
         using var server = new MySqlServer(kind);
         await using var db = new CapturedServer(server.Create("shop"));
         await db.StartWithTableAsync();
@@ -111,13 +111,13 @@ public sealed class MySqlFailureTests
 
         db.Run([reset, .. Enumerable.Range(2, 9).Select(id => $"INSERT INTO t VALUES ({id}, 'new')")]);
 
-        Assert.StartsWith("Changes are missed", await db.FailAsync());
+        Assert.StartsWith("Changes are missed", await db.ExpectFailureAsync());
     }
 
     [SkippableFact]
-    public async Task A_table_that_is_truncated_in_capitals_has_its_usual_topic_where_the_server_ignores_case()
+    public async Task An_uppercase_TRUNCATE_uses_the_usual_topic_on_a_case_insensitive_server()
     {
-        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
         using var server = new MySqlServer("mariadb", "--lower-case-table-names=1");
         await using var db = new CapturedServer(server.Create("shop"), "FULL", ("skipped.operations", "none"));
         await db.StartWithTableAsync();

@@ -13,7 +13,7 @@ public sealed class MySqlTypeTests(DatabaseServers servers)
     private const string Doubles =
         "[1.5, 2.0, -0.00001, 1e15, 100000000000000.0, 1.5e-16, 0.000000000000001, 1.2345678901234567e300]";
 
-    private static readonly string Wide = $"{new string('9', 35)}.{new string('9', 30)}";
+    private static readonly string MaxDecimal = $"{new string('9', 35)}.{new string('9', 30)}";
 
     /// <summary>The type, a value in SQL, and the value in a record. The writer's zone is +02:00.</summary>
     private static readonly (string Type, string Sql, string Expected)[] Common =
@@ -35,7 +35,7 @@ public sealed class MySqlTypeTests(DatabaseServers servers)
         ("FLOAT(7,2)", "5.61", "5.610000133514404"),
         ("DOUBLE", "1.7976931348623157e308", "1.7976931348623157E+308"),
         ("DOUBLE", "5e-324", "5E-324"),
-        ("DECIMAL(65,30)", $"-{Wide}", $"-{Wide}"),
+        ("DECIMAL(65,30)", $"-{MaxDecimal}", $"-{MaxDecimal}"),
         ("DECIMAL(4,4)", "-0.0012", "-0.0012"),
         ("DECIMAL(10,2) ZEROFILL", "0.5", "0.50"),
         ("DECIMAL(18,0)", "1000000000", "1000000000"),
@@ -84,7 +84,7 @@ public sealed class MySqlTypeTests(DatabaseServers servers)
         ("JSON", $"'{Doubles}'", Doubles),
     ];
 
-    private static readonly (string Type, string Sql, string Expected)[] OfMariaDb =
+    private static readonly (string Type, string Sql, string Expected)[] MariaDbSamples =
     [
         ("UUID", "'123e4567-e89b-12d3-a456-426614174000'", "123e4567-e89b-12d3-a456-426614174000"),
         ("INET4", "'10.1.0.0'", "10.1.0.0"),
@@ -94,7 +94,7 @@ public sealed class MySqlTypeTests(DatabaseServers servers)
         ("VARCHAR(5) COLLATE utf8mb4_uca1400_ai_ci", "'é'", "é"),
     ];
 
-    private static readonly (string Type, string Sql, string Expected)[] OfMySql =
+    private static readonly (string Type, string Sql, string Expected)[] MySqlSamples =
     [
         ("VECTOR(2)", "STRING_TO_VECTOR('[1.5, -2]')", "1.5 -2"), ("CHAR(1) CHARSET latin1", "'é'", "é"),
         ("JSON", "JSON_ARRAY(-1.50, DATE '2020-01-02', TIME '-01:02:03', TIMESTAMP '2020-01-02 03:04:05.6', x'CAFE')",
@@ -108,7 +108,7 @@ public sealed class MySqlTypeTests(DatabaseServers servers)
     {
         await using var db =
             new CapturedServer(servers.Create(kind), metadata, ("bigint.unsigned.handling.mode", "precise"));
-        var samples = Common.Concat(db.IsMariaDb ? OfMariaDb : OfMySql).ToList();
+        var samples = Common.Concat(db.IsMariaDb ? MariaDbSamples : MySqlSamples).ToList();
         db.Run(
             $"CREATE TABLE t (id INT PRIMARY KEY, {string.Join(", ", samples.Select((sample, i) => $"c{i} {sample.Type}"))})");
         Insert(1);
@@ -137,7 +137,7 @@ public sealed class MySqlTypeTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(BinlogTests.Kinds), MemberType = typeof(BinlogTests))]
-    public async Task Modes_masks_and_lists_shape_the_rows_and_hidden_columns_stay_out(string kind)
+    public async Task Handling_modes_masks_and_column_filters_apply_and_hidden_columns_are_omitted(string kind)
     {
         await using var db = new CapturedServer(
             servers.Create(kind),
@@ -159,7 +159,7 @@ public sealed class MySqlTypeTests(DatabaseServers servers)
         await db.ExpectAsync("c 1.50|2020-01-02T03:04:05.6Z|aGk=|***|😀|1");
 
         db.Run("INSERT INTO t (big) VALUES (9223372036854775808)");
-        Assert.Contains("bigint.unsigned.handling.mode=precise", await db.FailAsync());
+        Assert.Contains("bigint.unsigned.handling.mode=precise", await db.ExpectFailureAsync());
     }
 
     [SkippableTheory]

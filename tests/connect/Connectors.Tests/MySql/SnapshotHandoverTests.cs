@@ -130,7 +130,7 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task With_always_each_start_reads_the_rows_and_then_the_changes_since_the_last_run(string kind)
+    public async Task Snapshot_mode_always_takes_a_snapshot_and_then_replays_changes_since_the_last_run(string kind)
     {
         await using var db = new CapturedServer(
             servers.Create(kind), "FULL", ("snapshot.mode", "always"), ("snapshot.locking.mode", "none"));
@@ -145,7 +145,7 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task Changes_can_follow_later_on_a_snapshot_of_initial_only(string kind)
+    public async Task Streaming_can_be_enabled_after_an_initial_only_snapshot(string kind)
     {
         await using var db = new CapturedServer(servers.Create(kind), "FULL", ("snapshot.mode", "initial_only"));
         await db.StartWithTableAsync();
@@ -162,7 +162,7 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_new_snapshot_that_cannot_replay_the_deletes_says_so()
+    public async Task A_new_snapshot_warns_if_deletes_cannot_be_replayed()
     {
         await using var db = new CapturedServer(servers.Create("mariadb"), "FULL", ("snapshot.mode", "always"));
         db.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
@@ -174,7 +174,7 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Transactions_of_several_GTID_domains_come_once_over_a_restart()
+    public async Task Transactions_in_several_GTID_domains_are_emitted_once_across_a_restart()
     {
         // The domains stay on the shared server, as they would on any.
         await using var db = new CapturedServer(servers.Create("mariadb"));

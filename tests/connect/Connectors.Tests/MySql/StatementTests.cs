@@ -16,7 +16,7 @@ public sealed class StatementTests
     [InlineData("CREATE DEFINER=`root`@`%` TRIGGER x BEFORE INSERT ON a FOR EACH ROW SET @a = 1", "Other")]
     [InlineData("REPLACE INTO x.sums SELECT COUNT(*) FROM a", "Rows x.sums")]
     [InlineData("truncate x.a", "Truncate x.a")]
-    public void A_statement_tells_which_tables_it_changes(string text, string expected)
+    public void Parsing_a_statement_finds_its_kind_and_affected_tables(string text, string expected)
     {
         var statement = new Statement(text, "db");
         Assert.Equal(expected, $"{statement.Kind} {string.Join(' ', statement.Tables)}".TrimEnd());

@@ -46,7 +46,7 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
 
         db.Run(["CREATE TABLE other (id INT)", .. programs, "SET binlog_format = STATEMENT", statement]);
 
-        Assert.Contains(named, await db.FailAsync());
+        Assert.Contains(named, await db.ExpectFailureAsync());
     }
 
     [SkippableTheory]
@@ -79,7 +79,7 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
     [InlineData("ALTER TABLE p ADD PRIMARY KEY (id)", true)]
     [InlineData("ALTER IGNORE TABLE p ADD UNIQUE (id)", true)]
     [InlineData("ALTER TABLE p ADD n INT", false)]
-    public async Task A_definition_that_changes_rows_without_records_is_named_in_the_status(
+    public async Task DDL_that_changes_rows_without_emitting_records_is_reported_in_the_status(
         string statement, bool warns)
     {
         await using var db = new CapturedServer(servers.Create("mariadb"));
@@ -97,7 +97,7 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("mariadb")]
     [InlineData("mysql")]
-    public async Task A_cascade_arrives_or_is_named_in_the_status(string kind)
+    public async Task A_cascading_delete_is_emitted_or_reported_in_the_status(string kind)
     {
         await using var db = new CapturedServer(
             servers.Create(kind), "FULL", ("table.include.list", @".*\.t"), ("tombstones.on.delete", "false"));

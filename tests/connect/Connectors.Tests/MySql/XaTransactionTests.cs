@@ -11,7 +11,7 @@ public sealed class XaTransactionTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task Rows_come_at_their_commit_and_never_after_a_rollback(string kind)
+    public async Task Rows_are_emitted_on_commit_and_discarded_on_rollback(string kind)
     {
         await using var db = new CapturedServer(servers.Create(kind));
         await db.StartWithTableAsync();
@@ -32,7 +32,7 @@ public sealed class XaTransactionTests(DatabaseServers servers)
     [InlineData("mariadb", "no_data")]
     [InlineData("mysql", "no_data")]
     [InlineData("mysql", "initial")]
-    public async Task A_transaction_that_was_prepared_before_the_first_start_arrives(string kind, string snapshot)
+    public async Task A_transaction_prepared_before_the_first_start_is_captured(string kind, string snapshot)
     {
         await using var db = new CapturedServer(servers.Create(kind), "MINIMAL", ("snapshot.mode", snapshot));
         db.Run(
@@ -56,7 +56,7 @@ public sealed class XaTransactionTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task A_transaction_that_is_too_large_to_keep_is_read_again(string kind)
+    public async Task A_transaction_too_large_to_buffer_is_read_again(string kind)
     {
         await using var db = new CapturedServer(servers.Create(kind), "FULL", ("column.exclude.list", @".*\.a"));
         db.Run("CREATE TABLE t (id INT PRIMARY KEY, a LONGTEXT)", "INSERT INTO t VALUES (0, '')");

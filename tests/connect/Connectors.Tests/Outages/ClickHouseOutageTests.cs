@@ -14,7 +14,7 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
 
     [SkippableTheory]
     [MemberData(nameof(ServiceOutageTests.Cases), MemberType = typeof(ServiceOutageTests))]
-    public async Task No_good_record_is_skipped_or_doubled(Outage outage, int seed)
+    public async Task No_valid_record_is_lost_or_duplicated(Outage outage, int seed)
     {
         using var link = new FaultyLink(server.Port);
 
@@ -22,7 +22,7 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
     }
 
     [SkippableFact]
-    public async Task A_batch_that_a_view_fails_is_not_sent_again_until_the_view_is_changed()
+    public async Task A_batch_that_fails_in_a_materialized_view_is_not_resent_until_the_view_changes()
     {
         var target = await CreateTargetAsync(server.Port);
         var database = target.Database;
@@ -65,7 +65,7 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
     /// Uses a mock, because Debian's ClickHouse is too old to have the partition limit or deduplication tokens.
     /// </remarks>
     [Fact]
-    public async Task A_batch_with_too_many_partitions_is_halved_and_a_part_without_a_response_keeps_its_token()
+    public async Task A_batch_with_too_many_partitions_is_split_and_a_retry_reuses_its_deduplication_token()
     {
         var written = new Dictionary<string, string[]>();
         await using var service = await TestService.StartAsync(request =>
@@ -90,7 +90,7 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
 
         Assert.Equal(
             2,
-            await sink.PutUntilTakenAsync([.. Enumerable.Range(0, 300).Select(id => target.Record(id, isBad: false))]));
+            await sink.PutWithRetriesAsync([.. Enumerable.Range(0, 300).Select(id => target.Record(id, isBad: false))]));
 
         Assert.Equal(
             Enumerable.Range(0, 300).Select(id => $$"""{"id":{{id}}}"""), written.Values.SelectMany(rows => rows));

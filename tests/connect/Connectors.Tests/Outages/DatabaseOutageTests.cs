@@ -18,7 +18,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Cases))]
-    public async Task No_good_record_is_skipped_or_doubled(string kind, Outage outage, int seed)
+    public async Task No_valid_record_is_lost_or_duplicated(string kind, Outage outage, int seed)
     {
         var database = servers.Create(kind);
         (string, string) exactlyOnce = ("milena.exactly.once", $"{seed % 2 == 0}");
@@ -66,7 +66,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Without_tolerance_the_first_bad_record_is_named_and_nothing_is_written()
+    public async Task Without_error_tolerance_the_first_bad_record_is_reported_and_nothing_is_written()
     {
         var database = servers.Create("sqlite");
         database.Run("CREATE TABLE sales (id INT UNIQUE)");
@@ -87,7 +87,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
         "CREATE TABLE sales (id INT, n INT GENERATED ALWAYS AS IDENTITY (MAXVALUE 2)); SELECT setval('sales_n_seq', 2)")]
     [InlineData("mariadb", "CREATE TABLE sales (id INT, n TINYINT AUTO_INCREMENT PRIMARY KEY) AUTO_INCREMENT = 128")]
     [InlineData("duckdb", "CREATE VIEW sales AS SELECT 1 AS id")]
-    public async Task A_table_that_takes_no_row_ends_the_task_and_rejects_no_record(string kind, string table)
+    public async Task An_unwritable_table_fails_the_task_without_rejecting_records(string kind, string table)
     {
         var database = servers.Create(kind);
         database.Run(table);
@@ -125,10 +125,10 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
             Task.FromResult(
                 database.Query("SELECT id FROM orders").Select(id => int.Parse(id, CultureInfo.InvariantCulture)));
 
-        protected static string Through(FaultyLink link, TestDatabase database) =>
+        protected static string GetProxiedUrl(FaultyLink link, TestDatabase database) =>
             database.Url.Replace($":{AddressOf(database).Port}/", $":{link.Port}/", StringComparison.Ordinal);
 
-        protected ActiveOutage Run(string begin, string end, (string, string)[]? settings = null)
+        protected ActiveOutage BeginSqlOutage(string begin, string end, (string, string)[]? settings = null)
         {
             database.Run(begin);
             return ActiveOutage.Until(() => database.Run(end), settings);
@@ -140,7 +140,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
         private readonly FaultyLink _link;
 
         public PostgreSql(TestDatabase database, FaultyLink link, (string, string) setting)
-            : base(database, Through(link, database), setting)
+            : base(database, GetProxiedUrl(link, database), setting)
         {
             _link = link;
             database.Run(Table);
@@ -151,7 +151,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
             var alter = $"ALTER DATABASE {AddressOf(Database).Segments[^1]}";
             return Task.FromResult(outage switch
             {
-                Outage.ReadOnly => Run(
+                Outage.ReadOnly => BeginSqlOutage(
                     $"{alter} SET default_transaction_read_only = on",
                     $"BEGIN READ WRITE; {alter} RESET ALL; COMMIT",
                     []),
@@ -162,7 +162,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
             });
         }
 
-        private ActiveOutage BeginTriggerOutage(string body) => Run(
+        private ActiveOutage BeginTriggerOutage(string body) => BeginSqlOutage(
             $"CREATE FUNCTION outage() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {body}; END $$; "
             + "CREATE TRIGGER outage BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION outage()",
             "DROP TRIGGER outage ON orders");
@@ -178,7 +178,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
         // Connect as another user, because root can write even to a read-only server.
         public MySql(TestDatabase database, FaultyLink link, (string, string) setting)
             : base(
-                database, Through(link, database).Replace("user=root", "user=sink", StringComparison.Ordinal), setting)
+                database, GetProxiedUrl(link, database).Replace("user=root", "user=sink", StringComparison.Ordinal), setting)
         {
             _link = link;
             database.Run(Table, "CREATE USER IF NOT EXISTS sink@'127.0.0.1'", "GRANT ALL ON * TO sink@'127.0.0.1'");
@@ -186,11 +186,11 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
 
         public override Task<ActiveOutage> BeginAsync(Outage outage) => Task.FromResult(outage switch
         {
-            Outage.ReadOnly => Run("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0"),
-            Outage.Full => Run($"{Trigger} 1114", "DROP TRIGGER outage"),
-            Outage.Slow => Run($"{Trigger} 1205", "DROP TRIGGER outage"),
+            Outage.ReadOnly => BeginSqlOutage("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0"),
+            Outage.Full => BeginSqlOutage($"{Trigger} 1114", "DROP TRIGGER outage"),
+            Outage.Slow => BeginSqlOutage($"{Trigger} 1205", "DROP TRIGGER outage"),
             Outage.Gone => _link.Begin(outage),
-            _ => Run("RENAME TABLE orders TO hidden", "RENAME TABLE hidden TO orders"),
+            _ => BeginSqlOutage("RENAME TABLE orders TO hidden", "RENAME TABLE hidden TO orders"),
         });
     }
 
@@ -209,11 +209,11 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
 
             // SQLite reports a full disk when a table runs out of row IDs.
             Outage.Full =>
-                Run($"UPDATE sqlite_sequence SET seq = {long.MaxValue}", "UPDATE sqlite_sequence SET seq = 0"),
+                BeginSqlOutage($"UPDATE sqlite_sequence SET seq = {long.MaxValue}", "UPDATE sqlite_sequence SET seq = 0"),
             Outage.Slow => LockDatabase(),
             Outage.Gone =>
                 new ActiveOutage(() => Task.CompletedTask, [("connection.url", $"{Url}.unmounted/orders.db")]),
-            _ => Run(
+            _ => BeginSqlOutage(
                 "CREATE TRIGGER outage BEFORE INSERT ON orders BEGIN SELECT RAISE(ABORT, 'closed'); END",
                 "DROP TRIGGER outage"),
         });

@@ -12,7 +12,7 @@ public sealed class MqttOutageTests
 {
     [SkippableTheory]
     [MemberData(nameof(ServiceOutageTests.Cases), MemberType = typeof(ServiceOutageTests))]
-    public async Task No_good_record_is_skipped_or_doubled(Outage outage, int seed)
+    public async Task No_valid_record_is_lost_or_duplicated(Outage outage, int seed)
     {
         var acl = Path.GetTempFileName();
         try

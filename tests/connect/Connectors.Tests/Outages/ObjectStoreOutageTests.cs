@@ -10,7 +10,7 @@ public sealed class ObjectStoreOutageTests(TestStores stores)
 {
     [SkippableTheory]
     [MemberData(nameof(ServiceOutageTests.Cases), MemberType = typeof(ServiceOutageTests))]
-    public async Task No_good_record_is_skipped_or_doubled(Outage outage, int seed)
+    public async Task No_valid_record_is_lost_or_duplicated(Outage outage, int seed)
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);

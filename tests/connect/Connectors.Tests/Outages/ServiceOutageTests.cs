@@ -16,12 +16,12 @@ public sealed class ServiceOutageTests
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public Task The_HTTP_sink_skips_and_doubles_no_good_record(Outage outage, int seed) =>
+    public Task The_HTTP_sink_neither_loses_nor_duplicates_valid_records(Outage outage, int seed) =>
         RunAsync(new Http(), outage, seed);
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public Task The_Salesforce_sink_skips_and_doubles_no_good_record(Outage outage, int seed) =>
+    public Task The_Salesforce_sink_neither_loses_nor_duplicates_valid_records(Outage outage, int seed) =>
         RunAsync(new Salesforce(), outage, seed);
 
     private static async Task RunAsync(Target target, Outage outage, int seed)

@@ -13,7 +13,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     private const string Unpublish = "DROP PUBLICATION dbz_publication";
 
     [SkippableFact]
-    public async Task A_table_that_is_added_is_read_between_changes_and_each_row_comes_once_over_kills()
+    public async Task An_added_table_is_snapshotted_between_changes_without_duplicates_across_kills()
     {
         await using var database =
             new CapturedDatabase(servers, ("incremental.snapshot.chunk.size", "100"), ("max.batch.size", "70"));
@@ -84,7 +84,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Rows_wait_for_a_transaction_that_wrote_before_the_table_was_published_and_changes_do_not()
+    public async Task A_transaction_that_wrote_before_the_table_was_published_delays_the_snapshot_but_not_streaming()
     {
         await using var database = new CapturedDatabase(servers);
         var driver =
@@ -102,7 +102,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_table_that_may_not_be_read_raises_an_alert_and_holds_up_nothing_else()
+    public async Task A_table_without_read_permission_raises_an_alert_and_does_not_block_other_tables()
     {
         await using var database = new CapturedDatabase(servers, ("database.user", "few_rights"));
         var driver = await StartAsync(
@@ -141,7 +141,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_table_that_left_the_publication_unseen_is_read_again()
+    public async Task A_table_removed_from_the_publication_and_immediately_added_back_is_read_again()
     {
         await using var database = new CapturedDatabase(servers);
         var driver = await StartAsync(database);
@@ -253,7 +253,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_table_that_has_left_the_lists_for_a_moment_is_read_again()
+    public async Task A_temporarily_excluded_table_is_snapshotted_again()
     {
         await using var database = new CapturedDatabase(servers, ("max.batch.size", "1"));
         var driver = await StartAsync(database, "CREATE TABLE later (id INT PRIMARY KEY)", Publish);

@@ -18,7 +18,7 @@ public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelp
 
     [SkippableTheory]
     [MemberData(nameof(Seeds))]
-    public async Task Replaying_the_topics_gives_the_tables(int seed)
+    public async Task Replaying_the_topics_reproduces_the_tables(int seed)
     {
         var random = new Random(seed);
         var isForAllTables = seed % 2 == 0;
@@ -105,7 +105,7 @@ public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelp
             if (waiting.TryPeek(out var next)
                 && (isForAllTables
                     || tables.FindName(next) is not { } name
-                    || tables.Try($"ALTER PUBLICATION dbz_publication ADD TABLE {name}")))
+                    || tables.TryExecute($"ALTER PUBLICATION dbz_publication ADD TABLE {name}")))
             {
                 waiting.Dequeue();
                 database.Set(

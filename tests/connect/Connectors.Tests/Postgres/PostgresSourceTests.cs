@@ -11,7 +11,7 @@ namespace Milena.Connectors.Tests.Postgres;
 public sealed class PostgresSourceTests(DatabaseServers servers)
 {
     [SkippableFact]
-    public async Task Rows_and_their_changes_come_as_Debezium_writes_them()
+    public async Task Snapshot_rows_and_changes_use_Debeziums_format()
     {
         await using var database = new CapturedDatabase(servers, ("table.include.list", @"public\.(orders|notes)"));
         database.Run(
@@ -96,7 +96,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_task_that_dies_within_a_transaction_goes_on_behind_the_last_record_that_arrived()
+    public async Task A_task_restarted_mid_transaction_resumes_after_the_last_delivered_record()
     {
         await using var database = new CapturedDatabase(servers, ("snapshot.mode", "no_data"), ("max.batch.size", "1"));
         database.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (0)");
@@ -114,7 +114,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task The_server_forgets_its_log_only_when_records_have_arrived()
+    public async Task The_slot_advances_only_after_records_are_delivered()
     {
         await using var database = new CapturedDatabase(servers);
         var isConfirmed =
@@ -168,7 +168,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Changes_that_another_connector_took_from_the_slot_are_missed()
+    public async Task The_task_fails_if_another_connector_consumed_changes_from_its_slot()
     {
         await using var shop = new CapturedDatabase(servers);
         await using var warehouse =
@@ -193,7 +193,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Changes_that_another_connector_took_while_rows_were_read_are_missed()
+    public async Task The_task_fails_if_another_connector_consumed_changes_during_its_snapshot()
     {
         await using var shop = new CapturedDatabase(servers, ("max.batch.size", "1"));
         await using var warehouse = new CapturedDatabase(shop, ("topic.prefix", "warehouse"));
@@ -215,7 +215,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Changes_go_on_when_the_server_restarts_and_when_tables_change()
+    public async Task Streaming_continues_across_server_restarts_and_schema_changes()
     {
         await using var database = new CapturedDatabase(
             servers, ("provide.transaction.metadata", "true"), ("publication.autocreate.mode", "filtered"));
@@ -243,7 +243,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Changes_that_were_missed_are_not_passed_over_in_silence()
+    public async Task A_dropped_slot_fails_the_task_unless_snapshot_mode_is_when_needed()
     {
         await using var database = new CapturedDatabase(servers);
         database.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
@@ -277,7 +277,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         "public.t.name",
         "column.mask.hash.SHA-256.with.salt.x is not supported")]
     [InlineData("table.exclude.list", "public.t", "table.include.list and table.exclude.list exclude each other")]
-    public async Task Settings_that_would_change_records_and_are_not_there_are_refused(
+    public async Task Unsupported_or_conflicting_settings_are_rejected(
         string name, string value, string problem)
     {
         await using var connector = new PostgresConnector();

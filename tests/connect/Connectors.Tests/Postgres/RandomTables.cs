@@ -21,21 +21,21 @@ internal sealed class RandomTables : IDisposable
 
     private readonly Random _random;
     private readonly NpgsqlConnection _connection;
-    private readonly NpgsqlConnection _slow;
+    private readonly NpgsqlConnection _slowConnection;
     private readonly List<Table> _tables = [];
     private bool _isSlowOpen;
-    private int _names;
+    private int _nameCounter;
 
     public RandomTables(CapturedDatabase database, Random random)
     {
         _random = random;
         _connection = database.Open();
-        _slow = database.Open();
+        _slowConnection = database.Open();
         CapturedDatabase.Run(
             _connection, $"SET lock_timeout = 20; SELECT setseed({random.Next(100)} / 100.0); CREATE SEQUENCE ids");
         CapturedDatabase.Run(
             _connection, "CREATE TYPE moods AS ENUM ('sad', 'ok', 'glad'); CREATE DOMAIN mood AS moods");
-        CapturedDatabase.Run(_slow, "SET lock_timeout = 20");
+        CapturedDatabase.Run(_slowConnection, "SET lock_timeout = 20");
     }
 
     /// <summary>The executed statements, printed when a test fails.</summary>
@@ -45,7 +45,7 @@ internal sealed class RandomTables : IDisposable
     /// <returns>The table's name, which is also the prefix of its partition and child names.</returns>
     public string Create()
     {
-        var name = $"t{++_names}";
+        var name = $"t{++_nameCounter}";
         var kind = _random.Next(5);
         var table = new Table(name, Keys[kind == 0 ? 0 : _random.Next(Keys.Length)])
         {
@@ -62,20 +62,20 @@ internal sealed class RandomTables : IDisposable
         _tables.Add(table);
         if (table.IsPartitioned)
         {
-            Try($"CREATE TABLE {name}_a PARTITION OF {name} FOR VALUES FROM (0) TO (40); "
+            TryExecute($"CREATE TABLE {name}_a PARTITION OF {name} FOR VALUES FROM (0) TO (40); "
                 + $"CREATE TABLE {name}_b PARTITION OF {name} FOR VALUES FROM (40) TO (1000)");
         }
         else if (table.HasChild)
         {
-            Try($"CREATE TABLE {name}_child ({key}) INHERITS ({name}); {BuildInsert(table, $"{name}_child", 0, 10)}");
+            TryExecute($"CREATE TABLE {name}_child ({key}) INHERITS ({name}); {BuildInsert(table, $"{name}_child", 0, 10)}");
         }
 
-        Try(BuildInsert(table, name, 0, _random.Next(80)));
+        TryExecute(BuildInsert(table, name, 0, _random.Next(80)));
         return name;
     }
 
     /// <summary>Runs a transaction that changes rows, and may roll it back.</summary>
-    public void Write() => Try(
+    public void Write() => TryExecute(
         $"BEGIN; {string.Join("; ", Enumerable.Range(0, _random.Next(1, 5)).Select(_ => NextChange()))}; "
         + $"{(_random.Next(10) == 0 ? "ROLLBACK" : "COMMIT")}");
 
@@ -83,7 +83,7 @@ internal sealed class RandomTables : IDisposable
     public void ToggleSlowTransaction()
     {
         var statement = _isSlowOpen ? "COMMIT" : $"BEGIN; {NextChange()}; {NextChange()}";
-        var succeeded = Try(statement, _slow);
+        var succeeded = TryExecute(statement, _slowConnection);
         _isSlowOpen = succeeded && !_isSlowOpen;
     }
 
@@ -99,49 +99,49 @@ internal sealed class RandomTables : IDisposable
     {
         var table = _tables[_random.Next(_tables.Count)];
         var name = table.Name;
-        var newColumn = $"c{++_names}";
+        var newColumn = $"c{++_nameCounter}";
         switch (_random.Next(12))
         {
             case 0:
-                Try($"ALTER TABLE {name} ALTER {table.Number} TYPE {(_random.Next(2) == 0 ? "BIGINT" : "INT")} "
-                    + $"USING {table.Number} + {_random.Next(2)}");
+                TryExecute($"ALTER TABLE {name} ALTER {table.NumberColumn} TYPE {(_random.Next(2) == 0 ? "BIGINT" : "INT")} "
+                    + $"USING {table.NumberColumn} + {_random.Next(2)}");
                 break;
             case 1:
-                Try($"VACUUM FULL {name}");
+                TryExecute($"VACUUM FULL {name}");
                 break;
             case 2:
-                Try($"TRUNCATE {name}; {BuildInsert(table, name, 0, 30)}");
+                TryExecute($"TRUNCATE {name}; {BuildInsert(table, name, 0, 30)}");
                 break;
-            case 3 when Try(
+            case 3 when TryExecute(
                 $"ALTER TABLE {name} ADD {newColumn} INT NOT NULL DEFAULT {(_random.Next(2) == 0 ? "7" : "random() * 100")}"):
-                table.Added.Push(newColumn);
+                table.AddedColumns.Push(newColumn);
                 break;
-            case 4 when table.Added.TryPeek(out var added) && Try($"ALTER TABLE {name} DROP {added}"):
-                table.Added.Pop();
+            case 4 when table.AddedColumns.TryPeek(out var added) && TryExecute($"ALTER TABLE {name} DROP {added}"):
+                table.AddedColumns.Pop();
                 break;
-            case 5 when Try($"ALTER TABLE {name} RENAME {table.Number} TO {newColumn}"):
-                table.Number = newColumn;
+            case 5 when TryExecute($"ALTER TABLE {name} RENAME {table.NumberColumn} TO {newColumn}"):
+                table.NumberColumn = newColumn;
                 break;
-            case 6 when Try($"ALTER TABLE {name} RENAME {table.KeyNames[0]} TO k{newColumn}"):
+            case 6 when TryExecute($"ALTER TABLE {name} RENAME {table.KeyNames[0]} TO k{newColumn}"):
                 table.KeyNames[0] = $"k{newColumn}";
                 break;
-            case 7 when Try($"ALTER TABLE {name} RENAME TO {name}_{_names}"):
-                table.Name = $"{name}_{_names}";
+            case 7 when TryExecute($"ALTER TABLE {name} RENAME TO {name}_{_nameCounter}"):
+                table.Name = $"{name}_{_nameCounter}";
                 break;
             case 8:
-                Try($"ALTER TABLE {name} REPLICA IDENTITY {(_random.Next(2) == 0 ? "FULL" : "DEFAULT")}");
+                TryExecute($"ALTER TABLE {name} REPLICA IDENTITY {(_random.Next(2) == 0 ? "FULL" : "DEFAULT")}");
                 break;
             case 9 when table.IsPartitioned:
-                var partition = $"{name}_p{_names}";
-                var first = _names * 1000;
-                Try($"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {BuildInsert(table, "staged", first, 20)}; "
+                var partition = $"{name}_p{_nameCounter}";
+                var first = _nameCounter * 1000;
+                TryExecute($"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {BuildInsert(table, "staged", first, 20)}; "
                     + $"ALTER TABLE staged RENAME TO {partition}; "
                     + $"ALTER TABLE {name} ATTACH PARTITION {partition} FOR VALUES FROM ({first}) TO ({first + 1000})");
                 break;
             case 10 when table is { IsPartitioned: false, HasChild: false, Key: [("INT", _)] }:
-                Try($"ALTER TABLE {name} ALTER {table.KeyNames[0]} TYPE BIGINT");
+                TryExecute($"ALTER TABLE {name} ALTER {table.KeyNames[0]} TYPE BIGINT");
                 break;
-            case 11 when _tables.Count > 3 && Try($"DROP TABLE {name} CASCADE"):
+            case 11 when _tables.Count > 3 && TryExecute($"DROP TABLE {name} CASCADE"):
                 _tables.Remove(table);
                 break;
         }
@@ -149,7 +149,7 @@ internal sealed class RandomTables : IDisposable
 
     /// <summary>Runs a statement, and rolls back on a lock timeout, cancellation or duplicate key.</summary>
     /// <returns>Whether the statement succeeded.</returns>
-    public bool Try(string statement, NpgsqlConnection? connection = null)
+    public bool TryExecute(string statement, NpgsqlConnection? connection = null)
     {
         try
         {
@@ -187,7 +187,7 @@ internal sealed class RandomTables : IDisposable
     public void Dispose()
     {
         _connection.Dispose();
-        _slow.Dispose();
+        _slowConnection.Dispose();
     }
 
     private string NextChange()
@@ -202,12 +202,12 @@ internal sealed class RandomTables : IDisposable
             2 => $"UPDATE {name} SET large = {Large} WHERE {rowFilter}",
             3 => $"UPDATE {name} SET ({string.Join(", ", table.KeyNames)}) = (SELECT {table.Values} FROM (SELECT {_random.Next(400)} AS x) s) "
                 + $"WHERE row_id = (SELECT min(row_id) FROM {name} WHERE {rowFilter})",
-            _ => $"UPDATE {name} SET {table.Number} = {_random.Next(1000)} WHERE row_id % 3 = {_random.Next(3)}",
+            _ => $"UPDATE {name} SET {table.NumberColumn} = {_random.Next(1000)} WHERE row_id % 3 = {_random.Next(3)}",
         };
     }
 
     private static string BuildInsert(Table table, string into, int first, int count) =>
-        $"INSERT INTO {into} ({string.Join(", ", table.KeyNames)}, large, {table.Number}) "
+        $"INSERT INTO {into} ({string.Join(", ", table.KeyNames)}, large, {table.NumberColumn}) "
         + $"SELECT {table.Values}, CASE WHEN x % 2 = 0 THEN {Large} END, x "
         + $"FROM generate_series({first}, {first + count - 1}) x ON CONFLICT DO NOTHING";
 
@@ -222,9 +222,9 @@ internal sealed class RandomTables : IDisposable
         public string Values => string.Join(", ", key.Select(column => column.Value));
 
         /// <summary>The current name of the column <c>n</c>.</summary>
-        public string Number { get; set; } = "n";
+        public string NumberColumn { get; set; } = "n";
 
-        public Stack<string> Added { get; } = [];
+        public Stack<string> AddedColumns { get; } = [];
 
         public bool IsPartitioned { get; init; }
 

@@ -11,7 +11,7 @@ public sealed class SnapshotMigrationTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("initial")]
     [InlineData("initial_only")]
-    public async Task Tables_that_are_migrated_before_their_turn_arrive_as_they_are_then(string mode)
+    public async Task Tables_migrated_before_the_snapshot_reaches_them_are_read_in_their_new_state(string mode)
     {
         string[] migrations =
         [

@@ -86,7 +86,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_deferrable_key_is_named_in_the_status()
+    public async Task A_deferrable_key_is_reported_in_the_status()
     {
         await using var database = new CapturedDatabase(servers);
         database.Run(
@@ -144,7 +144,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_deleted_row_has_the_key_under_which_it_was_read()
+    public async Task A_delete_has_the_same_key_as_the_snapshot_row()
     {
         await using var database = new CapturedDatabase(servers);
         database.Run(
@@ -166,7 +166,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Changes_from_before_a_renaming_have_the_key_of_their_time()
+    public async Task Changes_logged_before_a_rename_keep_the_old_key_column_names()
     {
         await using var database = new CapturedDatabase(servers, ("snapshot.mode", "no_data"));
         database.Run(
@@ -199,7 +199,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Constant_defaults_stand_in_the_schema()
+    public async Task Constant_defaults_are_included_in_the_schema()
     {
         await using var database = new CapturedDatabase(servers, ("column.mask.with.3.chars", "public.t.masked"));
         database.Run(
@@ -225,7 +225,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_heartbeat_whose_statement_fails_is_written_all_the_same()
+    public async Task A_heartbeat_is_emitted_even_if_its_action_query_fails()
     {
         await using var database = new CapturedDatabase(
             servers, ("heartbeat.interval.ms", "1"), ("heartbeat.action.query", "INSERT INTO nowhere VALUES (1)"));
@@ -265,7 +265,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("TIMESTAMP", "294276-12-31 00:00:00", "time.precision.mode")]
     [InlineData("INTERVAL", "P178000000Y", "interval.handling.mode")]
-    public async Task A_time_with_more_microseconds_than_an_int64_holds_is_named(string type, string value, string fix)
+    public async Task A_time_that_overflows_int64_microseconds_fails_with_a_suggested_fix(string type, string value, string fix)
     {
         await using var database = new CapturedDatabase(servers);
         database.Run($"CREATE TABLE t (a {type})", $"INSERT INTO t VALUES ('{value}')");
@@ -276,7 +276,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task Changes_need_no_right_to_the_schema()
+    public async Task Streaming_requires_no_schema_privileges()
     {
         await using var database =
             new CapturedDatabase(servers, ("snapshot.mode", "no_data"), ("database.user", "capture_only"));

@@ -12,13 +12,13 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
     private const string Secret = "c2VjcmV0";
 
     [Fact]
-    public async Task An_upload_to_Google_goes_on_where_the_store_has_got_to()
+    public async Task A_GCS_upload_resumes_after_the_last_persisted_byte()
     {
         var puts = 0;
         var mock = new GcsMock
         {
             MaxKept = 2 << 20,
-            After = request =>
+            AfterRequest = request =>
             {
                 if (request.Method != "PUT")
                 {
@@ -42,7 +42,7 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
     [Fact]
     public async Task An_upload_that_Google_refuses_is_aborted()
     {
-        var mock = new GcsMock { After = request => request.Method == "PUT" ? GcsMock.Error(403, "Forbidden") : null };
+        var mock = new GcsMock { AfterRequest = request => request.Method == "PUT" ? GcsMock.Error(403, "Forbidden") : null };
         using var bucket = (await stores.CreateAsync(mock)).Open("");
         using var content = new MemoryStream(new byte[Bucket.PartBytes + 1]);
         var error = await Assert.ThrowsAsync<StoreException>(() => bucket.PutAsync("large", content, default));
@@ -56,7 +56,7 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
         var posts = 0;
         var mock = new GcsMock
         {
-            After = request =>
+            AfterRequest = request =>
             {
                 if (request.Method != "POST")
                 {
@@ -78,7 +78,7 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
     [InlineData(
         $$"""{"type": "service_account", "client_email": "a@example.invalid", "private_key": "{{Secret}}"}""",
         "needs the key")]
-    public async Task Wrong_credentials_for_Google_end_the_task_and_are_not_shown(string? key, string expected)
+    public async Task Invalid_GCS_credentials_fail_the_task_without_leaking_the_secret(string? key, string expected)
     {
         var store = await stores.CreateAsync(new GcsMock());
         await using var sink = await store.StartSinkAsync(("flush.size", "1"), ("gcs.credentials.json", key));
@@ -92,7 +92,7 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
     [InlineData(503, "ServerBusy", typeof(RetriableException))]
     [InlineData(0, "", typeof(RetriableException))]
     [InlineData(403, "AuthenticationFailed", typeof(ConnectException))]
-    public async Task Azure_gets_signed_objects_with_their_MD5_and_its_rejections_are_distinguished(
+    public async Task Azure_uploads_are_signed_and_checksummed_and_errors_are_classified(
         int status, string code, Type? expected)
     {
         await using var azure = await TestService.StartAsync(_ =>
@@ -116,7 +116,7 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
     [InlineData("azblob.account.key", "no Base64!", "is not the key")]
     [InlineData("azblob.account.name", "Mi.lena", "small letters")]
     [InlineData("azblob.container.name", "a/b", "no name of a container")]
-    public async Task Wrong_settings_for_Azure_are_named_before_any_request(string name, string value, string expected)
+    public async Task Invalid_Azure_settings_are_reported_before_any_request(string name, string value, string expected)
     {
         await using var azure = await TestService.StartAsync(_ => new TestResponse("", 400));
         var config = AzureConfig(azure, ("azblob.account.key", Secret), (name, value));
@@ -127,7 +127,7 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task Azure_takes_a_connection_string_or_a_signature_in_place_of_the_key()
+    public async Task Azure_accepts_a_connection_string_or_SAS_token_instead_of_the_key()
     {
         var store = await stores.CreateAsync(TestStores.Microsoft);
         var text = $"AccountName=milena;AccountKey={store.Settings["azblob.account.key"]};BlobEndpoint={store.Settings["store.url"]}";

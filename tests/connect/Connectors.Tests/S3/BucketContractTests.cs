@@ -48,7 +48,7 @@ public sealed class BucketContractTests(TestStores stores)
 
     [SkippableTheory]
     [MemberData(nameof(Stores))]
-    public async Task An_object_in_parts_appears_whole_or_not_at_all(string kind)
+    public async Task A_multipart_upload_is_atomic(string kind)
     {
         using var bucket = (await stores.CreateAsync(kind)).Open("");
         var bytes = CreateRandomBytes(ObjectUpload.MinPartBytes + 1000);
@@ -71,7 +71,7 @@ public sealed class BucketContractTests(TestStores stores)
 
     [SkippableTheory]
     [MemberData(nameof(Stores))]
-    public async Task An_object_is_replaced_only_as_it_was_read(string kind)
+    public async Task A_conditional_replace_fails_if_the_object_changed_since_it_was_read(string kind)
     {
         using var bucket = (await stores.CreateAsync(kind)).Open("");
         Assert.True(await bucket.TryReplaceAsync("head", [1], null, default));
@@ -84,7 +84,7 @@ public sealed class BucketContractTests(TestStores stores)
 
     [SkippableTheory]
     [MemberData(nameof(Stores))]
-    public async Task Of_writers_at_the_same_moment_one_wins(string kind)
+    public async Task Exactly_one_concurrent_conditional_write_succeeds(string kind)
     {
         Skip.If(kind == TestStores.Amazon && !ObjectServer.IsMinio, ServerProcess.Missing("MinIO"));
         using var bucket = (await stores.CreateAsync(kind)).Open("");
@@ -100,7 +100,7 @@ public sealed class BucketContractTests(TestStores stores)
 
     [SkippableTheory]
     [MemberData(nameof(Stores))]
-    public async Task A_missing_bucket_is_named_and_is_no_missing_object(string kind)
+    public async Task A_missing_bucket_is_reported_and_not_mistaken_for_a_missing_object(string kind)
     {
         var store = await stores.CreateAsync(kind);
         var config = store.Configure(store.Sink, (store.Kind.BucketName, "missing"));

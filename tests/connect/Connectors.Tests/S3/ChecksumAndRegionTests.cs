@@ -36,7 +36,7 @@ public sealed class ChecksumAndRegionTests
     [InlineData(0, new[] { 0 })]
     [InlineData(Bucket.PartBytes, new[] { Bucket.PartBytes })]
     [InlineData(Bucket.PartBytes + 1, new[] { Bucket.PartBytes, 1 })]
-    public async Task Segments_and_manifests_have_their_MD5_and_find_their_region(int length, int[] parts)
+    public async Task Segment_and_manifest_uploads_send_an_MD5_and_detect_the_region(int length, int[] parts)
     {
         await using var store = await TestService.StartAsync(request =>
         {
@@ -75,7 +75,7 @@ public sealed class ChecksumAndRegionTests
     [InlineData("rack-2", "in the message")]
     [InlineData("us-east-1", "nowhere")]
     [InlineData("us-west-2", "nowhere")]
-    public async Task The_region_is_found_and_kept(string region, string named)
+    public async Task The_region_is_detected_and_cached(string region, string named)
     {
         await using var store = await TestService.StartAsync(
             request => RegionOf(request) == region ? Success(request) : named switch
@@ -93,7 +93,7 @@ public sealed class ChecksumAndRegionTests
     }
 
     [Fact]
-    public async Task A_region_that_is_set_is_not_guessed_again()
+    public async Task A_configured_region_disables_region_guessing()
     {
         await using var store = await TestService.StartAsync(_ => Error(403, "SignatureDoesNotMatch"));
         await using var sink = await StartAsync(store, ("s3.region", "us-west-2"));
@@ -117,7 +117,7 @@ public sealed class ChecksumAndRegionTests
     }
 
     [Fact]
-    public async Task A_region_that_is_named_and_does_not_work_is_not_kept()
+    public async Task A_suggested_region_is_discarded_if_it_does_not_work()
     {
         await using var gateway = await TestService.StartAsync(request =>
         {
@@ -141,7 +141,7 @@ public sealed class ChecksumAndRegionTests
     }
 
     [Fact]
-    public async Task A_store_that_always_names_another_region_ends_the_task()
+    public async Task Endless_region_redirects_fail_the_task()
     {
         var results = 0;
         await using var store = await TestService.StartAsync(_ => CreateWrongRegionError($"r{++results}"));
@@ -167,7 +167,7 @@ public sealed class ChecksumAndRegionTests
     }
 
     [Fact]
-    public async Task The_key_of_a_customer_goes_with_the_beginning_of_an_object_and_with_each_part()
+    public async Task The_SSE_customer_key_is_sent_when_an_upload_starts_and_with_each_part()
     {
         var key = Convert.ToBase64String(new byte[32]);
         await using var store = await TestService.StartAsync(Success);

@@ -20,7 +20,7 @@ internal sealed class GcsMock
 
     private const int PartUnit = 256 << 10;
 
-    private static readonly DateTimeOffset Began = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);
+    private static readonly DateTimeOffset StartTime = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);
     private static readonly RSA Key = RSA.Create(2048);
 
     private readonly SortedDictionary<string, (byte[] Bytes, long Generation)> _objects = new(StringComparer.Ordinal);
@@ -44,7 +44,7 @@ internal sealed class GcsMock
     public bool IgnoresConditions { get; set; }
 
     /// <summary>Sees each request after it has been carried out, and may replace its response.</summary>
-    public Func<TestRequest, TestResponse?> After { get; set; } = _ => null;
+    public Func<TestRequest, TestResponse?> AfterRequest { get; set; } = _ => null;
 
     public static TestResponse Error(int status, string message) =>
         new(JsonSerializer.Serialize(new { error = new { code = status, message } }), status);
@@ -68,7 +68,7 @@ internal sealed class GcsMock
                     GetOrDeleteObject(Uri.UnescapeDataString(request.Target.Split('?')[0].Split('/')[^1]), request),
                 _ => Error(400, "No such request."),
             };
-            return After(request) ?? response;
+            return AfterRequest(request) ?? response;
         }
     }
 
@@ -169,7 +169,7 @@ internal sealed class GcsMock
                 {
                     name = pair.Key,
                     size = $"{pair.Value.Bytes.Length}",
-                    timeCreated = Began.AddSeconds(pair.Value.Generation),
+                    timeCreated = StartTime.AddSeconds(pair.Value.Generation),
                 })
             .Take(max)
             .ToList();

@@ -18,7 +18,7 @@ namespace Milena.Connectors.Tests.S3;
 public sealed class IcebergRoundTripTests(TestStores stores)
 {
     [Fact]
-    public async Task Files_have_the_records_and_the_field_ids_of_their_table_and_no_two_columns_share_a_name()
+    public async Task Data_files_match_the_records_and_field_ids_and_column_names_are_unique()
     {
         foreach (var seed in TestProfile.Seeds(2, 40))
         {
@@ -52,7 +52,7 @@ public sealed class IcebergRoundTripTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task Trino_and_pyiceberg_read_the_records_also_behind_a_file_without_field_ids()
+    public async Task Trino_and_pyiceberg_read_all_records_even_if_an_older_file_lacks_field_ids()
     {
         Skip.IfNot(TrinoServer.IsInstalled && ObjectServer.IsMinio, ServerProcess.Missing("Trino with MinIO"));
         // A Hive metastore takes only plain names for nested fields, so the catalog is in a database.
@@ -93,7 +93,7 @@ public sealed class IcebergRoundTripTests(TestStores stores)
     }
 
     [Fact]
-    public async Task A_table_that_has_an_unreadable_column_is_named_and_takes_more_rows()
+    public async Task A_table_with_an_unreadable_column_is_reported_and_still_accepts_rows()
     {
         var store = await stores.CreateAsync(new GcsMock());
         using var bucket = store.Open("");

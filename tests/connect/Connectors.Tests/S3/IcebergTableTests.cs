@@ -26,7 +26,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
 
     [SkippableTheory]
     [MemberData(nameof(TestStores.All), MemberType = typeof(TestStores))]
-    public async Task A_task_that_starts_behind_the_table_and_cuts_other_objects_adds_each_record_once(string store)
+    public async Task Replaying_records_with_a_different_flush_size_adds_no_duplicates(string store)
     {
         Skip.IfNot(store == TestStores.Google || TestProfile.IsNightly, "it starts a server; PROFILE=nightly has it");
         UseStore(await stores.CreateAsync(store));
@@ -51,7 +51,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_task_that_loses_the_response_to_any_write_of_two_tables_adds_each_record_once(bool dies)
+    public async Task A_lost_response_to_any_write_for_two_tables_causes_no_loss_or_duplicates(bool dies)
     {
         // 16 writes follow the store probe: 3 per table for its columns (manifest list, version, hint), 2 data files, and 4 per table for the commit (manifest, manifest list, version, hint).
         foreach (var lost in TestProfile.IsNightly ? Enumerable.Range(1, 16) : [2, 11])
@@ -62,7 +62,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
                 .Select((record, at) => record with { Topic = at % 2 == 0 ? "even" : "odd" })
                 .ToList();
             await using var first = await StartAsync(4, folder, ("topics.dir", $"{lost}/topics"));
-            _mock.After = request =>
+            _mock.AfterRequest = request =>
             {
                 if (request.Method != "POST")
                 {
@@ -103,7 +103,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_two_tasks_that_have_the_same_partition_the_slower_one_fails()
+    public async Task The_slower_of_two_tasks_writing_the_same_partition_fails()
     {
         await using var replaced = await StartAsync(5);
         await using var owner = await StartAsync(2);
@@ -132,7 +132,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Columns_follow_values_without_a_schema_and_a_contradiction_rejects_its_record()
+    public async Task Columns_are_inferred_from_schemaless_values_and_conflicting_records_are_rejected()
     {
         await using var sink =
             await StartAsync(2, ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "id"));
@@ -155,7 +155,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_whole_number_is_never_rounded_to_fit_a_column_of_fractions()
+    public async Task An_integer_is_never_rounded_to_fit_a_double_column()
     {
         // The smallest positive integer that a double can't represent exactly.
         const long Odd = (1L << 53) + 1;
@@ -178,7 +178,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_value_in_the_name_of_a_folder_does_not_end_the_address_of_an_object()
+    public async Task URL_delimiters_in_partition_values_are_escaped()
     {
         await using var sink =
             await StartAsync(1, ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "tag"));
@@ -194,7 +194,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     public async Task Manifests_are_merged_and_the_files_of_old_versions_are_deleted()
     {
         Skip.IfNot(TestProfile.IsNightly, "it makes many commits; PROFILE=nightly has it");
-        const int Kept = 3, Commits = IcebergTable.MergedManifests + Kept + 1;
+        const int Kept = 3, Commits = IcebergTable.ManifestMergeThreshold + Kept + 1;
         await using var sink = await StartAsync(1, ("milena.iceberg.dir", "first"));
         await sink.PutAsync(Records.Plain(0));
         var stored = Assert.Single(await _bucket.ListAsync("topics/", () => { }, default));
@@ -213,7 +213,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_table_that_another_program_has_changed_and_other_formats_are_refused()
+    public async Task Externally_modified_tables_and_non_Parquet_formats_are_rejected()
     {
         await using var sink = await StartAsync(1);
         await sink.PutAsync(Records.Plain(0));
@@ -296,7 +296,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         Skip.IfNot(TestProfile.IsNightly, "it starts Python; PROFILE=nightly has it");
         const int Each = 80, Tasks = 3;
         var chance = new Random(1);
-        _mock.After = _ => chance.Next(60) == 0 ? GcsMock.Error(400, "Lost.") : null;
+        _mock.AfterRequest = _ => chance.Next(60) == 0 ? GcsMock.Error(400, "Lost.") : null;
 
         await Task.WhenAll(Enumerable.Range(0, Tasks).Select(partition => Task.Run(async () =>
         {
@@ -316,8 +316,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
             }
         })));
 
-        _mock.After = _ => null;
-        Assert.Equal(TableVersion.Snapshots, (await Table.MetadataAsync())["snapshots"]!.AsArray().Count);
+        _mock.AfterRequest = _ => null;
+        Assert.Equal(TableVersion.MaxSnapshots, (await Table.MetadataAsync())["snapshots"]!.AsArray().Count);
         Assert.NotEmpty(await Table.ManifestsAsync(0));
         Assert.Equal(
             [$$"""{"rows":{{Each * Tasks}},"ids":{{Each * Tasks}}}"""],

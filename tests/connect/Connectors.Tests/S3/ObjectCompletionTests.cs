@@ -9,7 +9,7 @@ public sealed class ObjectCompletionTests(TestStores stores)
     private const string ByTime = "io.confluent.connect.storage.partitioner.TimeBasedPartitioner";
 
     [SkippableFact]
-    public async Task Objects_appear_by_the_clock_without_new_records()
+    public async Task Scheduled_rotation_completes_objects_without_new_records()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("rotate.schedule.interval.ms", "600000"));
@@ -34,7 +34,7 @@ public sealed class ObjectCompletionTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task A_record_for_another_folder_completes_the_one_before()
+    public async Task A_record_for_another_folder_completes_the_previous_object()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
@@ -58,7 +58,7 @@ public sealed class ObjectCompletionTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task An_older_schema_goes_into_the_object_of_a_newer_one()
+    public async Task Records_with_an_older_schema_are_projected_onto_the_newer_one()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink =
@@ -79,7 +79,7 @@ public sealed class ObjectCompletionTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task Many_folders_are_completed_before_there_are_too_many()
+    public async Task Objects_are_completed_at_the_open_file_limit()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
@@ -111,7 +111,7 @@ public sealed class ObjectCompletionTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task A_topic_that_a_transform_has_renamed_gives_the_folder_and_not_the_name()
+    public async Task Renaming_a_topic_changes_the_folder_but_not_the_file_name()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "1"), ("topics.dir", ""));

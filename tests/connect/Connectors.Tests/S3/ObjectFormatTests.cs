@@ -103,12 +103,12 @@ public sealed class ObjectFormatTests(TestStores stores)
     }
 
     [Fact]
-    public void A_fraction_contradicts_a_field_of_texts() =>
+    public void An_inferred_string_schema_cannot_widen_to_a_double() =>
         Assert.Throws<DataException>(
             () => Connectors.S3.SchemaGuess.Widen(Connectors.S3.SchemaGuess.Widen(null, "dear"), 2.5));
 
     [SkippableFact]
-    public async Task Records_without_a_schema_get_one_that_fits_them_all()
+    public async Task A_common_schema_is_inferred_for_schemaless_records()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
@@ -148,7 +148,7 @@ public sealed class ObjectFormatTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task Parquet_keeps_all_digits_of_a_column_without_limits()
+    public async Task Parquet_preserves_all_digits_of_an_unbounded_decimal()
     {
         string[] numbers =
         [
@@ -176,7 +176,7 @@ public sealed class ObjectFormatTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task A_value_without_fields_is_no_row_of_Parquet_and_stops_no_other_record()
+    public async Task Parquet_rejects_a_scalar_value_without_affecting_other_records()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "2"), ("format.class", Parquet));
@@ -208,7 +208,7 @@ public sealed class ObjectFormatTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task Bytes_stay_as_they_are()
+    public async Task Byte_arrays_are_written_unchanged()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
@@ -225,7 +225,7 @@ public sealed class ObjectFormatTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task Keys_and_headers_have_objects_of_their_own()
+    public async Task Keys_and_headers_are_written_to_separate_objects()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(

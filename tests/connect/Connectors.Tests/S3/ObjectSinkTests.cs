@@ -9,7 +9,7 @@ namespace Milena.Connectors.Tests.S3;
 public sealed class ObjectSinkTests(TestStores stores)
 {
     [SkippableFact]
-    public async Task An_object_has_the_name_of_its_first_record_and_a_line_for_each()
+    public async Task An_object_is_named_after_its_first_offset_and_has_one_line_per_record()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "3"));
@@ -47,7 +47,7 @@ public sealed class ObjectSinkTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task Access_encryption_and_tags_are_asked_for()
+    public async Task Uploads_include_the_configured_ACL_encryption_and_tags()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
@@ -82,7 +82,7 @@ public sealed class ObjectSinkTests(TestStores stores)
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task No_record_is_missing_or_there_twice_however_often_tasks_die(int seed)
+    public async Task Repeated_task_crashes_neither_lose_nor_duplicate_records(int seed)
     {
         const int Count = 600;
         using var bucket = await stores.CreateBucketAsync();

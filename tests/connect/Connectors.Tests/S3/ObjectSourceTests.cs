@@ -44,7 +44,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     [InlineData("ParquetFormat", "parquet.codec", "zstd")]
     [InlineData("ParquetFormat", "parquet.codec", "brotli")]
     [InlineData("ParquetFormat", "parquet.codec", "lz4_raw")]
-    public async Task Values_keys_and_headers_come_back_from_every_format(string format, string setting, string codec)
+    public async Task Values_keys_and_headers_round_trip_in_every_format(string format, string setting, string codec)
     {
         var store = await stores.CreateAsync(TestStores.Google);
         Header[] headers = [new("source", null, "web"), new("source", null, null)];
@@ -77,7 +77,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     [Theory]
     [InlineData("none")]
     [InlineData("gzip")]
-    public async Task Bytes_come_back_as_they_were(string compression)
+    public async Task Byte_arrays_round_trip_unchanged(string compression)
     {
         var store = await stores.CreateAsync(TestStores.Google);
         byte[][] values = [[0, 10, 255], [], [.. Enumerable.Repeat((byte)'<', 100_000)], [1]];
@@ -94,7 +94,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     [SkippableTheory]
     [Trait("Set", "Full")]
     [MemberData(nameof(TestStores.All), MemberType = typeof(TestStores))]
-    public async Task Each_record_comes_once_and_in_order_however_often_tasks_die(string kind)
+    public async Task Records_are_read_once_and_in_order_across_task_crashes(string kind)
     {
         var store = await stores.CreateAsync(kind);
         // Without zero padding, object names don't sort in offset order.
@@ -115,7 +115,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     }
 
     [Fact]
-    public async Task Objects_that_a_sink_writes_again_in_other_sizes_repeat_and_skip_nothing()
+    public async Task Objects_rewritten_with_different_sizes_cause_no_duplicates_or_gaps()
     {
         var store = await stores.CreateAsync(TestStores.Google);
         var source = new TestSource(store);
@@ -134,14 +134,14 @@ public sealed class ObjectSourceTests(TestStores stores)
     }
 
     [Fact]
-    public async Task An_object_that_a_listing_misses_is_read_before_the_one_that_it_shows()
+    public async Task An_object_missing_from_one_listing_is_still_read_in_order()
     {
         var mock = new GcsMock();
         var store = await stores.CreateAsync(mock);
         await WriteAsync(store, Records.Range(0, 1));
         await WriteAsync(store, Records.Range(1, 1));
         var listings = 0;
-        mock.After = request =>
+        mock.AfterRequest = request =>
         {
             if (request.Query("prefix") != "topics/")
             {
@@ -185,7 +185,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     }
 
     [Fact]
-    public async Task Values_wait_for_their_keys_and_tombstones_come_back()
+    public async Task Values_wait_for_their_key_objects_and_tombstones_are_restored()
     {
         var store = await stores.CreateAsync(TestStores.Google);
         (string, string?)[] withKeys = [("store.kafka.keys", "true"), ("behavior.on.null.values", "write")];
@@ -223,7 +223,7 @@ public sealed class ObjectSourceTests(TestStores stores)
             },
         ];
         var source = new TestSource(store);
-        mock.After = request =>
+        mock.AfterRequest = request =>
         {
             if (request.Method != "POST")
             {
@@ -261,7 +261,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     [Theory]
     [InlineData("a\nb", "value", "none")]
     [InlineData("key", "a\nb", "gzip")]
-    public async Task No_value_gets_the_key_of_another_because_bytes_hold_the_separator(
+    public async Task A_separator_inside_the_data_fails_the_task_instead_of_mismatching_keys_and_values(
         string key, string value, string compression)
     {
         var store = await stores.CreateAsync(TestStores.Google);
@@ -291,7 +291,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     }
 
     [Fact]
-    public async Task Records_go_to_their_own_topic_when_its_name_holds_the_delimiter_of_folders()
+    public async Task Topic_names_may_contain_the_directory_delimiter()
     {
         var store = await stores.CreateAsync(TestStores.Google);
         (string, string?) flat = ("directory.delim", "_");
@@ -319,7 +319,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     [InlineData(".json.gz", "no gzip")]
     [InlineData(".avro", "Obj\u0001")]
     [InlineData(".snappy.parquet", "PAR1 and no more than PAR1")]
-    public async Task A_damaged_object_ends_the_task_and_is_named(string ending, string content)
+    public async Task A_corrupt_object_fails_the_task_with_its_name(string ending, string content)
     {
         var store = await stores.CreateAsync(TestStores.Google);
         using var bucket = store.Open("");
@@ -330,7 +330,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     }
 
     [Fact]
-    public async Task A_store_that_is_away_is_waited_for_and_foreign_objects_are_named()
+    public async Task An_unavailable_store_is_retried_and_unrecognized_objects_are_reported()
     {
         var mock = new GcsMock();
         var store = await stores.CreateAsync(mock);
@@ -342,9 +342,9 @@ public sealed class ObjectSourceTests(TestStores stores)
         await using var task = connector.CreateTask();
         await task.StartAsync(context, store.Configure(connector, ("gcs.part.retries", "0")), default);
 
-        mock.After = request => request.Query("alt") is null ? null : GcsMock.Error(503, "Backend Error");
+        mock.AfterRequest = request => request.Query("alt") is null ? null : GcsMock.Error(503, "Backend Error");
         await Assert.ThrowsAsync<RetriableException>(() => task.PollAsync(default).AsTask());
-        mock.After = _ => null;
+        mock.AfterRequest = _ => null;
 
         Assert.Equal([0, 1], (await task.PollAsync(default)).Select(TestSource.IdOf));
         Assert.Contains("topics/orders/notes.txt", context.Reported["objects"], StringComparison.Ordinal);
@@ -352,7 +352,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     }
 
     [Fact]
-    public async Task A_foreign_object_that_an_earlier_run_has_passed_is_not_reported_again()
+    public async Task An_unrecognized_object_is_not_reported_again_after_a_restart()
     {
         var store = await stores.CreateAsync(new GcsMock());
         using var bucket = store.Open("");
@@ -370,7 +370,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     [InlineData("JsonFormat")]
     [InlineData("AvroFormat")]
     [InlineData("ParquetFormat")]
-    public async Task An_object_with_many_parts_blocks_and_row_groups_comes_back(string format)
+    public async Task An_object_with_many_parts_blocks_and_row_groups_round_trips(string format)
     {
         Skip.IfNot(Support.TestProfile.IsNightly, "Each object has 24 MB.");
         var store = await stores.CreateAsync(TestStores.Microsoft);

@@ -6,7 +6,7 @@ namespace Milena.Connectors.Tests.S3;
 /// <param name="hasTimes">Whether fields may be times of day and timestamps.</param>
 internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
 {
-    private static readonly string[] Harmless =
+    private static readonly string[] HarmlessNames =
     [
         "n", "Unit Price", "größe", "世界", "😀", "1st", "a-b", "q\"uote", "it's", "back`tick", "sl/ash", "back\\slash",
         "(x)", "x,y", "x:y", " ",
@@ -15,7 +15,7 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
     ];
 
     /// <summary>Field names that are invalid in any table, or that conflict with each other.</summary>
-    private static readonly string[] Risky =
+    private static readonly string[] RiskyNames =
     [
         "", "cut\ud83d", "$path", "$File_Modified_Time", "a", "a", "A", "b", "a.b", "A.B", "a.element", "a.key",
         "a.value", "element", "key", "value",
@@ -40,7 +40,7 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
     {
         _isRisky = false;
         var schema = Schema.OfStruct(
-            null, [new Field("id", Schema.Int64), .. GenerateFields("", 0, _random.Next(2) == 0 ? Harmless : Risky)]);
+            null, [new Field("id", Schema.Int64), .. GenerateFields("", 0, _random.Next(2) == 0 ? HarmlessNames : RiskyNames)]);
         var value = new Struct(schema) { ["id"] = id };
         Fill(value, 1);
         var origin = new RecordOrigin("orders", partition, offset);
@@ -60,7 +60,7 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
     private List<Field> GenerateFields(string path, int depth, string[] names)
     {
         var chosen = _random.GetItems(names, _random.Next(20) == 0 ? 0 : _random.Next(1, 4)).Distinct().ToList();
-        _isRisky |= names == Risky || (chosen.Count == 0 && depth > 0);
+        _isRisky |= names == RiskyNames || (chosen.Count == 0 && depth > 0);
         return chosen.ConvertAll(name => new Field(name, GenerateSchema($"{path}\u0001{name}", depth + 1, names)));
     }
 

@@ -12,7 +12,7 @@ namespace Milena.Connectors.Tests.S3;
 public sealed class S3FailureTests(TestStores stores)
 {
     [SkippableFact]
-    public async Task An_overloaded_store_gets_the_same_records_again_and_the_status_tells()
+    public async Task An_overloaded_store_is_retried_and_reported_in_the_status()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
@@ -30,7 +30,7 @@ public sealed class S3FailureTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task A_store_that_hangs_up_is_waited_for()
+    public async Task A_dropped_connection_is_retriable()
     {
         using var bucket = await stores.CreateBucketAsync();
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -70,7 +70,7 @@ public sealed class S3FailureTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task A_store_that_takes_long_is_notified_of()
+    public async Task A_slow_store_is_reported_in_the_status()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
@@ -87,7 +87,7 @@ public sealed class S3FailureTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task Credentials_that_may_not_write_end_the_task_with_the_cause()
+    public async Task Missing_write_permission_fails_the_task_with_the_cause()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
@@ -98,7 +98,7 @@ public sealed class S3FailureTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task A_bucket_that_does_not_exist_is_found_before_the_connector_starts()
+    public async Task A_missing_bucket_is_detected_during_validation()
     {
         using var bucket = await stores.CreateBucketAsync();
         using var other = new TestBucket(
@@ -118,7 +118,7 @@ public sealed class S3FailureTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task Large_objects_go_in_parts_and_a_failure_leaves_none_behind()
+    public async Task Large_objects_use_multipart_uploads_that_are_aborted_on_failure()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
@@ -144,7 +144,7 @@ public sealed class S3FailureTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task Parts_that_a_killed_task_has_sent_are_removed_by_the_next()
+    public async Task A_new_task_aborts_the_unfinished_uploads_of_a_killed_task()
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
@@ -156,7 +156,7 @@ public sealed class S3FailureTests(TestStores stores)
     }
 
     [SkippableFact]
-    public async Task MinIO_has_the_tags_of_an_object_and_no_parts_that_a_killed_task_has_sent()
+    public async Task Tagging_and_cleanup_of_unfinished_uploads_work_on_MinIO()
     {
         Skip.IfNot(ObjectServer.IsMinio, ServerProcess.Missing("MinIO"));
         const string Key = "topics/orders/partition=0/orders+0+0000000000.json";

@@ -5,7 +5,7 @@ namespace Milena.Connectors.Tests.S3;
 public sealed class SinkBufferTests
 {
     [Fact]
-    public void What_memory_does_not_hold_comes_back_from_the_file()
+    public void Data_over_the_memory_limit_spills_to_a_file_and_is_read_back()
     {
         const long Limit = 4 * StagingArea.BlockBytes;
         using var area = new StagingArea(Limit);
@@ -20,10 +20,10 @@ public sealed class SinkBufferTests
             var (bytes, staged) = written[random.Next(written.Count)];
             bytes.Write(piece);
             staged.Write(piece);
-            Assert.InRange(area.InMemory, 0, Limit);
+            Assert.InRange(area.BytesInMemory, 0, Limit);
         }
 
-        Assert.True(area.InFile > Limit);
+        Assert.True(area.BytesInFile > Limit);
         foreach (var (bytes, staged) in written)
         {
             using var reader = staged.OpenRead();
@@ -33,6 +33,6 @@ public sealed class SinkBufferTests
             staged.Dispose();
         }
 
-        Assert.Equal((0, 0), (area.InMemory, area.InFile));
+        Assert.Equal((0, 0), (area.BytesInMemory, area.BytesInFile));
     }
 }

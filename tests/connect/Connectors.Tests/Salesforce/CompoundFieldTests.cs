@@ -18,7 +18,7 @@ public class CompoundFieldTests
         """ "Address": {"City": "Oslo", "Country": "NO"} """, "", "Lead has no field 'Country' for 'Address.Country'")]
     [InlineData(
         """ "LastName": {"diff": "--- "} """, "", "The field LastName of string cannot take a value with parts")]
-    public async Task The_parts_of_a_compound_field_arrive_or_reject_their_record(
+    public async Task Compound_fields_are_written_by_component_or_the_record_is_rejected(
         string fields, string ignored, string outcome)
     {
         await using var salesforce = await StandIn.StartAsync();

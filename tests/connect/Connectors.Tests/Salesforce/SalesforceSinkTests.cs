@@ -8,7 +8,7 @@ namespace Milena.Connectors.Tests.Salesforce;
 public class SalesforceSinkTests
 {
     [Fact]
-    public async Task Records_say_themselves_what_is_done_with_them()
+    public async Task The_event_type_selects_insert_update_or_delete_and_invalid_records_are_rejected()
     {
         await using var salesforce = await StandIn.StartAsync();
         var changed = salesforce.Save(0, "old");
@@ -45,7 +45,7 @@ public class SalesforceSinkTests
     }
 
     [Fact]
-    public async Task A_value_that_Salesforce_cannot_take_rejects_its_record_alone()
+    public async Task An_unsupported_value_rejects_only_its_own_record()
     {
         await using var salesforce = await StandIn.StartAsync();
         await using var sink = await StartAsync(salesforce);
@@ -93,7 +93,7 @@ public class SalesforceSinkTests
     }
 
     [Fact]
-    public async Task Two_hundred_records_make_one_request_and_none_is_written_twice_when_Salesforce_is_busy()
+    public async Task Records_are_sent_in_batches_of_200_and_a_retry_writes_no_duplicates()
     {
         await using var salesforce = await StandIn.StartAsync();
         await using var sink = await StartAsync(salesforce, ("salesforce.version", "65.0"));
@@ -104,7 +104,7 @@ public class SalesforceSinkTests
             .ToList();
         salesforce.Errors.Enqueue((503, "SERVER_UNAVAILABLE"));
 
-        Assert.Equal(2, await sink.PutUntilTakenAsync(records));
+        Assert.Equal(2, await sink.PutWithRetriesAsync(records));
 
         Assert.Equal(451, salesforce.Leads.Count);
         // One failed request, then batches of 200, 200 and 50 records.

@@ -11,7 +11,7 @@ public class SalesforceSourceTests
     private const string Change = """{"ChangeEventHeader": {"entityName": "Lead", "recordIds": [IDS], "changeType": "TYPE", "commitTimestamp": 1767225600000}, "LastName": "NAME"}""";
 
     [Fact]
-    public async Task Records_come_once_with_their_types_also_those_of_one_time()
+    public async Task Each_record_is_read_once_with_typed_fields_even_when_timestamps_are_equal()
     {
         await using var salesforce = await StandIn.StartAsync();
         salesforce.PageSize = 3;
@@ -44,7 +44,7 @@ public class SalesforceSourceTests
     }
 
     [Fact]
-    public async Task Fields_a_condition_and_a_first_day_can_be_named()
+    public async Task The_query_applies_the_configured_fields_condition_and_start_date()
     {
         await using var salesforce = await StandIn.StartAsync();
         salesforce.Save(-5, "old");
@@ -65,7 +65,7 @@ public class SalesforceSourceTests
     [InlineData("PASSWORD")]
     [InlineData("CLIENT_CREDENTIALS")]
     [InlineData("JWT_BEARER")]
-    public async Task Each_way_to_log_in_works_and_a_session_that_ends_is_renewed(string grant)
+    public async Task Each_grant_type_logs_in_and_renews_an_expired_session(string grant)
     {
         await using var salesforce = await StandIn.StartAsync();
         var file = Path.GetTempFileName();
@@ -118,7 +118,7 @@ public class SalesforceSourceTests
     }
 
     [Fact]
-    public async Task Changes_come_as_events_and_go_on_after_interruptions()
+    public async Task Change_events_resume_after_a_lost_subscription_and_a_restart()
     {
         await using var salesforce = await StandIn.StartAsync();
         salesforce.Publish("/data/ChangeEvents", CreateChangeEvent("CREATE", "early", "00Q1"));
@@ -143,7 +143,7 @@ public class SalesforceSourceTests
     }
 
     [Fact]
-    public async Task Events_that_are_not_kept_any_more_are_reported()
+    public async Task An_expired_replay_id_is_reported_and_reading_resumes_at_the_oldest_event()
     {
         await using var salesforce = await StandIn.StartAsync();
         for (var i = 0; i < 5; i++)

@@ -6,9 +6,9 @@ namespace Milena.Connectors.Tests.Salesforce;
 /// <summary>Parses a subset of SOQL, Salesforce's query language: SELECT from one type, WHERE and ORDER BY.</summary>
 internal sealed partial class Soql
 {
-    private readonly Queue<string> _words;
+    private readonly Queue<string> _tokens;
 
-    private Soql(string query) => _words = new Queue<string>(Words().Matches(query).Select(word => word.Value));
+    private Soql(string query) => _tokens = new Queue<string>(Words().Matches(query).Select(word => word.Value));
 
     public required string Type { get; init; }
 
@@ -28,10 +28,10 @@ internal sealed partial class Soql
             Fields = shape.Groups["fields"].Value.Split(','),
         };
         soql.Order = shape.Groups["order"].Success ? shape.Groups["order"].Value.Split(", ") : [];
-        if (soql._words.Count > 0)
+        if (soql._tokens.Count > 0)
         {
             soql.Matches = soql.ParseOr();
-            Assert.Empty(soql._words);
+            Assert.Empty(soql._tokens);
         }
 
         return soql;
@@ -61,9 +61,9 @@ internal sealed partial class Soql
     private Func<IReadOnlyDictionary<string, object?>, bool> ParseOr()
     {
         var result = ParseAnd();
-        while (_words.TryPeek(out var word) && word == "OR")
+        while (_tokens.TryPeek(out var word) && word == "OR")
         {
-            _words.Dequeue();
+            _tokens.Dequeue();
             var left = result;
             var right = ParseAnd();
             result = record => left(record) || right(record);
@@ -75,9 +75,9 @@ internal sealed partial class Soql
     private Func<IReadOnlyDictionary<string, object?>, bool> ParseAnd()
     {
         var result = ParseCondition();
-        while (_words.TryPeek(out var word) && word == "AND")
+        while (_tokens.TryPeek(out var word) && word == "AND")
         {
-            _words.Dequeue();
+            _tokens.Dequeue();
             var left = result;
             var right = ParseCondition();
             result = record => left(record) && right(record);
@@ -88,20 +88,20 @@ internal sealed partial class Soql
 
     private Func<IReadOnlyDictionary<string, object?>, bool> ParseCondition()
     {
-        var word = _words.Dequeue();
+        var word = _tokens.Dequeue();
         if (word == "(")
         {
             var inner = ParseOr();
-            Assert.Equal(")", _words.Dequeue());
+            Assert.Equal(")", _tokens.Dequeue());
             return inner;
         }
 
-        var comparison = _words.Dequeue();
+        var comparison = _tokens.Dequeue();
         if (comparison == "IN")
         {
-            Assert.Equal("(", _words.Dequeue());
+            Assert.Equal("(", _tokens.Dequeue());
             var values = new List<object?>();
-            for (var next = _words.Dequeue(); next != ")"; next = _words.Dequeue())
+            for (var next = _tokens.Dequeue(); next != ")"; next = _tokens.Dequeue())
             {
                 if (next != ",")
                 {
@@ -112,7 +112,7 @@ internal sealed partial class Soql
             return record => values.Any(value => Compare(record.GetValueOrDefault(word), value) == 0);
         }
 
-        var wanted = ReadValue(_words.Dequeue());
+        var wanted = ReadValue(_tokens.Dequeue());
         return record => (comparison, Compare(record.GetValueOrDefault(word), wanted)) switch
         {
             ("=", 0) or (">=", >= 0) or (">", > 0) or ("<", < 0) => true,

@@ -13,7 +13,7 @@ namespace Milena.Connectors.Tests.SqlServer;
 public sealed class ChangeTableTests
 {
     [Fact]
-    public async Task Rows_come_first_and_then_their_changes_in_the_envelope_of_Debezium()
+    public async Task Snapshot_rows_are_followed_by_changes_in_the_Debezium_envelope()
     {
         await using var db = new CapturedTables();
         db.Commit("CREATE TABLE dbo.forgotten (id int)");
@@ -49,7 +49,7 @@ public sealed class ChangeTableTests
     [Theory]
     [InlineData("1")]
     [InlineData("2048")]
-    public async Task A_restart_behind_any_change_of_a_transaction_over_two_tables_repeats_and_skips_nothing(
+    public async Task A_restart_at_any_point_of_a_two_table_transaction_repeats_and_skips_nothing(
         string batch)
     {
         await using var db = new CapturedTables(
@@ -80,7 +80,7 @@ public sealed class ChangeTableTests
     }
 
     [Fact]
-    public async Task An_offset_of_Debezium_continues_with_its_transaction_or_behind_it()
+    public async Task A_Debezium_offset_replays_its_transaction_unless_it_marks_a_completed_snapshot()
     {
         await using var db = new CapturedTables();
         await db.StartWithTableAsync();
@@ -102,7 +102,7 @@ public sealed class ChangeTableTests
         await db.ExpectAsync("c 3|c");
 
         await db.RestartAsync(new Dictionary<string, object?>(offset) { ["commit_lsn"] = "00000000:00000000:0001" });
-        Assert.StartsWith("Changes are missed: the server does not know the commit", await db.FailAsync());
+        Assert.StartsWith("Changes are missed: the server does not know the commit", await db.ExpectFailureAsync());
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public sealed class ChangeTableTests
     }
 
     [Fact]
-    public async Task A_second_change_table_takes_over_with_its_columns_and_a_new_table_joins()
+    public async Task A_second_capture_instance_replaces_the_first_and_a_new_table_is_picked_up()
     {
         await using var db = new CapturedTables(("snapshot.include.collection.list", "dbo.t"));
         await db.StartWithTableAsync();
@@ -146,7 +146,7 @@ public sealed class ChangeTableTests
     [Theory]
     [InlineData("nvarchar(9)")]
     [InlineData("varchar(9)")]
-    public async Task The_rows_of_a_table_that_is_captured_later_arrive_between_changes_and_over_kills(string type)
+    public async Task A_table_captured_later_is_snapshotted_incrementally_despite_changes_and_crashes(string type)
     {
         await using var db = new CapturedTables(("incremental.snapshot.chunk.size", "7"), ("max.batch.size", "5"));
         await db.StartWithTableAsync();
@@ -217,7 +217,7 @@ public sealed class ChangeTableTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Changes_that_were_cleaned_up_or_not_captured_are_not_passed_over_in_silence(bool isCleanedUp)
+    public async Task Missed_changes_fail_the_task_unless_the_snapshot_mode_is_when_needed(bool isCleanedUp)
     {
         await using var db = new CapturedTables();
         db.Create("other");
@@ -236,7 +236,7 @@ public sealed class ChangeTableTests
         }
 
         await db.StartAsync();
-        Assert.StartsWith("Changes are missed: the changes of dbo.t after", await db.FailAsync());
+        Assert.StartsWith("Changes are missed: the changes of dbo.t after", await db.ExpectFailureAsync());
 
         db.Set(("snapshot.mode", "when_needed"));
         await db.RestartAsync();
@@ -246,7 +246,7 @@ public sealed class ChangeTableTests
     }
 
     [SkippableFact]
-    public async Task A_cleanup_between_the_check_and_the_page_is_noticed()
+    public async Task A_cleanup_just_before_the_change_table_is_queried_is_detected()
     {
         Skip.If(RealServer.IsGiven, "only the stand-in can clean up at that moment");
         await using var db = new CapturedTables();
@@ -264,7 +264,7 @@ public sealed class ChangeTableTests
 
         await db.StartAsync();
 
-        Assert.StartsWith("Changes are missed", await db.FailAsync());
+        Assert.StartsWith("Changes are missed", await db.ExpectFailureAsync());
     }
 
     [Fact]

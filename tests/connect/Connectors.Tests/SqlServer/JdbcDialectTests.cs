@@ -10,7 +10,7 @@ public sealed class JdbcDialectTests
     private readonly SqlServerDialect _dialect = new();
 
     [Fact]
-    public void The_parser_of_Microsoft_accepts_each_of_them()
+    public void Every_generated_statement_is_valid_Transact_SQL()
     {
         string[] queries = ["TablesSql", "ColumnsSql", "IncarnationSql"];
         string[] times = ["date", "smalldatetime", "datetime2", "datetimeoffset"];
@@ -42,7 +42,7 @@ public sealed class JdbcDialectTests
     }
 
     [Fact]
-    public void Rows_are_read_by_a_smalldatetime_only_when_no_later_row_can_be_rounded_to_it() => Assert.Equal(
+    public void Queries_on_a_smalldatetime_column_lag_30_more_seconds_to_allow_for_rounding() => Assert.Equal(
         _dialect.Now("datetime2", TimeSpan.FromSeconds(31), null, true),
         _dialect.Now("smalldatetime", TimeSpan.FromSeconds(1), null, true));
 

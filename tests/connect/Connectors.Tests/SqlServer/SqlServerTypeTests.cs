@@ -10,7 +10,7 @@ public sealed class SqlServerTypeTests
 {
     private const string Digits = "-1234567890123456789012345678.0123456789";
 
-    private static readonly DateTime Fine = new DateTime(2018, 6, 20, 15, 13, 16).AddTicks(9_451_047);
+    private static readonly DateTime PreciseTime = new DateTime(2018, 6, 20, 15, 13, 16).AddTicks(9_451_047);
 
     /// <summary>
     /// For each column type: a SQL literal, the value that the driver is documented to return for it, and the expected
@@ -28,12 +28,12 @@ public sealed class SqlServerTypeTests
         ("money", 4, "922337203685477.5807", 922337203685477.5807m, "922337203685477.5807"),
         ("date", 0, "'0001-01-01'", DateTime.MinValue, "-719162"),
         ("time(3)", 3, "'23:59:59.999'", TimeSpan.FromMilliseconds(86_399_999), "86399999"),
-        ("time(7)", 7, "'15:13:16.9451047'", Fine.TimeOfDay, "54796945104700"),
+        ("time(7)", 7, "'15:13:16.9451047'", PreciseTime.TimeOfDay, "54796945104700"),
         ("smalldatetime", 0, "'2018-06-20T15:13:00'", new DateTime(2018, 6, 20, 15, 13, 0), "1529507580000"),
         ("datetime", 3, "'2018-06-20T15:13:16.947'", new DateTime(2018, 6, 20, 15, 13, 16, 947), "1529507596947"),
-        ("datetime2(6)", 6, "'2018-06-20T15:13:16.945104'", Fine.AddTicks(-7), "1529507596945104"),
-        ("datetime2(7)", 7, "'2018-06-20T15:13:16.9451047'", Fine, "1529507596945104700"),
-        ("datetimeoffset", 7, "'2018-06-20T15:13:16.9451047+02:00'", new DateTimeOffset(Fine, TimeSpan.FromHours(2)),
+        ("datetime2(6)", 6, "'2018-06-20T15:13:16.945104'", PreciseTime.AddTicks(-7), "1529507596945104"),
+        ("datetime2(7)", 7, "'2018-06-20T15:13:16.9451047'", PreciseTime, "1529507596945104700"),
+        ("datetimeoffset", 7, "'2018-06-20T15:13:16.9451047+02:00'", new DateTimeOffset(PreciseTime, TimeSpan.FromHours(2)),
             "2018-06-20T13:13:16.9451047Z"),
         ("nvarchar(max)", 0, "N'Grüße 😀'", "Grüße 😀", "Grüße 😀"),
         ("varbinary(8)", 0, "0x00FF", new byte[] { 0, 255 }, "00FF"),
@@ -47,7 +47,7 @@ public sealed class SqlServerTypeTests
         $"id int PRIMARY KEY, {string.Join(", ", Samples.Select((sample, at) => $"c{at} {sample.Type}"))}";
 
     [Fact]
-    public void Values_of_the_driver_become_the_fields_of_Debezium()
+    public void Driver_values_are_converted_to_Debezium_field_values()
     {
         var settings = new Dictionary<string, string?>
         {

@@ -27,8 +27,8 @@ internal sealed class StandIn : IDisposable
 
     private readonly SqliteConnection _sqlite = new("Data Source=:memory:");
     private readonly Lock _lock = new();
-    private int _count;
-    private int _command;
+    private int _lastId;
+    private int _lastCommandId;
 
     public StandIn()
     {
@@ -51,8 +51,8 @@ internal sealed class StandIn : IDisposable
     {
         lock (_lock)
         {
-            var commit = new Lsn((UInt128)(++_count + 1000) << 16).ToBytes();
-            _command = 0;
+            var commit = new Lsn((UInt128)(++_lastId + 1000) << 16).ToBytes();
+            _lastCommandId = 0;
             foreach (var statement in statements)
             {
                 Run(statement, commit);
@@ -72,7 +72,7 @@ internal sealed class StandIn : IDisposable
                 var name = create.SchemaObjectName.BaseIdentifier.Value;
                 Query(
                     $"INSERT INTO sys.tables VALUES (@0, 1, @1, 0, 0); CREATE TABLE dbo.{Session.Quote(name)} (_)",
-                    ++_count,
+                    ++_lastId,
                     name);
                 AddColumns(name, create.Definition);
                 break;
@@ -111,7 +111,7 @@ internal sealed class StandIn : IDisposable
     {
         Query(
             "UPDATE sys.tables SET modify_date = @0 WHERE name = @1",
-            ++_count,
+            ++_lastId,
             statement.SchemaObjectName.BaseIdentifier.Value);
         return statement.SchemaObjectName.BaseIdentifier.Value;
     }
@@ -122,7 +122,7 @@ internal sealed class StandIn : IDisposable
     {
         foreach (var column in definition.ColumnDefinitions)
         {
-            var id = ++_count;
+            var id = ++_lastId;
             var name = column.ColumnIdentifier.Value;
             var type = column.DataType as SqlDataTypeReference;
             var isKey = column.Constraints.Any(
@@ -186,7 +186,7 @@ internal sealed class StandIn : IDisposable
                     CREATE TABLE cdc.[{instance}_CT] (
                       [__$start_lsn], [__$command_id], [__$seqval], [__$operation], [__$update_mask], {string.Join(", ", names)})
                     """,
-                    ++_count, source, instance, commit);
+                    ++_lastId, source, instance, commit);
                 break;
             case "sp_cdc_disable_table":
                 Query(
@@ -233,15 +233,15 @@ internal sealed class StandIn : IDisposable
             {
                 var oldRow = oldRows.GetValueOrDefault(id);
                 var newRow = newRows.GetValueOrDefault(id);
-                var sequence = new Lsn((UInt128)(++_count)).ToBytes();
+                var sequence = new Lsn((UInt128)(++_lastId)).ToBytes();
                 var changed = Enumerable.Range(0, instance.Columns.Count)
                     .Where(at => !Equals(oldRow?[at], newRow?[at]))
                     .ToList();
                 if (oldRow is null || newRow is null || changed.Exists(at => HasFlag(at, Key)))
                 {
-                    Add(++_command, ChangePosition.Delete, oldRow?.Select(
+                    Add(++_lastCommandId, ChangePosition.Delete, oldRow?.Select(
                         (value, at) => HasFlag(at, Text) ? null : value));
-                    deferredInserts.Add(() => Add(++_command, ChangePosition.Insert, newRow));
+                    deferredInserts.Add(() => Add(++_lastCommandId, ChangePosition.Insert, newRow));
                 }
                 else if (changed.Count > 0)
                 {
@@ -249,8 +249,8 @@ internal sealed class StandIn : IDisposable
                     var beforeImage = oldRow.Select(
                         (value, at) =>
                             HasFlag(at, Text) || (HasFlag(at, Large) && !changed.Contains(at)) ? null : value);
-                    Add(++_command, ChangePosition.BeforeUpdate, beforeImage);
-                    Add(_command, ChangePosition.AfterUpdate, newRow);
+                    Add(++_lastCommandId, ChangePosition.BeforeUpdate, beforeImage);
+                    Add(_lastCommandId, ChangePosition.AfterUpdate, newRow);
                 }
 
                 void Add(int command, int operation, IEnumerable<object?>? row)

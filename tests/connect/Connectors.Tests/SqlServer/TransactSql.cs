@@ -6,9 +6,9 @@ namespace Milena.Connectors.Tests.SqlServer;
 /// <summary>Microsoft's parser, with the grammar of SQL Server 2016.</summary>
 internal static class TransactSql
 {
-    private static readonly ConcurrentDictionary<string, TSqlStatement> Known = [];
+    private static readonly ConcurrentDictionary<string, TSqlStatement> Cache = [];
 
-    public static TSqlStatement Parse(string statement) => Known.GetOrAdd(statement, text =>
+    public static TSqlStatement Parse(string statement) => Cache.GetOrAdd(statement, text =>
     {
         var script =
             (TSqlScript)new TSql130Parser(initialQuotedIdentifiers: true).Parse(new StringReader(text), out var errors);

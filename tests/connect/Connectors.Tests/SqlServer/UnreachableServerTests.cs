@@ -10,7 +10,7 @@ namespace Milena.Connectors.Tests.SqlServer;
 public sealed class UnreachableServerTests
 {
     [Fact]
-    public async Task The_source_waits_for_it_or_says_what_the_driver_needs()
+    public async Task An_unreachable_server_is_retriable_unless_invariant_globalization_blocks_the_driver()
     {
         var settings = new Dictionary<string, string?>
         {

@@ -75,7 +75,7 @@ public class SyslogSourceTests
     }
 
     [Fact]
-    public async Task Large_messages_arrive_whole_and_larger_ones_in_parts()
+    public async Task Messages_are_split_only_above_the_maximum_frame_size()
     {
         await using var source = await CreateSource("TCP").StartAsync();
         using (var sender = new TcpClient("127.0.0.1", _port))
@@ -96,7 +96,7 @@ public class SyslogSourceTests
     }
 
     [Fact]
-    public async Task Connections_may_be_secure()
+    public async Task Messages_are_received_over_TLS()
     {
         var folder = Directory.CreateTempSubdirectory("milena-syslog-").FullName;
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -159,7 +159,7 @@ public class SyslogSourceTests
     [Theory]
     [InlineData("POST", " HTTP/1.1\r\nHost: page.test\r\n\r\n<13>forged\n", 0)]
     [InlineData("PUT", "", Framing.MaxBytes)]
-    public async Task An_http_request_becomes_no_record(string method, string rest, int length)
+    public async Task An_http_request_is_dropped(string method, string rest, int length)
     {
         await using var source = await CreateSource("TCP").StartAsync();
         using var sender = new TcpClient("127.0.0.1", _port);
@@ -173,7 +173,7 @@ public class SyslogSourceTests
     }
 
     [Fact]
-    public async Task A_port_in_use_is_named()
+    public async Task Start_fails_and_names_the_port_if_it_is_in_use()
     {
         using var other = new UdpClient(new IPEndPoint(IPAddress.Loopback, _port));
         await using var source = CreateSource("UDP");

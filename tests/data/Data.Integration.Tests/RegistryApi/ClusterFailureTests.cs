@@ -13,7 +13,7 @@ public sealed class ClusterFailureTests(MilenaFixture milena) : IClassFixture<Mi
     [Theory]
     [InlineData(3, "compact", "3 partitions")]
     [InlineData(1, "delete", "cleanup.policy 'delete'")]
-    public async Task Clients_hear_why_a_topic_cannot_hold_a_registry(int partitions, string policy, string reason)
+    public async Task An_unsuitable_schemas_topic_returns_an_error_with_the_reason(int partitions, string policy, string reason)
     {
         var topic = $"_schemas-{Guid.NewGuid():N}";
         await milena.Broker.Client.Admin.CreateTopicAsync(
@@ -27,7 +27,7 @@ public sealed class ClusterFailureTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task Clients_hear_that_a_cluster_has_no_controller()
+    public async Task A_cluster_without_a_controller_returns_an_error_with_the_reason()
     {
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3 });
         await broker.KillAsync(2);

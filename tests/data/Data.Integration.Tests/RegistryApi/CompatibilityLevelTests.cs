@@ -36,7 +36,7 @@ public sealed class CompatibilityLevelTests(MilenaFixture milena) : IClassFixtur
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public async Task Each_level_compares_as_its_name_says(
+    public async Task Each_compatibility_level_accepts_and_rejects_the_expected_changes(
         string level, string first, string second, string third, bool isCompatible)
     {
         await using var registry = await StartAsync(milena.Broker);
@@ -57,7 +57,7 @@ public sealed class CompatibilityLevelTests(MilenaFixture milena) : IClassFixtur
     }
 
     [Fact]
-    public async Task An_incompatible_schema_is_refused_with_the_place_that_breaks_readers()
+    public async Task The_error_for_an_incompatible_schema_names_the_offending_field()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", Id);
@@ -95,7 +95,7 @@ public sealed class CompatibilityLevelTests(MilenaFixture milena) : IClassFixtur
     }
 
     [Fact]
-    public async Task A_check_says_what_is_missing()
+    public async Task A_compatibility_check_reports_a_bad_subject_version_or_schema()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", Id);

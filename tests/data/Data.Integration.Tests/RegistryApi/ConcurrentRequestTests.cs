@@ -19,10 +19,10 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 /// </summary>
 public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
-    private const int Many = 50;
+    private const int RequestCount = 50;
 
     private readonly ConcurrentQueue<ApiKey> _requests = new();
-    private readonly ConcurrentDictionary<ApiKey, (TaskCompletionSource Reached, TaskCompletionSource Released)> _held =
+    private readonly ConcurrentDictionary<ApiKey, (TaskCompletionSource Reached, TaskCompletionSource Released)> _heldResponses =
         new();
     private readonly RegistryOptions _options = WithoutTimeouts with { Topic = $"_schemas-{Guid.NewGuid():N}" };
     private MilenaClient _client = null!;
@@ -45,25 +45,25 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
 
     public async Task DisposeAsync()
     {
-        _held.Keys.ToList().ForEach(Release);
+        _heldResponses.Keys.ToList().ForEach(Release);
         await _registry.DisposeAsync();
         await _client.DisposeAsync();
     }
 
     [Fact]
-    public async Task Requests_share_the_request_for_the_end_of_the_topic()
+    public async Task Concurrent_requests_share_ListOffsets_calls()
     {
         await BeginRoundAsync();
         _requests.Clear();
-        var known = Enumerable.Range(0, Many).Select(_ => RegisterAsync("known", "\"int\"")).ToList();
-        var added = Enumerable.Range(0, Many)
+        var known = Enumerable.Range(0, RequestCount).Select(_ => RegisterAsync("known", "\"int\"")).ToList();
+        var added = Enumerable.Range(0, RequestCount)
             .Select(number => RegisterAsync($"s{number}", Record($"R{number}", "id:int")))
             .ToList();
-        var read = Enumerable.Range(0, Many).Select(_ => _registry.GetVersionAsync("known").AsTask()).ToList();
+        var read = Enumerable.Range(0, RequestCount).Select(_ => _registry.GetVersionAsync("known").AsTask()).ToList();
         Release(ApiKey.ListOffsets);
         Assert.All(await Task.WhenAll(known.Concat(read)), schema => Assert.Equal((1, 1), (schema.Id, schema.Version)));
-        Assert.Equal(Enumerable.Range(2, Many), (await Task.WhenAll(added)).Select(schema => schema.Id));
-        Assert.InRange(_requests.Count(key => key == ApiKey.ListOffsets), 1, Many / 2);
+        Assert.Equal(Enumerable.Range(2, RequestCount), (await Task.WhenAll(added)).Select(schema => schema.Id));
+        Assert.InRange(_requests.Count(key => key == ApiKey.ListOffsets), 1, RequestCount / 2);
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     }
 
     [Fact]
-    public async Task Each_change_is_decided_after_those_before_it_and_fails_alone()
+    public async Task Batched_changes_are_evaluated_in_order_and_fail_independently()
     {
         using var cancellation = new CancellationTokenSource();
         await BeginRoundAsync();
@@ -104,7 +104,7 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     }
 
     [Fact]
-    public async Task A_rejection_that_rests_on_a_lost_write_is_decided_again()
+    public async Task A_rejection_caused_by_a_write_that_lost_a_race_is_reevaluated()
     {
         await using var other = await StartAsync(milena.Broker, _options.Topic);
         var before = await BeginRoundAsync();
@@ -116,7 +116,7 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     }
 
     [Fact]
-    public async Task A_deletion_does_not_name_a_version_whose_write_was_lost()
+    public async Task A_deletion_result_omits_a_version_whose_write_lost_a_race()
     {
         await using var other = await StartAsync(milena.Broker, _options.Topic);
         var before = await BeginRoundAsync();
@@ -204,7 +204,7 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     private async Task LoseNextRoundAsync(Task held, Task change, Func<Task> writeElsewhere)
     {
         _ = Hold(ApiKey.Fetch);
-        var last = _held[ApiKey.ListOffsets];
+        var last = _heldResponses[ApiKey.ListOffsets];
         var next = Hold(ApiKey.ListOffsets);
         last.Released.SetResult();
         await held;
@@ -222,15 +222,15 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     private Task Hold(ApiKey key)
     {
         var reached = NewSignal();
-        _held[key] = (reached, NewSignal());
+        _heldResponses[key] = (reached, NewSignal());
         return reached.Task.InTime();
     }
 
-    private void Release(ApiKey key) => _held[key].Released.TrySetResult();
+    private void Release(ApiKey key) => _heldResponses[key].Released.TrySetResult();
 
     private Task WaitIfHeldAsync(ApiKey key)
     {
-        if (!_held.TryGetValue(key, out var hold))
+        if (!_heldResponses.TryGetValue(key, out var hold))
         {
             return Task.CompletedTask;
         }

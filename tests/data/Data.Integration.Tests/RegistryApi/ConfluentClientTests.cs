@@ -13,7 +13,7 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 public sealed class ConfluentClientTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task Records_travel_with_their_schemas()
+    public async Task Avro_records_round_trip_through_Confluent_serializers()
     {
         await using var registry = await RegistryInTest.StartAsync(milena.Broker);
         using var client = new CachedSchemaRegistryClient(new SchemaRegistryConfig { Url = registry.Url });
@@ -40,7 +40,7 @@ public sealed class ConfluentClientTests(MilenaFixture milena) : IClassFixture<M
     }
 
     [Fact]
-    public async Task Its_calls_get_the_responses_that_they_expect()
+    public async Task The_Confluent_client_registers_looks_up_and_configures_schemas()
     {
         await using var registry = await RegistryInTest.StartAsync(milena.Broker);
         using var client = new CachedSchemaRegistryClient(new SchemaRegistryConfig { Url = registry.Url });

@@ -10,7 +10,7 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
     private static readonly string User = Record("User", "id:int");
 
     [Fact]
-    public async Task Avro_types_of_other_namespaces_are_compatible()
+    public async Task Changing_the_namespace_of_an_Avro_record_is_compatible()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", """{"type":"record","name":"User","namespace":"old","fields":[]}""");
@@ -20,7 +20,7 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
     }
 
     [Fact]
-    public async Task Serializers_ask_for_associations_first_and_hear_that_there_are_none()
+    public async Task The_association_queries_of_serializers_return_empty_lists()
     {
         await using var registry = await StartAsync(milena.Broker);
         Assert.Equal(
@@ -42,7 +42,7 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
     }
 
     [Fact]
-    public async Task Force_registers_what_is_incompatible()
+    public async Task Force_registers_an_incompatible_schema()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", User);
@@ -52,7 +52,7 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
     }
 
     [Fact]
-    public async Task A_context_goes_when_it_is_empty()
+    public async Task Only_an_empty_context_can_be_deleted()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync(":.test:users", User);
@@ -66,7 +66,7 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
     }
 
     [Fact]
-    public async Task References_count_within_their_context_and_block_deletions_there()
+    public async Task References_resolve_within_their_context_and_block_deletion()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync(":.test:address", Record("Address", "street:string"));
@@ -79,7 +79,7 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
     }
 
     [Fact]
-    public async Task A_deleted_version_stays_while_others_refer_to_its_number()
+    public async Task A_referenced_soft_deleted_version_is_kept_when_its_schema_is_registered_again()
     {
         await using var registry = await StartAsync(milena.Broker);
         var address = Record("Address", "street:string");

@@ -25,7 +25,7 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
     ];
 
     [Fact]
-    public async Task A_registry_goes_on_with_an_existing_topic()
+    public async Task The_registry_reads_and_extends_a_topic_written_by_Confluent()
     {
         var topic = await CreateSchemasTopicAsync();
         await using (var registry = await StartAsync(milena.Broker, topic))

@@ -7,7 +7,7 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 public sealed class ContextReferenceTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task A_schema_that_another_one_of_its_context_refers_to_is_kept()
+    public async Task A_schema_referenced_within_its_context_cannot_be_deleted()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync(":.eu:address", Record("Address", "street:string"));
@@ -23,7 +23,7 @@ public sealed class ContextReferenceTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task References_of_a_schema_in_another_context_are_names_of_that_one()
+    public async Task Nested_references_resolve_in_the_context_of_the_schema_that_declares_them()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync(":.eu:street", Record("Street", "name:string"));

@@ -22,7 +22,7 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
     /// An auto-created topic would have the default retention of one week, after which all schemas would be lost.
     /// </summary>
     [Fact]
-    public async Task A_node_replaces_a_deleted_topic_by_one_that_keeps_schemas()
+    public async Task A_node_recreates_a_deleted_schemas_topic_as_a_compacted_topic()
     {
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true });
         using var http = new HttpClient { BaseAddress = new Uri(broker.SchemaRegistryUrl) };
@@ -54,7 +54,7 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
     [InlineData(null)]
     [InlineData("compact")]
     [InlineData("delete")]
-    public async Task A_topic_that_is_deleted_gets_back_what_the_registry_knows(string? policyOfTheNext)
+    public async Task The_registry_restores_its_state_after_its_topic_is_deleted(string? policyOfTheNext)
     {
         using var logs = new CapturedLogs();
         await using var registry = await StartAsync(milena.Broker, logs: logs);
@@ -90,7 +90,7 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public void Schemas_of_the_new_topic_keep_their_ids_and_numbers()
+    public void Restoring_does_not_overwrite_ids_or_versions_in_the_new_topic()
     {
         var earlier = ApplyVersions(
             new RegistryState(),

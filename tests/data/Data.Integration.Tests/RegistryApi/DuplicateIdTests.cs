@@ -11,7 +11,7 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 public sealed class DuplicateIdTests
 {
     [Fact]
-    public void An_id_keeps_its_schema_when_another_one_has_it_too()
+    public void A_second_schema_with_the_same_id_is_skipped()
     {
         var replay = new TopicReplay(Guid.Empty);
         Assert.Null(
@@ -24,7 +24,7 @@ public sealed class DuplicateIdTests
     }
 
     [Fact]
-    public void A_schema_that_is_gone_leaves_no_id_behind_that_means_another_one()
+    public void Deleting_a_schema_removes_its_fingerprint_even_if_its_id_is_shared()
     {
         // Imports may have assigned one ID to schemas with the same text but different references.
         var replay = new TopicReplay(Guid.Empty);

@@ -9,7 +9,7 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 public sealed class HttpConventionTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task Responses_can_be_sent_back()
+    public async Task Response_bodies_are_accepted_as_request_bodies()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.PutAsync("/config/users", new JsonObject { ["compatibility"] = "FULL", ["normalize"] = true });
@@ -57,7 +57,7 @@ public sealed class HttpConventionTests(MilenaFixture milena) : IClassFixture<Mi
     [InlineData("[]", "it must be an object")]
     [InlineData("{", "it is no valid JSON")]
     [InlineData("", "it is empty")]
-    public async Task Bodies_are_refused_in_the_words_of_JSON(string body, string reason)
+    public async Task Malformed_body_errors_name_JSON_types_instead_of_dotnet_types(string body, string reason)
     {
         await using var registry = await StartAsync(milena.Broker);
         var message = (await registry.SendAsync(HttpMethod.Post, "/subjects/users/versions", body)).AssertError(400);
@@ -67,7 +67,7 @@ public sealed class HttpConventionTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task Settings_are_refused_in_the_words_of_JSON()
+    public async Task Malformed_config_errors_name_the_expected_JSON_type()
     {
         await using var registry = await StartAsync(milena.Broker);
         Assert.Contains(

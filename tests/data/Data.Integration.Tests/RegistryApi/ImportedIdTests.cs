@@ -9,7 +9,7 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 public sealed class ImportedIdTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task After_the_highest_number_no_id_and_no_version_is_given()
+    public async Task Registration_fails_once_the_id_or_version_has_reached_int_MaxValue()
     {
         await using var registry = await StartAsync(milena.Broker);
         await ImportAsync(registry, "a", "\"int\"", int.MaxValue, 1);
@@ -23,7 +23,7 @@ public sealed class ImportedIdTests(MilenaFixture milena) : IClassFixture<Milena
     }
 
     [Fact]
-    public async Task One_id_cannot_be_imported_for_one_text_with_other_references()
+    public async Task Importing_an_existing_id_with_different_references_is_rejected()
     {
         await using var registry = await StartAsync(milena.Broker);
         await ImportAsync(registry, "x", """{"type":"fixed","name":"X","size":1}""", 1, 1);
@@ -41,7 +41,7 @@ public sealed class ImportedIdTests(MilenaFixture milena) : IClassFixture<Milena
     }
 
     [Fact]
-    public void An_id_whose_version_is_imported_again_with_another_one_is_not_given_again()
+    public void An_id_overwritten_by_an_import_is_not_reused_after_compaction()
     {
         var reader = new SchemaReader();
         var registration = new Registration(reader, new Compatibility(reader));
@@ -67,7 +67,7 @@ public sealed class ImportedIdTests(MilenaFixture milena) : IClassFixture<Milena
     }
 
     [Fact]
-    public async Task An_imported_schema_keeps_its_text_and_is_found_in_other_spellings()
+    public async Task An_imported_schema_keeps_its_text_and_matches_equivalent_texts()
     {
         const string Sent = """{ "type": "fixed", "name": "X", "size": 1, "b": 2, "a": 1 }""";
         const string Reordered = """{"type":"fixed","name":"X","size":1,"a":1,"b":2}""";

@@ -24,7 +24,7 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
     [InlineData("""{"schema":"\"int\"","metadata":{"properties":{"a":{}}}}""")]
     [InlineData("""{"schema":"\"int\"","metadata":{"properties":{"a":"1","a":"2"}}}""")]
     [InlineData("""{"schema":"\ud800"}""")]
-    public async Task Requests_of_another_shape_are_refused_and_store_nothing(string body)
+    public async Task Malformed_bodies_are_rejected_and_store_nothing(string body)
     {
         await using var registry = await StartAsync(milena.Broker);
         (await registry.SendAsync(HttpMethod.Post, "/subjects/s/versions", body)).AssertError(400);
@@ -33,14 +33,14 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task Null_is_no_request()
+    public async Task A_null_body_is_rejected()
     {
         await using var registry = await StartAsync(milena.Broker);
         (await registry.SendAsync(HttpMethod.Post, "/subjects/s/versions", "null")).AssertError(422);
     }
 
     [Fact]
-    public async Task Files_are_read_as_people_save_them()
+    public async Task Bodies_with_a_BOM_CRLF_or_UTF16_are_accepted()
     {
         await using var registry = await StartAsync(milena.Broker);
         var body = $$"""{{{"\r\n"}}  "schema": {{JsonValue.Create($"\uFEFF{User.Replace(",", ",\r\n", StringComparison.Ordinal)}").ToJsonString()}}{{"\r\n"}}}""";
@@ -69,7 +69,7 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task A_schema_that_no_record_holds_is_refused_and_the_next_one_is_taken()
+    public async Task An_oversized_schema_is_rejected_and_later_registrations_succeed()
     {
         await using var registry = await StartAsync(milena.Broker);
         var fields = Enumerable.Range(0, 60_000).Select(number => $"field{number}:string").ToArray();
@@ -81,7 +81,7 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task A_schema_may_have_a_hundred_levels_and_not_a_hundred_thousand()
+    public async Task Deep_nesting_is_accepted_and_excessive_nesting_is_rejected()
     {
         await using var registry = await StartAsync(milena.Broker);
         static string Nested(int levels) =>
@@ -128,7 +128,7 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
     [InlineData("%2E%2E%2Fetc")]
     [InlineData(":x")]
     [InlineData("'%22%3B--")]
-    public async Task Odd_subjects_are_names_like_others(string subject)
+    public async Task Subject_names_with_special_characters_are_stored_unchanged(string subject)
     {
         await using var registry = await StartAsync(milena.Broker);
         var path = subject == ".." ? "%2E%2E" : subject;

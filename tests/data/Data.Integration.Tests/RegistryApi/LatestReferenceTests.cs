@@ -7,7 +7,7 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 public sealed class LatestReferenceTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task A_reference_to_the_latest_version_means_that_version_for_good()
+    public async Task A_reference_to_the_latest_version_is_pinned_at_registration()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("address", Record("Address", "street:string"));

@@ -9,7 +9,7 @@ public sealed class LevelAndModeTests(MilenaFixture milena) : IClassFixture<Mile
     private static readonly string User = Record("User", "id:int");
 
     [Fact]
-    public async Task A_subject_without_a_level_of_its_own_has_that_of_its_context_or_of_the_registry()
+    public async Task A_subject_inherits_the_compatibility_level_of_its_context_or_the_registry()
     {
         await using var registry = await StartAsync(milena.Broker);
         Assert.Equal("""{"compatibilityLevel":"BACKWARD"}""", (await registry.GetAsync("/config")).Text);
@@ -35,7 +35,7 @@ public sealed class LevelAndModeTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task A_registry_that_is_read_only_still_registers_what_it_has()
+    public async Task A_read_only_registry_rejects_changes_but_returns_the_ids_of_known_schemas()
     {
         await using var registry = await StartAsync(milena.Broker);
         var id = await registry.RegisterAsync("users", User);

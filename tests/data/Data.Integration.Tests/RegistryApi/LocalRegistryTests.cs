@@ -15,7 +15,7 @@ public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<Mil
         new(SchemaFormat.Avro, Record("User", "id:int", "name:string"));
 
     [Fact]
-    public async Task They_are_those_that_are_served_over_http()
+    public async Task The_in_process_API_and_the_HTTP_API_serve_the_same_schemas()
     {
         await using var registry = await StartAsync(milena.Broker);
         var registered = await registry.Schemas.RegisterAsync("users", User);
@@ -46,7 +46,7 @@ public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_known_id_is_served_at_once_and_without_an_allocation()
+    public async Task A_cached_id_is_served_synchronously_without_allocating()
     {
         await using var registry = await StartAsync(milena.Broker);
         var guid = (await registry.Schemas.RegisterAsync("users", User)).Guid!.Value;
@@ -65,7 +65,7 @@ public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_schema_that_is_deleted_for_good_is_not_served_from_memory()
+    public async Task A_permanently_deleted_schema_is_not_served_from_the_cache()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.Schemas.RegisterAsync("users", User);

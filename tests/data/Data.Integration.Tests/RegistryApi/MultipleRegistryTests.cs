@@ -7,10 +7,10 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 [Trait("Set", "Full")]
 public sealed class MultipleRegistryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
-    private const int Schemas = 25;
+    private const int SchemaCount = 25;
 
     [Fact]
-    public async Task Two_registries_that_register_at_the_same_time_give_no_id_twice()
+    public async Task Concurrent_registries_assign_unique_ids()
     {
         await using var first = await StartAsync(milena.Broker);
         await using var second = await StartAsync(milena.Broker, first.Topic);
@@ -18,17 +18,17 @@ public sealed class MultipleRegistryTests(MilenaFixture milena) : IClassFixture<
         RegistryInTest[] registries = [first, second];
 
         // All schemas use one subject, so that the registries also compete for version numbers.
-        var registered = await Task.WhenAll(Enumerable.Range(0, Schemas * 2).Select(async number =>
+        var registered = await Task.WhenAll(Enumerable.Range(0, SchemaCount * 2).Select(async number =>
         {
             var schema = Record($"User{number}", "id:int");
             return (Schema: schema, Id: await registries[number % 2].RegisterAsync("users", schema));
         }));
-        Assert.Equal(Enumerable.Range(1, Schemas * 2), registered.Select(entry => entry.Id).Order());
+        Assert.Equal(Enumerable.Range(1, SchemaCount * 2), registered.Select(entry => entry.Id).Order());
         await using var later = await StartAsync(milena.Broker, first.Topic);
         foreach (var registry in registries.Append(later))
         {
             Assert.Equal(
-                Enumerable.Range(1, Schemas * 2), (await registry.GetAsync("/subjects/users/versions")).Numbers);
+                Enumerable.Range(1, SchemaCount * 2), (await registry.GetAsync("/subjects/users/versions")).Numbers);
             foreach (var (schema, id) in registered)
             {
                 Assert.Equal(schema, (await registry.GetAsync($"/schemas/ids/{id}/schema")).Text);
@@ -37,11 +37,11 @@ public sealed class MultipleRegistryTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task What_one_registry_has_acknowledged_the_other_knows()
+    public async Task An_acknowledged_registration_is_immediately_visible_on_the_other_registry()
     {
         await using var first = await StartAsync(milena.Broker);
         await using var second = await StartAsync(milena.Broker, first.Topic);
-        for (var number = 1; number <= Schemas; number++)
+        for (var number = 1; number <= SchemaCount; number++)
         {
             var (writer, reader) = number % 2 == 0 ? (first, second) : (second, first);
             var schema = Record($"User{number}", "id:int");
@@ -52,7 +52,7 @@ public sealed class MultipleRegistryTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_registry_goes_on_when_its_broker_has_restarted()
+    public async Task A_registry_serves_reads_during_a_broker_outage_and_writes_after_the_restart()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
         var clock = new OutageClock();

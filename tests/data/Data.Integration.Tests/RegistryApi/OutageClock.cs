@@ -6,7 +6,7 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 /// </summary>
 internal sealed class OutageClock : TimeProvider
 {
-    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan OutageDueTime = TimeSpan.FromMilliseconds(10);
 
     private volatile bool _isOutage;
 
@@ -17,5 +17,5 @@ internal sealed class OutageClock : TimeProvider
     }
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        base.CreateTimer(callback, state, _isOutage ? Moment : Timeout.InfiniteTimeSpan, period);
+        base.CreateTimer(callback, state, _isOutage ? OutageDueTime : Timeout.InfiniteTimeSpan, period);
 }

@@ -12,7 +12,7 @@ public sealed class PartialWriteTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_deletion_of_which_only_a_part_counts_is_finished(bool ofSubject)
+    public void Retrying_a_partially_applied_deletion_completes_it(bool ofSubject)
     {
         var version = new SchemaVersion("a", 1, 1, null, null, null, null, "\"int\"", Deleted: false);
         var state = new RegistryState()
@@ -40,7 +40,7 @@ public sealed class PartialWriteTests
     }
 
     [Fact]
-    public void A_deletion_that_was_cut_short_returns_all_versions()
+    public void A_retried_deletion_also_returns_the_versions_deleted_by_the_first_attempt()
     {
         var versions = Enumerable.Range(1, 3)
             .Select(

@@ -8,11 +8,11 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 public sealed class RegistryFailoverTests
 {
     private const int Writers = 4;
-    private const int BeforeTheKill = 20;
-    private const int AfterTheKill = 20;
+    private const int SchemasBeforeKill = 20;
+    private const int SchemasAfterKill = 20;
 
     [Fact]
-    public async Task No_registered_schema_is_lost_and_no_id_given_twice_when_the_topics_leader_is_killed()
+    public async Task Killing_the_topic_leader_loses_no_schema_and_duplicates_no_id()
     {
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3 });
         await using var first = await StartAsync(broker);
@@ -41,7 +41,7 @@ public sealed class RegistryFailoverTests
                 lock (registered)
                 {
                     registered.Add((int)response.Json["id"]!, schema);
-                    if (registered.Count == BeforeTheKill)
+                    if (registered.Count == SchemasBeforeKill)
                     {
                         readyForKill.SetResult();
                     }
@@ -51,7 +51,7 @@ public sealed class RegistryFailoverTests
         await Task.WhenAny([readyForKill.Task, .. writing]);
         Volatile.Write(ref isKilled, true);
         await broker.KillAsync(leader);
-        Volatile.Write(ref targetCount, registered.Count + AfterTheKill);
+        Volatile.Write(ref targetCount, registered.Count + SchemasAfterKill);
         await Task.WhenAll(writing);
 
         await using var later = await StartAsync(broker, first.Topic);

@@ -12,12 +12,12 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 public sealed class RegistryFullDiskTests
 {
     private const int MaxTries = 1000;
-    private const int FieldsOfLarge = 2000;
+    private const int LargeSchemaFieldCount = 2000;
 
     private readonly FakeTimeProvider _time = new();
 
     [SkippableFact]
-    public async Task A_schema_that_finds_no_space_is_refused_and_all_others_stay()
+    public async Task A_full_disk_fails_the_registration_and_loses_no_earlier_schema()
     {
         Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
         using var disk = new SmallDisk(megabytes: 40);
@@ -117,7 +117,7 @@ public sealed class RegistryFullDiskTests
         new(
             SchemaFormat.Avro,
             RegistryInTest.Record(
-                $"Large{number}", [.. Enumerable.Range(0, FieldsOfLarge).Select(field => $"field{field}:string")]));
+                $"Large{number}", [.. Enumerable.Range(0, LargeSchemaFieldCount).Select(field => $"field{field}:string")]));
 
     private sealed record OnDisk(LocalRegistry Schemas, string Topic) : IAsyncDisposable
     {

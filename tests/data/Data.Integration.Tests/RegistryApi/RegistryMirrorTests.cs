@@ -10,17 +10,17 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 /// <summary>Tests the mirror that copies schemas from a source registry to a target registry, and back.</summary>
 public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
-    private const string Everything = "/schemas?deleted=true&subjectPrefix=:*:";
+    private const string AllSchemasPath = "/schemas?deleted=true&subjectPrefix=:*:";
 
     private readonly Link _link = new();
     private RegistryInTest _source = null!;
-    private RegistryInTest _own = null!;
+    private RegistryInTest _target = null!;
     private RegistryMirror[] _mirrors = [];
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Ids_versions_references_deleted_versions_contexts_rules_and_settings_come_along(bool listsSchemas)
+    public async Task The_mirror_copies_ids_versions_references_deletions_contexts_rules_and_settings(bool listsSchemas)
     {
         _link.ListsSchemas = listsSchemas;
         await _source.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
@@ -36,80 +36,80 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         await _source.PutAsync("/config/a-value", new JsonObject { ["compatibility"] = "FULL" });
 
         Assert.Empty(await CopyAsync());
-        foreach (var path in new[] { Everything, "/config", "/config/a-value", "/subjects/z-part/versions" })
+        foreach (var path in new[] { AllSchemasPath, "/config", "/config/a-value", "/subjects/z-part/versions" })
         {
-            Assert.Equal((await _source.GetAsync(path)).Text, (await _own.GetAsync(path)).Text);
+            Assert.Equal((await _source.GetAsync(path)).Text, (await _target.GetAsync(path)).Text);
         }
 
         // A second copy writes nothing to either registry.
-        var written = _own.Local.Log.State.NextOffset;
+        var written = _target.Local.Log.State.NextOffset;
         Assert.Empty(await CopyAsync());
-        Assert.Equal(written, _own.Local.Log.State.NextOffset);
+        Assert.Equal(written, _target.Local.Log.State.NextOffset);
         Assert.Equal(0, _link.Writes);
     }
 
     [Fact]
-    public async Task Deletions_and_settings_are_copied_only_while_the_source_decides()
+    public async Task Deletions_and_settings_are_copied_only_for_subjects_that_the_source_still_owns()
     {
         await _source.RegisterAsync("a-value", "\"int\"");
         await _source.RegisterAsync("b-value", "\"long\"");
         await CopyAsync();
-        await _own.PutAsync("/config/b-value", new JsonObject { ["compatibility"] = "FULL" });
+        await _target.PutAsync("/config/b-value", new JsonObject { ["compatibility"] = "FULL" });
         await _source.DeleteAsync("/subjects/a-value");
         await _source.DeleteAsync("/subjects/b-value");
         await _mirrors[0].CopyAsync(subject => subject != "b-value", null, default);
-        Assert.Equal(["b-value"], (await _own.GetAsync("/subjects")).Texts);
-        Assert.Equal("FULL", (string?)(await _own.GetAsync("/config/b-value")).Json["compatibilityLevel"]);
-        Assert.Equal(200, (await _own.GetAsync("/schemas/ids/1")).Status);
+        Assert.Equal(["b-value"], (await _target.GetAsync("/subjects")).Texts);
+        Assert.Equal("FULL", (string?)(await _target.GetAsync("/config/b-value")).Json["compatibilityLevel"]);
+        Assert.Equal(200, (await _target.GetAsync("/schemas/ids/1")).Status);
     }
 
     [Fact]
-    public async Task A_schema_that_the_source_got_a_moment_ago_is_found_and_keeps_its_id()
+    public async Task A_schema_not_yet_copied_is_fetched_on_demand_and_keeps_its_id()
     {
         GetOrCreateMirror();
         var sourceId = await _source.RegisterAsync("a-value", "\"int\"");
-        Assert.Equal("\"int\"", (string?)(await _own.GetAsync($"/schemas/ids/{sourceId}")).Json["schema"]);
+        Assert.Equal("\"int\"", (string?)(await _target.GetAsync($"/schemas/ids/{sourceId}")).Json["schema"]);
         Assert.Equal(
-            await _source.RegisterAsync("b-value", "\"long\""), await _own.RegisterAsync("b-value", "\"long\""));
+            await _source.RegisterAsync("b-value", "\"long\""), await _target.RegisterAsync("b-value", "\"long\""));
         var idInOtherContext = await _source.RegisterAsync(":.other:c", "\"bytes\"");
-        Assert.Equal("\"bytes\"", (await _own.Schemas.GetAsync(idInOtherContext, ":.other:c")).Schema.CanonicalText);
-        (await _own.GetAsync("/schemas/ids/99")).AssertError(40403);
+        Assert.Equal("\"bytes\"", (await _target.Schemas.GetAsync(idInOtherContext, ":.other:c")).Schema.CanonicalText);
+        (await _target.GetAsync("/schemas/ids/99")).AssertError(40403);
 
         _link.IsDown = true;
-        (await _own.GetAsync("/schemas/ids/99")).AssertError(50003);
-        Assert.Equal(sourceId, await _own.RegisterAsync("a-value", "\"int\""));
-        Assert.True(await _own.RegisterAsync("d-value", "\"float\"") > RegistryMirror.FirstOwnId);
+        (await _target.GetAsync("/schemas/ids/99")).AssertError(50003);
+        Assert.Equal(sourceId, await _target.RegisterAsync("a-value", "\"int\""));
+        Assert.True(await _target.RegisterAsync("d-value", "\"float\"") > RegistryMirror.FirstLocalId);
     }
 
     [Fact]
-    public async Task An_id_that_means_another_schema_here_is_named_and_nothing_builds_on_it()
+    public async Task A_conflicting_id_is_reported_and_schemas_that_reference_it_are_not_copied()
     {
-        await _own.RegisterAsync("z-part", Record("Part", "mine:int"));
+        await _target.RegisterAsync("z-part", Record("Part", "mine:int"));
         await _source.RegisterAsync("z-part", Record("Part", "theirs:int"));
         var referrer = await RegisterWithReferenceAsync(_source, "a-value", 1);
         await _source.RegisterAsync("b-value", "\"int\"");
         Assert.Equal(
             ["a-value", "z-part"],
             (await CopyAsync()).Where(note => note.IsConflict).Select(note => note.Subject).Order());
-        Assert.Equal(["b-value", "z-part"], (await _own.GetAsync("/subjects")).Texts);
-        (await _own.GetAsync($"/schemas/ids/{referrer}")).AssertError(40403);
+        Assert.Equal(["b-value", "z-part"], (await _target.GetAsync("/subjects")).Texts);
+        (await _target.GetAsync($"/schemas/ids/{referrer}")).AssertError(40403);
 
-        await _own.DeleteAsync("/subjects/z-part");
-        await _own.DeleteAsync("/subjects/z-part?permanent=true");
+        await _target.DeleteAsync("/subjects/z-part");
+        await _target.DeleteAsync("/subjects/z-part?permanent=true");
         Assert.Empty(await CopyAsync());
-        Assert.Equal((await _source.GetAsync(Everything)).Text, (await _own.GetAsync(Everything)).Text);
+        Assert.Equal((await _source.GetAsync(AllSchemasPath)).Text, (await _target.GetAsync(AllSchemasPath)).Text);
     }
 
     [Fact]
-    public async Task Both_registries_give_ids_and_each_id_means_one_schema_on_both_sides()
+    public async Task Ids_stay_consistent_when_both_registries_accept_registrations()
     {
         await _source.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
         await CopyAsync();
         var ids = new List<int>();
         for (var round = 0; round < 3; round++)
         {
-            ids.Add(await _own.RegisterAsync("z-part", Record("Part", $"own{round}:int")));
-            ids.Add(await _own.RegisterAsync("own-value", Record("Other", $"own{round}:int")));
+            ids.Add(await _target.RegisterAsync("z-part", Record("Part", $"own{round}:int")));
+            ids.Add(await _target.RegisterAsync("own-value", Record("Other", $"own{round}:int")));
             ids.Add(await _source.RegisterAsync("z-part", Record("Part", $"source{round}:int")));
             ids.Add(
                 await RegisterWithReferenceAsync(
@@ -124,14 +124,14 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         {
             Assert.Equal(
                 (string)(await _source.GetAsync(path)).Json["schema"]!,
-                (string)(await _own.GetAsync(path)).Json["schema"]!);
+                (string)(await _target.GetAsync(path)).Json["schema"]!);
         }
 
         (await _source.GetAsync("/mode/z-part")).AssertError(40409);
-        var written = _own.Local.Log.State.NextOffset;
+        var written = _target.Local.Log.State.NextOffset;
         var writes = _link.Writes;
         await _mirrors[0].CopyAsync(_ => true, _ => true, default);
-        Assert.Equal((written, writes), (_own.Local.Log.State.NextOffset, _link.Writes));
+        Assert.Equal((written, writes), (_target.Local.Log.State.NextOffset, _link.Writes));
     }
 
     [Theory]
@@ -139,7 +139,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     [InlineData(9999, 0)]
     [InlineData(0, 9999)]
     [InlineData(5, 4)]
-    public void No_new_id_is_one_that_was_lost_with_the_source_also_if_that_had_a_mirror(int? sourceSlot, int ownSlot)
+    public void New_ids_never_collide_with_uncopied_source_ids_even_if_the_source_had_a_mirror(int? sourceSlot, int ownSlot)
     {
         var source = new RegistryOptions { IdentitySlot = () => sourceSlot };
         var own = new RegistryOptions { IdentitySlot = () => ownSlot };
@@ -147,8 +147,8 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         {
             0,
             1,
-            RegistryMirror.FirstOwnId - 1,
-            RegistryMirror.FirstOwnId + ownSlot,
+            RegistryMirror.FirstLocalId - 1,
+            RegistryMirror.FirstLocalId + ownSlot,
             1_500_000_001,
         })
         {
@@ -162,16 +162,16 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task The_settings_of_the_whole_registry_stay_where_it_has_subjects_of_its_own()
+    public async Task Global_settings_are_not_copied_if_the_target_has_its_own_subjects()
     {
-        await _own.RegisterAsync("mine", "\"int\"");
+        await _target.RegisterAsync("mine", "\"int\"");
         await _source.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
         Assert.Equal(["the registry", "mine"], (await CopyAsync()).Select(note => note.Subject));
-        Assert.Equal("BACKWARD", (string?)(await _own.GetAsync("/config")).Json["compatibilityLevel"]);
+        Assert.Equal("BACKWARD", (string?)(await _target.GetAsync("/config")).Json["compatibilityLevel"]);
     }
 
     [Fact]
-    public async Task A_subject_is_in_conflict_until_its_encryption_keys_are_here()
+    public async Task A_subject_is_in_conflict_until_the_target_has_its_encryption_keys()
     {
         var body = Body("\"string\"");
         body["ruleSet"] = JsonNode.Parse(
@@ -179,7 +179,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         Assert.Equal(200, (await _source.PostAsync("/subjects/a-value/versions", body)).Status);
         await AddKeyAsync(_source);
         Assert.Equal([("a-value", true)], (await CopyAsync()).Select(note => (note.Subject, note.IsConflict)));
-        await AddKeyAsync(_own);
+        await AddKeyAsync(_target);
         Assert.Empty(await CopyAsync());
 
         static async Task AddKeyAsync(RegistryInTest registry)
@@ -195,12 +195,12 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     public async Task InitializeAsync()
     {
         _source = await StartAsync(milena.Broker);
-        _own = await StartAsync(milena.Broker, options: WithoutTimeouts with { Mirrors = () => _mirrors });
+        _target = await StartAsync(milena.Broker, options: WithoutTimeouts with { Mirrors = () => _mirrors });
     }
 
     public async Task DisposeAsync()
     {
-        await _own.DisposeAsync();
+        await _target.DisposeAsync();
         await _source.DisposeAsync();
         _link.Dispose();
     }
@@ -217,7 +217,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     {
         if (_mirrors is [])
         {
-            _mirrors = [new(_own.Local, new HttpClient(_link) { BaseAddress = _source.Http.BaseAddress })];
+            _mirrors = [new(_target.Local, new HttpClient(_link) { BaseAddress = _source.Http.BaseAddress })];
         }
 
         return _mirrors[0];

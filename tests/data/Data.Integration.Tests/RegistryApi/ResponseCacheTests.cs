@@ -13,7 +13,7 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 
 public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
-    private const string Int = """{"schema":"\"int\""}""";
+    private const string IntSchemaBody = """{"schema":"\"int\""}""";
 
     private readonly Access _access = new();
     private RegistryInTest _registry = null!;
@@ -39,11 +39,11 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
     [Theory]
     [InlineData("/schemas/ids/1", null, Operation.Describe)]
     [InlineData("/subjects/users/versions/latest", null, Operation.Describe)]
-    [InlineData("/subjects/users", Int, Operation.Describe)]
-    [InlineData("/subjects/users/versions", Int, Operation.Write)]
-    public async Task A_cached_response_needs_its_permission(string path, string? body, Operation needed)
+    [InlineData("/subjects/users", IntSchemaBody, Operation.Describe)]
+    [InlineData("/subjects/users/versions", IntSchemaBody, Operation.Write)]
+    public async Task A_cached_response_still_requires_authorization(string path, string? body, Operation needed)
     {
-        await CacheAsync(path, body);
+        await AssertCacheMissThenHitAsync(path, body);
         _access.Denied = (needed, "users");
         (await SendAsync(path, body)).AssertError(HttpAccess.Forbidden);
     }
@@ -55,13 +55,13 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
         var body = Body(Record("Whole", "part:Part"));
         body["references"] = JsonNode.Parse("""[{"name":"Part","subject":"part","version":1}]""");
         await _registry.PostAsync("/subjects/whole/versions", body);
-        await CacheAsync("/subjects/whole/versions", body.ToJsonString());
+        await AssertCacheMissThenHitAsync("/subjects/whole/versions", body.ToJsonString());
         _access.Denied = (Operation.Describe, "part");
         (await SendAsync("/subjects/whole/versions", body.ToJsonString())).AssertError(HttpAccess.Forbidden);
     }
 
     [Fact]
-    public async Task Each_client_gets_an_id_under_a_subject_that_it_may_see()
+    public async Task A_lookup_by_id_names_only_a_subject_that_the_caller_may_describe()
     {
         await _registry.RegisterAsync("open", "\"int\"");
         foreach (var isDenied in new[] { true, false, true })
@@ -75,12 +75,12 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
 
     [Theory]
     [InlineData("/subjects/users/versions/1", null, 404, null)]
-    [InlineData("/subjects/users", Int, 404, null)]
-    [InlineData("/subjects/users/versions", Int, 200, 2)]
-    public async Task What_another_registry_has_deleted_is_not_served(
+    [InlineData("/subjects/users", IntSchemaBody, 404, null)]
+    [InlineData("/subjects/users/versions", IntSchemaBody, 200, 2)]
+    public async Task A_deletion_on_another_registry_invalidates_the_cached_response(
         string path, string? body, int status, int? version)
     {
-        await CacheAsync(path, body);
+        await AssertCacheMissThenHitAsync(path, body);
         await _other.DeleteAsync("/subjects/users");
         var response = await SendAsync(path, body);
         Assert.Equal((status, version), (response.Status, (int?)response.Json["version"]));
@@ -89,7 +89,7 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
     [Fact]
     public async Task An_id_is_not_served_after_its_permanent_deletion()
     {
-        await CacheAsync("/schemas/ids/1");
+        await AssertCacheMissThenHitAsync("/schemas/ids/1");
         await _other.DeleteAsync("/subjects/users");
         await _other.DeleteAsync("/subjects/users?permanent=true");
         await _registry.Local.CatchUpAsync();
@@ -99,27 +99,27 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
     [Fact]
     public async Task Requests_that_differ_do_not_share_a_response()
     {
-        await CacheAsync("/subjects/users/versions", Int);
-        Assert.Equal("""{"id":1}""", (await SendAsync("/subjects/users/versions", Int, agent: "Java/1.8")).Text);
+        await AssertCacheMissThenHitAsync("/subjects/users/versions", IntSchemaBody);
+        Assert.Equal("""{"id":1}""", (await SendAsync("/subjects/users/versions", IntSchemaBody, agent: "Java/1.8")).Text);
         Assert.Equal(2, (int?)(await SendAsync("/subjects/users/versions", """{"schema":"\"long\""}""")).Json["id"]);
-        await CacheAsync("/schemas/ids/1");
+        await AssertCacheMissThenHitAsync("/schemas/ids/1");
         Assert.Equal(2, (int?)(await SendAsync("/schemas/ids/1?fetchMaxId=true")).Json["maxId"]);
     }
 
     [Fact]
-    public async Task Many_different_requests_displace_a_response()
+    public async Task Many_distinct_requests_evict_a_cached_response()
     {
-        await CacheAsync("/schemas/ids/1");
+        await AssertCacheMissThenHitAsync("/schemas/ids/1");
         for (var number = 0; number < 300; number++)
         {
             await SendAsync($"/schemas/ids/1?{number}={new string('x', 7500)}");
         }
 
-        await CacheAsync("/schemas/ids/1");
+        await AssertCacheMissThenHitAsync("/schemas/ids/1");
     }
 
     [Fact]
-    public async Task A_known_schema_is_not_registered_from_memory_while_the_cluster_is_silent()
+    public async Task During_an_outage_the_cache_serves_reads_but_not_registrations()
     {
         var clock = new OutageClock();
         await using var broker = await MilenaTestBroker.StartAsync();
@@ -136,7 +136,7 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
     /// <summary>
     /// Sends a request twice. Asserts a cache miss, which runs on a service thread, and then a hit, which does not.
     /// </summary>
-    private async Task CacheAsync(string path, string? body = null)
+    private async Task AssertCacheMissThenHitAsync(string path, string? body = null)
     {
         var first = await SendAsync(path, body);
         Assert.Equal((200, true), (first.Status, _access.WasOnServiceThread));

@@ -9,7 +9,7 @@ public sealed class SchemaDeletionTests(MilenaFixture milena) : IClassFixture<Mi
     private static readonly string V2 = Record("User", """{"name":"id","type":"int","default":0}""");
 
     [Fact]
-    public async Task A_version_is_deleted_softly_first_and_then_for_good()
+    public async Task A_version_must_be_soft_deleted_before_it_is_permanently_deleted()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", V1);
@@ -30,7 +30,7 @@ public sealed class SchemaDeletionTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task A_subject_is_deleted_softly_first_and_then_for_good()
+    public async Task A_subject_must_be_soft_deleted_before_it_is_permanently_deleted()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", V1);
@@ -46,7 +46,7 @@ public sealed class SchemaDeletionTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task A_schema_that_returns_keeps_its_id_and_gets_the_next_version()
+    public async Task A_soft_deleted_schema_registered_again_keeps_its_id_and_gets_the_next_version()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", V1);
@@ -57,7 +57,7 @@ public sealed class SchemaDeletionTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task An_id_is_not_given_again_after_its_schema_is_gone_not_even_after_a_restart()
+    public async Task A_permanently_deleted_id_is_not_reused_even_after_a_restart()
     {
         string topic;
         await using (var registry = await StartAsync(milena.Broker))

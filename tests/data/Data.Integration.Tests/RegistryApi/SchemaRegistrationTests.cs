@@ -53,7 +53,7 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
     }
 
     [Fact]
-    public async Task What_is_not_there_gets_Confluents_codes()
+    public async Task Missing_resources_return_Confluent_error_codes()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", User);
@@ -103,7 +103,7 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
     }
 
     [Fact]
-    public async Task A_schema_refers_to_others_which_are_then_kept()
+    public async Task References_are_resolved_and_protect_their_targets_from_deletion()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("address", Record("Address", "street:string"));
@@ -134,7 +134,7 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
     }
 
     [Fact]
-    public async Task A_reference_that_leads_nowhere_makes_a_schema_invalid()
+    public async Task A_reference_to_a_missing_subject_makes_a_schema_invalid()
     {
         await using var registry = await StartAsync(milena.Broker);
         var person = new JsonObject
@@ -150,7 +150,7 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
     }
 
     [Fact]
-    public async Task A_protobuf_schema_is_given_back_as_text_and_as_a_descriptor_which_registers_as_the_same()
+    public async Task A_protobuf_schema_has_the_same_id_as_text_and_as_a_serialized_descriptor()
     {
         await using var registry = await StartAsync(milena.Broker);
         var body = new JsonObject
@@ -168,7 +168,7 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
     }
 
     [Fact]
-    public async Task Contexts_count_their_ids_apart()
+    public async Task Each_context_has_its_own_id_sequence()
     {
         await using var registry = await StartAsync(milena.Broker);
         Assert.Equal(1, await registry.RegisterAsync("a", User));

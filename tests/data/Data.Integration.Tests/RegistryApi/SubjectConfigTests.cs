@@ -9,7 +9,7 @@ public sealed class SubjectConfigTests(MilenaFixture milena) : IClassFixture<Mil
     private static readonly string User = Record("User", "id:int");
 
     [Fact]
-    public async Task Each_setting_is_changed_by_itself_and_null_takes_it_away()
+    public async Task An_update_changes_only_the_given_settings_and_null_removes_a_setting()
     {
         await using var registry = await StartAsync(milena.Broker);
         Assert.Equal(
@@ -70,7 +70,7 @@ public sealed class SubjectConfigTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task Reserved_names_stay_reserved_where_fields_are_validated()
+    public async Task ValidateFields_rejects_using_or_releasing_a_reserved_field_name()
     {
         await using var registry = await StartAsync(milena.Broker);
         var body = Body(User);
@@ -110,7 +110,7 @@ public sealed class SubjectConfigTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task Settings_of_the_default_context_are_its_own_and_a_special_one_holds_those_of_all()
+    public async Task Contexts_inherit_settings_from_the_global_context_but_not_from_the_default_context()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
@@ -128,7 +128,7 @@ public sealed class SubjectConfigTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task Imports_need_subjects_without_schemas_and_keep_every_version()
+    public async Task Import_mode_requires_an_empty_subject_and_preserves_version_numbers()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", User);

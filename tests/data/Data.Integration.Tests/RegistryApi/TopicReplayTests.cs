@@ -14,7 +14,7 @@ public sealed class TopicReplayTests
     private static readonly Guid Topic = new("11111111-2222-3333-4444-555555555555");
 
     [Fact]
-    public void The_second_of_two_writers_that_expected_one_offset_does_not_count()
+    public void The_second_of_two_records_with_the_same_expected_offset_is_ignored()
     {
         var replay = new TopicReplay(Topic);
         replay.Apply(Record(replay, offset: 0, expected: 0, Version("a", id: 1, "\"int\"")));
@@ -23,13 +23,13 @@ public sealed class TopicReplayTests
         Assert.Equal(2, replay.State.NextOffset);
 
         // Compaction would keep the ignored record, so the key is unsettled until its valid value is written again.
-        Assert.Equal([new RecordKey(RecordKey.Schema, "a", 1)], replay.Unsettled);
+        Assert.Equal([new RecordKey(RecordKey.Schema, "a", 1)], replay.UnsettledKeys);
         replay.Apply(Record(replay, offset: 2, expected: 2, Version("a", id: 1, "\"int\"")));
-        Assert.Empty(replay.Unsettled);
+        Assert.Empty(replay.UnsettledKeys);
     }
 
     [Fact]
-    public void What_does_not_count_still_does_not_after_compaction()
+    public void An_ignored_record_is_still_ignored_after_compaction()
     {
         var replay = new TopicReplay(Topic);
         replay.Apply(Record(replay, offset: 8, expected: 5, Version("b", id: 1, "\"long\"")));
@@ -37,7 +37,7 @@ public sealed class TopicReplayTests
     }
 
     [Fact]
-    public void Unreadable_records_are_left_out_and_named()
+    public void Unreadable_records_are_skipped_and_reported()
     {
         var replay = new TopicReplay(Topic);
         Assert.NotNull(replay.Apply(CreateRawRecord(0, "no JSON", "{}")));

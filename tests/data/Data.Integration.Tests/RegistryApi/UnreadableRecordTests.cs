@@ -22,7 +22,7 @@ public sealed class UnreadableRecordTests
     [InlineData("""{"keytype":"DELETE_SUBJECT","subject":"a","magic":0}""", """{"version":1}""")]
     [InlineData("""{"keytype":"MODE","subject":"a","magic":0}""", "{}")]
     [InlineData("""{"keytype":"NOOP","magic":0}""", "{}")]
-    public void A_record_that_lacks_something_is_left_out_and_named(string key, string value)
+    public void A_record_with_a_missing_field_is_skipped_and_reported(string key, string value)
     {
         var replay = new TopicReplay(Guid.Empty);
         Assert.Contains(

@@ -7,7 +7,7 @@ public sealed class UnreadableVersionTests
 {
     /// <summary>A topic may hold schemas with deleted references, or invalid schemas that an older registry accepted.</summary>
     [Fact]
-    public void An_old_version_that_cannot_be_read_keeps_no_new_one_out()
+    public void An_unparsable_old_version_does_not_block_a_new_registration()
     {
         var old = new SchemaVersion(
             "a", 1, 1, null, [new("X", "gone", 1)], null, null, """{"type":"array","items":"X"}""", Deleted: false);

@@ -13,7 +13,7 @@ public sealed class UnresponsiveClusterTests
     /// Another registry may have assigned the ID. Consumers treat 404 as final, and would skip the record or stop.
     /// </summary>
     [Fact]
-    public async Task An_unknown_id_is_not_denied_without_asking_the_cluster()
+    public async Task An_unknown_id_returns_a_timeout_instead_of_404_while_the_cluster_is_down()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
         await using var first = await StartAsync(broker);
@@ -33,7 +33,7 @@ public sealed class UnresponsiveClusterTests
     }
 
     [Fact]
-    public async Task Lists_are_new_again_as_soon_as_the_cluster_responds()
+    public async Task The_subject_list_is_current_again_once_the_cluster_recovers()
     {
         using var logs = new CapturedLogs();
         await using var broker = await MilenaTestBroker.StartAsync();

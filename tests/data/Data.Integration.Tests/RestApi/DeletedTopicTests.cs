@@ -15,7 +15,7 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
     [InlineData(2, true, 40402, 40402)]
     [InlineData(3, false, 40403, 40401)]
     [InlineData(3, true, 40403, 40403)]
-    public async Task Writes_to_a_deleted_partition_get_not_found_and_no_timeout(
+    public async Task Writes_to_a_deleted_partition_return_not_found_instead_of_timing_out(
         int version, bool isRecreated, int firstError, int laterError)
     {
         var time = new FakeTimeProvider();

@@ -13,7 +13,7 @@ public sealed class NewTopicTests(MilenaFixture milena) : IClassFixture<MilenaFi
 {
     /// <remarks>A "topic not found" error would make the client resend a record that is already in flight.</remarks>
     [Fact]
-    public async Task A_record_on_its_way_to_a_new_topic_is_waited_for()
+    public async Task An_in_flight_write_to_a_new_topic_succeeds_after_the_creation_timeout()
     {
         var time = new FakeTimeProvider();
         var options = new RestOptions { Time = time };

@@ -11,7 +11,7 @@ namespace Milena.Data.Integration.Tests.RestApi;
 /// </summary>
 public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
-    private const string Plain = """{"value":{"type":"STRING","data":"tea"}}""";
+    private const string StringRecord = """{"value":{"type":"STRING","data":"tea"}}""";
     private const string V2Json = "application/vnd.kafka.json.v2+json";
 
     [Theory]
@@ -26,12 +26,12 @@ public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<Mile
     [InlineData(2, """{"records":[{"other":1}]}""")]
     [InlineData(2, "\uFEFF{\"records\":[{}]}")]
     [InlineData(2, "{")]
-    public async Task A_known_topic_gives_the_same_response(int version, string body)
+    public async Task The_inline_path_returns_the_same_response_as_the_service_thread(int version, string body)
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
         var first = await PostAsync(body);
-        await PostAsync(version == 3 ? Plain : """{"records":[{}]}""");
+        await PostAsync(version == 3 ? StringRecord : """{"records":[{}]}""");
         Assert.Equal(first, await PostAsync(body));
 
         async Task<Response> PostAsync(string json)
@@ -45,9 +45,9 @@ public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Theory]
-    [InlineData(Plain, 0, false)]
-    [InlineData(Plain, 5000, true)]
-    [InlineData(Plain + Plain, 0, true)]
+    [InlineData(StringRecord, 0, false)]
+    [InlineData(StringRecord, 5000, true)]
+    [InlineData(StringRecord + StringRecord, 0, true)]
     [InlineData("""{"key":{"type":"AVRO","schema":"\"int\"","data":1}}""", 0, true)]
     public async Task Only_one_small_record_without_a_schema_avoids_the_service_threads(
         string body, int padding, bool isOnServiceThread)
@@ -55,7 +55,7 @@ public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<Mile
         var clock = new WatchedClock();
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker, new RestOptions { Time = clock });
         var path = $"/topics/{await cluster.CreateTopicAsync()}/records";
-        await cluster.SendAsync(HttpMethod.Post, path, Plain);
+        await cluster.SendAsync(HttpMethod.Post, path, StringRecord);
         Assert.Contains(
             "\"offset\":1,",
             (await cluster.SendAsync(HttpMethod.Post, path, body.PadRight(padding))).Text,
@@ -69,10 +69,10 @@ public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<Mile
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var path = $"{cluster.Path}/topics/{await cluster.CreateTopicAsync()}/records";
         using var request =
-            await RawRequest.OpenAsync(cluster.Rest, path, headers: $"Content-Length: {2 * Plain.Length}\r\n");
+            await RawRequest.OpenAsync(cluster.Rest, path, headers: $"Content-Length: {2 * StringRecord.Length}\r\n");
         for (var offset = 0; offset < 2; offset++)
         {
-            await request.SendAsync(Plain);
+            await request.SendAsync(StringRecord);
             Assert.Contains(
                 $"\"offset\":{offset},",
                 await request.ReadLineAsync(line => line.StartsWith('{')),
@@ -88,8 +88,8 @@ public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<Mile
         var topic = await cluster.CreateTopicAsync();
         cluster.Rest.Http.DefaultRequestHeaders.Add("traceparent", $"{trace}b7ad6b7169203331-01");
         cluster.Rest.Http.DefaultRequestHeaders.Add("tracestate", "shop=1");
-        await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", Plain);
-        await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", Plain);
+        await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", StringRecord);
+        await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", StringRecord);
         Assert.All(await ProduceRecordTests.ReadAsync(cluster, topic, 2), record =>
         {
             var headers = record.Headers.ToDictionary(

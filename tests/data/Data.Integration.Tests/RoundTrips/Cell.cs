@@ -18,7 +18,7 @@ internal enum Format
 internal sealed record Cell(Shape Shape, Format Format, string Topic)
 {
     /// <summary>The shape of a record's whole value.</summary>
-    public Shape Row => Format == Format.Plain ? Shape : Shape.In(Kind.Struct);
+    public Shape Row => Format == Format.Plain ? Shape : Shape.WrapIn(Kind.Struct);
 
     public bool IsJson => Format is Format.Json or Format.JsonSchema;
 
@@ -57,10 +57,10 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
     ];
 
     /// <summary>Whether the format cannot represent the value, in which case any API may reject it.</summary>
-    public bool Lacks(Shape leaf, object value) => value switch
+    public bool CannotRepresent(Shape leaf, object value) => value switch
     {
         float or double => IsJson && !double.IsFinite(Convert.ToDouble(value, null)),
-        long => Format == Format.Protobuf && Spelling.IsFar(leaf, value),
+        long => Format == Format.Protobuf && Spelling.IsOutsideDotNetTimeRange(leaf, value),
         _ => false,
     };
 

@@ -8,6 +8,6 @@ public sealed class ConnectDecimalTests
     [InlineData("1E-2147483648")]
     [InlineData("1E2147483647")]
     [InlineData(".-5")]
-    public void A_text_that_is_no_number_or_has_too_many_digits_is_refused(string text) =>
+    public void TryParse_rejects_malformed_numbers_and_extreme_exponents(string text) =>
         Assert.False(BigDecimal.TryParse(text, out _));
 }

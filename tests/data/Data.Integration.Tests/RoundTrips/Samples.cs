@@ -7,8 +7,8 @@ namespace Milena.Data.Integration.Tests.RoundTrips;
 /// <summary>The data types under test, with boundary values and seeded random values for each.</summary>
 internal static class Samples
 {
-    public const string HalfAnEmoji = "cut \ud83d";
-    public const long Day = 86_400_000;
+    public const string UnpairedSurrogateText = "cut \ud83d";
+    public const long MillisecondsPerDay = 86_400_000;
 
     // .NET's limits in days since 1970: 0001-01-01 and 9999-12-31.
     public const long FirstDay = -719_162;
@@ -29,9 +29,9 @@ internal static class Samples
     /// <summary>All shapes by name. The name of a randomly generated shape includes its seed.</summary>
     public static IReadOnlyDictionary<string, (Shape Shape, int Seed)> Shapes { get; } = Leaves
         .Concat([
-            new(Kind.Enum), new(Kind.Union), Text.In(Kind.Optional), new Shape(Kind.Int64).In(Kind.Optional),
-            new Shape(Kind.Double).In(Kind.Array), Text.In(Kind.Optional).In(Kind.Map), new Shape(Kind.Timestamp).In(Kind.Struct).In(Kind.Array),
-            new Shape(Kind.Date).In(Kind.Optional),
+            new(Kind.Enum), new(Kind.Union), Text.WrapIn(Kind.Optional), new Shape(Kind.Int64).WrapIn(Kind.Optional),
+            new Shape(Kind.Double).WrapIn(Kind.Array), Text.WrapIn(Kind.Optional).WrapIn(Kind.Map), new Shape(Kind.Timestamp).WrapIn(Kind.Struct).WrapIn(Kind.Array),
+            new Shape(Kind.Date).WrapIn(Kind.Optional),
         ])
         .Select(shape => (Shape: shape, Seed: 0))
         .Concat(TestProfile.Seeds(3, 200).Select(seed => (Shape: GenerateNestedShape(new Random(seed)), Seed: seed)))
@@ -49,7 +49,7 @@ internal static class Samples
         for (var levels = random.Next(1, 5); levels > 0; levels--)
         {
             var outer = (Kind)random.Next((int)Kind.Optional, (int)Kind.Struct + 1);
-            shape = outer == Kind.Optional && shape.Kind == outer ? shape : shape.In(outer);
+            shape = outer == Kind.Optional && shape.Kind == outer ? shape : shape.WrapIn(outer);
         }
 
         return shape;
@@ -62,7 +62,7 @@ internal static class Samples
         Kind.Int64 => [0L, -1L, long.MinValue, long.MaxValue, (1L << 53) + 1, int.MinValue - 1L],
         Kind.Float => [0f, -0f, 0.1f, 16_777_215f, float.MaxValue, float.MinValue, float.Epsilon, float.NaN, float.NegativeInfinity],
         Kind.Double => [0d, -0d, 0.1 + 0.2, 1e7, 1e23, double.MaxValue, double.Epsilon, double.NaN, double.PositiveInfinity, double.NegativeInfinity],
-        Kind.Text => ["", " a ", "null", "-1", "Grüße, 世界 😀", HalfAnEmoji, "a\0b", "\ufeffa", "\"a\",'b'\\n;", "a\r\nb\t\u2028\u007f\uffff"],
+        Kind.Text => ["", " a ", "null", "-1", "Grüße, 世界 😀", UnpairedSurrogateText, "a\0b", "\ufeffa", "\"a\",'b'\\n;", "a\r\nb\t\u2028\u007f\uffff"],
         Kind.Bytes =>
             [Array.Empty<byte>(), new byte[1], new byte[] { 0xef, 0xbb, 0xbf }, Enumerable.Range(0, 256).Select(number => (byte)number).ToArray()],
         Kind.Decimal => new[] { 0, 1, -1, 128, -129, 1000, BigInteger.Pow(10, shape.Precision) - 1, 1 - BigInteger.Pow(10, shape.Precision) }
@@ -70,12 +70,12 @@ internal static class Samples
         // In Java's calendar, the year 1 begins two days earlier, and 1582-10-10 (day -141,432) does not exist.
         Kind.Date =>
             [0L, -1L, FirstDay, FirstDay - 2, LastDay, LastDay + 1, -141_432L, EarliestDay, LatestDay, (long)int.MaxValue, (long)int.MinValue],
-        Kind.Time => [0L, 1L, 45_296_789L, Day - 1, Day],
+        Kind.Time => [0L, 1L, 45_296_789L, MillisecondsPerDay - 1, MillisecondsPerDay],
         // Includes daylight saving changes: in Berlin, 02:30 occurs twice on 2026-10-25 and is skipped on 2026-03-29.
         Kind.Timestamp =>
         [
-            0L, -1L, 1_792_888_200_000L, 1_792_891_800_000L, 1_774_751_400_000L, FirstDay * Day, (FirstDay - 2) * Day, ((LastDay + 1) * Day) - 1,
-            (LastDay + 1) * Day, EarliestDay * Day, ((LatestDay + 1) * Day) - 1, long.MaxValue, long.MinValue,
+            0L, -1L, 1_792_888_200_000L, 1_792_891_800_000L, 1_774_751_400_000L, FirstDay * MillisecondsPerDay, (FirstDay - 2) * MillisecondsPerDay, ((LastDay + 1) * MillisecondsPerDay) - 1,
+            (LastDay + 1) * MillisecondsPerDay, EarliestDay * MillisecondsPerDay, ((LatestDay + 1) * MillisecondsPerDay) - 1, long.MaxValue, long.MinValue,
         ],
         Kind.Enum => Shape.Symbols,
         Kind.Union => [0L, (long)int.MinValue, "", "7"],
@@ -103,8 +103,8 @@ internal static class Samples
             with
         { Scale = shape.Scale },
         Kind.Date => random.NextInt64(FirstDay, LastDay),
-        Kind.Time => random.NextInt64(Day),
-        Kind.Timestamp => random.NextInt64(FirstDay * Day, LastDay * Day),
+        Kind.Time => random.NextInt64(MillisecondsPerDay),
+        Kind.Timestamp => random.NextInt64(FirstDay * MillisecondsPerDay, LastDay * MillisecondsPerDay),
         Kind.Enum => Shape.Symbols[random.Next(Shape.Symbols.Length)],
         Kind.Union => GenerateValue(random.Next(2) == 0 ? Shape.Int32 : Text, random),
         Kind.Optional => random.Next(3) == 0 ? null : GenerateValue(shape.Inner!, random),

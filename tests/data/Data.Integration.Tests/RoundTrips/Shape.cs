@@ -32,7 +32,7 @@ internal sealed record Shape(Kind Kind, Shape? Inner = null, int Precision = 0, 
     /// <summary>This shape and all shapes nested in it, outermost first.</summary>
     public IEnumerable<Shape> Levels => Inner is null ? [this] : Inner.Levels.Prepend(this);
 
-    public Shape In(Kind outer) => new(outer, this);
+    public Shape WrapIn(Kind outer) => new(outer, this);
 
     public static Dictionary<string, object?> StructOf(object? value) => new() { ["V"] = value, ["Z"] = 7L };
 
@@ -43,7 +43,7 @@ internal sealed record Shape(Kind Kind, Shape? Inner = null, int Precision = 0, 
         (Kind.Optional, _) => Inner!.Map(value, leaf),
         (Kind.Array, List<object?> items) => items.ConvertAll(item => Inner!.Map(item, leaf)),
         (_, Dictionary<string, object?> members) =>
-            members.ToDictionary(member => member.Key, member => Of(member.Key).Map(member.Value, leaf)),
+            members.ToDictionary(member => member.Key, member => GetMemberShape(member.Key).Map(member.Value, leaf)),
         _ => leaf(this, value),
     };
 
@@ -59,7 +59,7 @@ internal sealed record Shape(Kind Kind, Shape? Inner = null, int Precision = 0, 
     }
 
     /// <summary>The shape of a member of this map or struct.</summary>
-    public Shape Of(string member) => Kind == Kind.Struct && member == "Z" ? Int32 : Inner!;
+    public Shape GetMemberShape(string member) => Kind == Kind.Struct && member == "Z" ? Int32 : Inner!;
 
     public override string ToString()
     {

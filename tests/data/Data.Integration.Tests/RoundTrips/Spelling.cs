@@ -7,11 +7,11 @@ namespace Milena.Data.Integration.Tests.RoundTrips;
 /// <summary>Converts scalar sample values to the representations that the APIs under test accept and return.</summary>
 internal static class Spelling
 {
-    private const long Day = Samples.Day;
+    private const long Day = Samples.MillisecondsPerDay;
     private const int DaysOf400Years = 146_097;
 
     /// <summary>Whether a date or timestamp is outside the years 1 to 9999, or a time is 24:00 or later.</summary>
-    public static bool IsFar(Shape leaf, object value) => leaf.Kind switch
+    public static bool IsOutsideDotNetTimeRange(Shape leaf, object value) => leaf.Kind switch
     {
         Kind.Date => value is < Samples.FirstDay or > Samples.LastDay,
         Kind.Time => value is >= Day,
@@ -20,7 +20,7 @@ internal static class Spelling
     };
 
     /// <summary>Whether a decimal has more digits than <see cref="decimal"/> can hold.</summary>
-    public static bool IsLong(object value) =>
+    public static bool ExceedsDecimalPrecision(object value) =>
         value is BigDecimal number && !(decimal.TryParse($"{number}", CultureInfo.InvariantCulture, out var narrow)
             && ((BigDecimal)narrow).WithScale(number.Scale) == number);
 
@@ -83,7 +83,7 @@ internal static class Spelling
     /// <exception cref="OverflowException">The .NET type cannot hold the value.</exception>
     public static object InDotNet(Shape leaf, object value) => (leaf.Kind, value) switch
     {
-        _ when IsFar(leaf, value) => throw new OverflowException(),
+        _ when IsOutsideDotNetTimeRange(leaf, value) => throw new OverflowException(),
         (Kind.Int8, long number) => (sbyte)number,
         (Kind.Int16, long number) => (short)number,
         (Kind.Int32 or Kind.Union, long number) => (int)number,

@@ -85,13 +85,13 @@ public sealed class TestNode : IAsyncLifetime
     }
 
     /// <summary>Registers the cell's own schema, where the format has schemas.</summary>
-    internal async Task<RegisteredSchema?> SchemaAsync(Cell cell) =>
+    internal async Task<RegisteredSchema?> RegisterSchemaAsync(Cell cell) =>
         cell.HasSchema ? await Registry.RegisterAsync($"{cell.Topic}-value", cell.Definition) : null;
 
     /// <summary>Prefixes the data with the wire format header, if the cell's format has a schema.</summary>
-    internal async Task<byte[]> FramedAsync(Cell cell, byte[] data)
+    internal async Task<byte[]> AddSchemaPrefixAsync(Cell cell, byte[] data)
     {
-        if (await SchemaAsync(cell) is not { } schema)
+        if (await RegisterSchemaAsync(cell) is not { } schema)
         {
             return data;
         }
@@ -101,7 +101,7 @@ public sealed class TestNode : IAsyncLifetime
         return [0, .. schemaId, .. messageIndexes, .. data];
     }
 
-    internal async Task<List<ShownRecord>> ShowAsync(Cell cell, PartFormat format) =>
+    internal async Task<List<ShownRecord>> ReadAllRecordsAsync(Cell cell, PartFormat format) =>
         await new TopicReader(Client, Registry)
             .StreamAsync(
                 new RecordQuery(cell.Topic)

@@ -75,10 +75,10 @@ internal static partial class Trees
             (_, Dictionary<string, object?> one, Dictionary<string, object?>) =>
                 one.All(
                     member =>
-                        AreSame(shape.Inner is null ? shape : shape.Of(member.Key), member.Value, got.At(member.Key))),
+                        AreSame(shape.Inner is null ? shape : shape.GetMemberShape(member.Key), member.Value, got.At(member.Key))),
             // UTF-8 has no unpaired surrogates. Java writes a question mark for one, and .NET the replacement
             // character.
-            (_, Samples.HalfAnEmoji, _) => got is Samples.HalfAnEmoji or "cut ?" or "cut \ufffd",
+            (_, Samples.UnpairedSurrogateText, _) => got is Samples.UnpairedSurrogateText or "cut ?" or "cut \ufffd",
             (_, float, Number number) => Json(wanted) == Json(float.Parse(number.Text, CultureInfo.InvariantCulture)),
             (_, double, Number number) => Json(wanted) == Json(double.Parse(number.Text, CultureInfo.InvariantCulture)),
             (_, BigDecimal expected, Number number) => AreNumericallyEqual(expected, BigDecimal.Parse(number.Text)),

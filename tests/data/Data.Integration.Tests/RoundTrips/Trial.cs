@@ -24,7 +24,7 @@ internal sealed partial class Trial(TestNode node, Cell cell)
             await WriteAsync(way, rows);
         }
 
-        var records = (await node.ShowAsync(cell, PartFormat.Base64))
+        var records = (await node.ReadAllRecordsAsync(cell, PartFormat.Base64))
             .ConvertAll(record => new Stored(record.Key!.Text, Convert.FromBase64String(record.Value!.Text)));
         Assert.Equal(_written.Keys.Order(), records.Select(record => record.Key).Order());
         Assert.NotEmpty(records);
@@ -71,7 +71,7 @@ internal sealed partial class Trial(TestNode node, Cell cell)
             var (writer, row) = _written[record.Key];
             if ((writer is not LooseJson || way.ReadsLooseJson) && !IsSkipped(way, writer, row))
             {
-                CheckResult(way, row, writer is LooseJson ? LooseJson.Tighten(got) : got, writer, isWriting: false);
+                CheckResult(way, row, writer is LooseJson ? LooseJson.NormalizeNumber(got) : got, writer, isWriting: false);
             }
         }
     }
@@ -80,9 +80,9 @@ internal sealed partial class Trial(TestNode node, Cell cell)
     {
         var expected = ConvertToNotation(row, way.Shown);
         var unsupportedLeaves = cell.Row.LeavesOf(row).FindAll(leaf =>
-            cell.Lacks(leaf.Shape, leaf.Value)
+            cell.CannotRepresent(leaf.Shape, leaf.Value)
                 || way.Lacks(cell, leaf.Shape, leaf.Value)
-                || (isWriting && leaf.Value is Samples.HalfAnEmoji));
+                || (isWriting && leaf.Value is Samples.UnpairedSurrogateText));
         var fault = actual switch
         {
             Unjudged => null,

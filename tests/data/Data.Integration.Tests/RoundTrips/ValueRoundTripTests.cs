@@ -7,7 +7,7 @@ public sealed class ValueRoundTripTests(TestNode node) : IClassFixture<TestNode>
 
     [Theory]
     [MemberData(nameof(Types))]
-    public async Task In_every_format_each_way_reads_what_each_way_wrote_or_an_error_names_the_value(string type)
+    public async Task Values_round_trip_between_all_APIs_in_all_formats_or_fail_with_an_error_that_names_them(string type)
     {
         var (shape, seed) = Samples.Shapes[type];
         var trials = Enum.GetValues<Format>().Where(format => new Cell(shape, format, "").Exists)

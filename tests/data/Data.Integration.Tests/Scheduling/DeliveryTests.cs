@@ -16,7 +16,7 @@ namespace Milena.Data.Integration.Tests.Scheduling;
 
 public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerNode>
 {
-    private const string Paused = "milena.schedule.paused";
+    private const string PausedSetting = "milena.schedule.paused";
 
     private MilenaClient Client => node.Client;
 
@@ -45,7 +45,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     [Fact]
     public async Task Records_arrive_by_due_time_then_by_offset_whatever_the_format_of_their_time()
     {
-        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        var topic = await CreateAsync(Client, settings: $"{PausedSetting}=true");
         var noon = DateTimeOffset.Parse("2020-01-01T12:00:00Z", CultureInfo.InvariantCulture);
         await Client.SendAsync(topic.Name, "g", "7", Headers("milena.deliver.after=1d"), timestamp: noon);
         await topic.SendAsync("f", "6", "milena.deliver.at=2020-01-01T11:01-01:00");
@@ -55,8 +55,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await topic.SendAsync("b", "2", "milena.deliver.at=2020-01-01T14:00:00+02:00");
         await topic.SendAsync("a", "1", "milena.deliver.at=2020-01-01T11:59:59.5Z");
         await topic.SendAsync("waits", "8", "milena.deliver.after=5m");
-        var status = await topic.StatusAsync(node.Node, status => status.Pending == 8);
-        Assert.Equal((7, $"Delivery is paused by {Paused}."), (status.Overdue, status.Problem));
+        var status = await topic.WaitForStatusAsync(node.Node, status => status.Pending == 8);
+        Assert.Equal((7, $"Delivery is paused by {PausedSetting}."), (status.Overdue, status.Problem));
 
         var metrics = new MetricsText();
         node.Node.Context.All<IMetricsSource>()
@@ -66,9 +66,9 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         Assert.Contains($"milena_schedules_pending{{topic=\"{topic.Name}\",partition=\"0\"}} 8", lines);
         Assert.Contains($"milena_schedules_overdue{{topic=\"{topic.Name}\",partition=\"0\"}} 7", lines);
 
-        await topic.SetAsync(Paused, "false");
+        await topic.SetAsync(PausedSetting, "false");
         Assert.Equal("1234567", string.Concat((await topic.ReceiveAsync(7)).Select(record => record.Value)));
-        await topic.StatusAsync(node.Node, status => status is { Pending: 1, Overdue: 0, Delivered: 7, Problem: null });
+        await topic.WaitForStatusAsync(node.Node, status => status is { Pending: 1, Overdue: 0, Delivered: 7, Problem: null });
     }
 
     [Theory]
@@ -76,12 +76,12 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     [InlineData(null, true, null)]
     [InlineData("replacement", false, "original")]
     [InlineData(null, false, "original")]
-    public async Task A_transaction_that_is_open_during_a_delivery_decides_it(
+    public async Task A_transactional_replace_or_cancel_racing_with_delivery_wins_only_if_it_commits(
         string? change, bool commits, string? delivered)
     {
-        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        var topic = await CreateAsync(Client, settings: $"{PausedSetting}=true");
         await Client.ScheduleAsync(topic.Name, "key", "original", Now);
-        await topic.StatusAsync(node.Node, status => status.Pending == 1);
+        await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1);
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic.Name });
         var transaction = await producer.BeginTransactionAsync();
         var text = Serdes.For<string>();
@@ -90,60 +90,60 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
             : producer.ScheduleAsync(topic.Name, "key", change, text, text, Now));
 
         // The scheduler cannot see the uncommitted change, so it starts delivering and writes its tombstone after it.
-        await topic.SetAsync(Paused, "false");
+        await topic.SetAsync(PausedSetting, "false");
         await using var uncommitted = Client.CreateConsumer<string, string>([topic.Name], group: null);
         Assert.Null((await uncommitted.Take(3).ToListAsync(Wait.Token()))[2].Value);
         await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
 
-        await topic.StatusAsync(node.Node, status => status is { Pending: 0, Problem: null });
+        await topic.WaitForStatusAsync(node.Node, status => status is { Pending: 0, Problem: null });
         Assert.Equal(delivered, (await topic.ReadAllAsync(topic.Target)).SingleOrDefault()?.Value);
     }
 
     [Fact]
     public async Task A_pause_stops_a_delivery_that_waits_for_a_transaction()
     {
-        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        var topic = await CreateAsync(Client, settings: $"{PausedSetting}=true");
         await Client.ScheduleAsync(topic.Name, "key", "value", Now);
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic.Name });
         var transaction = await producer.BeginTransactionAsync();
         await producer.CancelScheduleByIdAsync(topic.Name, "other");
-        await topic.SetAsync(Paused, "false");
+        await topic.SetAsync(PausedSetting, "false");
         await using var uncommitted = Client.CreateConsumer<string, string>([topic.Name], group: null);
         Assert.Equal("key", (await uncommitted.Take(3).ToListAsync(Wait.Token()))[2].Key);
 
-        await topic.SetAsync(Paused, "true");
-        await topic.StatusAsync(node.Node, status => status.Problem == $"Delivery is paused by {Paused}.");
+        await topic.SetAsync(PausedSetting, "true");
+        await topic.WaitForStatusAsync(node.Node, status => status.Problem == $"Delivery is paused by {PausedSetting}.");
         await transaction.AbortAsync();
 
         // This read waits for the end of the scheduler's transaction, and finds no tombstone.
         Assert.Equal("value", Assert.Single(await topic.ReadAllAsync(topic.Name)).Value);
-        await topic.SetAsync(Paused, "false");
+        await topic.SetAsync(PausedSetting, "false");
         Assert.Equal("value", (await topic.ReceiveAsync(1))[0].Value);
     }
 
     [Fact]
-    public async Task An_id_cancels_its_schedule_whatever_the_serde_of_the_keys()
+    public async Task Cancelling_by_id_works_with_any_key_serde()
     {
-        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        var topic = await CreateAsync(Client, settings: $"{PausedSetting}=true");
         var json = Serdes.Json<string>();
         await Client.Producer.ScheduleAsync(topic.Name, "key", "value", json, json, Now, id: "first");
-        await topic.StatusAsync(node.Node, status => status.Pending == 1);
+        await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1);
 
         await Client.CancelScheduleByIdAsync(topic.Name, "first");
 
-        await topic.StatusAsync(node.Node, status => status is { Pending: 0, Delivered: 0 });
+        await topic.WaitForStatusAsync(node.Node, status => status is { Pending: 0, Delivered: 0 });
     }
 
     [Fact]
     public async Task A_rejected_record_stays_overdue_and_blocks_no_other()
     {
-        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        var topic = await CreateAsync(Client, settings: $"{PausedSetting}=true");
         await Client.ScheduleAsync(topic.Name, "before", "small", Now);
         await Client.ScheduleAsync(topic.Name, "large", new string('v', 2000), Now);
         await Client.ScheduleAsync(topic.Name, "after", "small", Now);
         await SetMaxMessageBytesAsync(topic.Target, maxBytes: 1000);
-        await topic.SetAsync(Paused, "false");
-        var stuck = await topic.StatusAsync(node.Node, status => status.Pending == 1 && NamesRejection(status));
+        await topic.SetAsync(PausedSetting, "false");
+        var stuck = await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1 && ReportsRejection(status));
         Assert.Equal(1, stuck.Overdue);
         Assert.StartsWith("The schedule at offset 1 was rejected.", stuck.Problem, StringComparison.Ordinal);
 
@@ -152,14 +152,14 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
 
         // Block a new record with an open transaction. The status must not repeat the old rejection, and must not count
         // the stall from the record's due time, which is a day ago.
-        await topic.SetAsync(Paused, "true");
+        await topic.SetAsync(PausedSetting, "true");
         await Client.ScheduleAsync(topic.Name, "held", "small", Now.AddDays(-1));
-        await topic.StatusAsync(node.Node, status => status.Pending == 1 && status.Lateness > TimeSpan.FromHours(1));
+        await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1 && status.Lateness > TimeSpan.FromHours(1));
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic.Name });
         var transaction = await producer.BeginTransactionAsync();
         await producer.CancelScheduleByIdAsync(topic.Name, "other");
-        await topic.SetAsync(Paused, "false");
-        var held = await topic.StatusAsync(node.Node, status => status is { Overdue: 1, Problem: null });
+        await topic.SetAsync(PausedSetting, "false");
+        var held = await topic.WaitForStatusAsync(node.Node, status => status is { Overdue: 1, Problem: null });
         Assert.True(held.Stall < held.Lateness);
         await transaction.AbortAsync();
     }
@@ -167,7 +167,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     [Fact]
     public async Task A_refused_tombstone_blocks_no_other_schedule()
     {
-        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        var topic = await CreateAsync(Client, settings: $"{PausedSetting}=true");
         string[] keys = ["before", "after", new('k', 1000)];
         foreach (var key in new[] { keys[0], keys[2], keys[1] })
         {
@@ -175,8 +175,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         }
 
         await SetMaxMessageBytesAsync(topic.Name, maxBytes: 600);
-        await topic.SetAsync(Paused, "false");
-        var stuck = await topic.StatusAsync(node.Node, status => status.Pending == 1 && NamesRejection(status));
+        await topic.SetAsync(PausedSetting, "false");
+        var stuck = await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1 && ReportsRejection(status));
         Assert.Contains(
             "offset 1 was rejected. The schedule topic refuses its tombstone.",
             stuck.Problem,
@@ -187,18 +187,18 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     }
 
     [Fact]
-    public async Task A_damaged_index_is_built_again_and_changes_no_record()
+    public async Task A_corrupt_index_is_rebuilt_and_records_are_delivered_intact()
     {
         // The records total twice the size of the index cache, so the index must read them from its file.
         const int Count = 40;
         var value = new string('v', 200_000);
-        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        var topic = await CreateAsync(Client, settings: $"{PausedSetting}=true");
         for (var number = 0; number < Count; number++)
         {
             await Client.ScheduleAsync(topic.Name, $"key-{number}", value, Now);
         }
 
-        await topic.StatusAsync(node.Node, status => status.Pending == Count);
+        await topic.WaitForStatusAsync(node.Node, status => status.Pending == Count);
         var id = node.Node.Metadata.Current.FindTopic(topic.Name)!.Id;
         var path = Path.Combine(node.Node.Context.Configuration.FirstDirectory, "schedule-index", $"{id:N}-0.db");
         // Corrupt single bytes inside the stored values.
@@ -215,7 +215,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
             }
         }
 
-        await topic.SetAsync(Paused, "false");
+        await topic.SetAsync(PausedSetting, "false");
         var records = await topic.ReceiveAsync(Count);
         Assert.Equal(Count, records.Where(record => record.Value == value).DistinctBy(record => record.Key).Count());
     }
@@ -226,11 +226,11 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         var topic = await CreateAsync(Client);
         await Client.ScheduleAsync(topic.Name, "key", "into the first", Now);
         await topic.ReceiveAsync(1);
-        await topic.SetAsync(Paused, "true");
+        await topic.SetAsync(PausedSetting, "true");
         await Client.ScheduleAsync(topic.Name, "key", "into the second", Now.AddMinutes(-1));
         await Client.Admin.DeleteTopicAsync(topic.Target);
-        await topic.SetAsync(Paused, "false");
-        var status = await topic.StatusAsync(
+        await topic.SetAsync(PausedSetting, "false");
+        var status = await topic.WaitForStatusAsync(
             node.Node, status => status.Overdue == 1 && status.Stall >= TimeSpan.FromMinutes(1));
         Assert.Equal($"The target topic {topic.Target} does not exist.", status.Problem);
 
@@ -239,18 +239,18 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     }
 
     [Fact]
-    public async Task A_schedule_topic_that_is_created_again_has_nothing_of_the_old_one()
+    public async Task A_recreated_schedule_topic_does_not_deliver_the_old_schedules()
     {
-        var old = await CreateAsync(Client, settings: $"{Paused}=true");
+        var old = await CreateAsync(Client, settings: $"{PausedSetting}=true");
         await Client.ScheduleAsync(old.Name, "old", "value", Now);
-        await old.StatusAsync(node.Node, status => status.Pending == 1);
+        await old.WaitForStatusAsync(node.Node, status => status.Pending == 1);
         await Client.Admin.DeleteTopicAsync(old.Name);
         var topic = old with { Target = $"{old.Target}-other" };
         await Client.Admin.CreateTopicAsync(topic.Target, 1, 1);
         await Client.Admin.CreateTopicAsync(topic.Name, 1, 1, SettingsFor(topic.Target));
         await Client.ScheduleAsync(topic.Name, "new", "value", Now);
 
-        await topic.StatusAsync(node.Node, status => status is { Pending: 0, Delivered: 1 });
+        await topic.WaitForStatusAsync(node.Node, status => status is { Pending: 0, Delivered: 1 });
         Assert.Equal("new", Assert.Single(await topic.ReadAllAsync(topic.Target)).Key);
         Assert.Empty(await old.ReadAllAsync(old.Target));
     }
@@ -300,12 +300,12 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
                 (3L, "key", "timed", 0),
             ],
             all.Distinct());
-        await retries.StatusAsync(node.Node, status => status is { Pending: 0, Problem: null });
+        await retries.WaitForStatusAsync(node.Node, status => status is { Pending: 0, Problem: null });
 
         var producer = host.Services.GetRequiredService<IMilenaProducer>();
         var later = new SendOptions<string, string> { DeliverAt = Tomorrow, ScheduleId = "id" };
         await producer.ProduceAsync(retries.Name, "key", "value", later);
-        await retries.StatusAsync(node.Node, status => status.Pending == 1);
+        await retries.WaitForStatusAsync(node.Node, status => status.Pending == 1);
         await Assert.ThrowsAsync<ClientException>(() => producer.ProduceAsync(source, "key", "value", later));
         await host.StopAsync();
     }
@@ -317,7 +317,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         var hasKcat = Environment.GetEnvironmentVariable("PATH")!.Split(Path.PathSeparator)
             .Any(folder => File.Exists(Path.Combine(folder, "kcat")));
         Skip.If(!hasKcat && Environment.GetEnvironmentVariable("CI") is null, "kcat is missing");
-        var topic = await CreateAsync(Client, partitions: 4, settings: $"{Paused}=true");
+        var topic = await CreateAsync(Client, partitions: 4, settings: $"{PausedSetting}=true");
         Task<ProgramResult> KcatAsync(string lines, params string[] arguments) => ExternalProgram.RunAsync(
             new ProcessStartInfo(
                 "kcat", ["-b", node.Cluster.BootstrapServers, "-P", "-t", topic.Name, "-K:", "-Z", .. arguments]),
@@ -334,12 +334,12 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         Assert.NotEqual(Partitioners.Murmur2("", "kept"u8, true, 4), Partitioners.Consistent("", "kept"u8, true, 4));
         Assert.NotEqual(0, (await KcatAsync("kept:\n")).ExitCode);
 
-        await topic.SetAsync(Paused, "false");
+        await topic.SetAsync(PausedSetting, "false");
         Assert.Equal("yes", (await topic.ReceiveAsync(1))[0].Value);
         Assert.Single(await topic.ReadAllAsync(topic.Target));
     }
 
-    private static bool NamesRejection(ScheduleStatus status) =>
+    private static bool ReportsRejection(ScheduleStatus status) =>
         status.Problem?.Contains("was rejected", StringComparison.Ordinal) is true;
 
     /// <summary>Changes the limit and waits for the replica to apply it, which happens after the response.</summary>

@@ -8,13 +8,13 @@ namespace Milena.Data.Integration.Tests.Scheduling;
 /// <summary>Tests the up-front validation of schedules and schedule topics by the broker and the client.</summary>
 public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<SchedulerNode>
 {
-    private const string Soon = "milena.deliver.after=1h";
+    private const string DeliverInOneHour = "milena.deliver.after=1h";
 
     private AdminClient Admin => node.Client.Admin;
 
     [Theory]
     [InlineData("needs one header")]
-    [InlineData("this record has 2", Soon, "milena.deliver.at=2020-01-01T00:00:00Z")]
+    [InlineData("this record has 2", DeliverInOneHour, "milena.deliver.at=2020-01-01T00:00:00Z")]
     [InlineData("not seconds", "milena.deliver.at=1900000000")]
     [InlineData("milliseconds since 1970", "milena.deliver.at=2020-01-01T00:00:00")]
     [InlineData("milliseconds since 1970", "milena.deliver.at=2020-01-01T00:00:00.123456789")]
@@ -32,17 +32,17 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     }
 
     [Fact]
-    public async Task Records_at_the_limits_pass_and_those_beyond_do_not()
+    public async Task Key_size_missing_keys_and_timed_cancels_are_validated()
     {
         var topic = await CreateAsync(node.Client);
         await topic.SendAsync(new string('k', 1024), "value", "milena.deliver.after=366d");
-        await AssertRejectedAsync("may have 1024 bytes", topic.SendAsync(new string('k', 1025), "value", Soon));
-        await AssertRejectedAsync("needs a key", topic.SendAsync(null, "value", Soon));
-        await AssertRejectedAsync("cannot have a delivery time", topic.SendAsync("key", null, Soon));
+        await AssertRejectedAsync("may have 1024 bytes", topic.SendAsync(new string('k', 1025), "value", DeliverInOneHour));
+        await AssertRejectedAsync("needs a key", topic.SendAsync(null, "value", DeliverInOneHour));
+        await AssertRejectedAsync("cannot have a delivery time", topic.SendAsync("key", null, DeliverInOneHour));
     }
 
     [Fact]
-    public async Task A_compressed_schedule_is_rejected_if_its_tombstone_would_be()
+    public async Task A_compressed_schedule_is_rejected_if_its_tombstone_would_be_too_large()
     {
         var topic = await CreateAsync(node.Client, settings: "max.message.bytes=600");
         await using var producer = node.Client.CreateProducer(
@@ -57,12 +57,12 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     [InlineData("max.message.bytes", "1000", "max.message.bytes (1000) of the target")]
     [InlineData("cleanup.policy", "compact", "milena.deliver.key needs a value")]
     [InlineData("confluent.value.schema.validation", "true", "names no schema")]
-    public async Task What_the_target_would_reject_is_rejected(string setting, string value, string reason)
+    public async Task A_schedule_that_violates_the_target_topic_settings_is_rejected(string setting, string value, string reason)
     {
         var topic = await CreateAsync(node.Client);
-        await topic.SendAsync("key", new string('v', 1000), Soon, "milena.deliver.key");
+        await topic.SendAsync("key", new string('v', 1000), DeliverInOneHour, "milena.deliver.key");
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), setting, value);
-        await AssertRejectedAsync(reason, topic.SendAsync("key", new string('v', 1000), Soon, "milena.deliver.key"));
+        await AssertRejectedAsync(reason, topic.SendAsync("key", new string('v', 1000), DeliverInOneHour, "milena.deliver.key"));
     }
 
     [Fact]
@@ -71,17 +71,17 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         var topic = await CreateAsync(node.Client);
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), KeyIndexes.Setting, "true");
         await AssertRejectedAsync(
-            "key index is 4096", topic.SendAsync("key", "value", Soon, $"milena.deliver.key={new string('k', 4097)}"));
+            "key index is 4096", topic.SendAsync("key", "value", DeliverInOneHour, $"milena.deliver.key={new string('k', 4097)}"));
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), KeyIndexes.ConditionalOnlySetting, "true");
-        await AssertRejectedAsync("only conditional appends", topic.SendAsync("key", "value", Soon));
+        await AssertRejectedAsync("only conditional appends", topic.SendAsync("key", "value", DeliverInOneHour));
     }
 
     [Fact]
-    public async Task Without_its_target_a_schedule_topic_takes_only_cancels()
+    public async Task Only_cancels_are_accepted_after_the_target_is_deleted()
     {
         var topic = await CreateAsync(node.Client);
         await Admin.DeleteTopicAsync(topic.Target);
-        await AssertRejectedAsync("does not exist", topic.SendAsync("key", "value", Soon));
+        await AssertRejectedAsync("does not exist", topic.SendAsync("key", "value", DeliverInOneHour));
         Assert.Equal(0, (await topic.SendAsync("key", null)).Offset);
     }
 
@@ -122,7 +122,7 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     }
 
     [Fact]
-    public async Task A_target_is_neither_added_nor_changed_nor_removed_and_partitions_stay()
+    public async Task The_target_cleanup_policy_and_partition_count_are_fixed_at_creation()
     {
         var topic = await CreateAsync(node.Client);
         await Admin.CreateTopicAsync("filled", 1, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
@@ -149,11 +149,11 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     [InlineData("settings of its target", "orders", "confluent.value.schema.validation=true")]
     [InlineData("settings of its target", "orders", "milena.key.index=true")]
     [InlineData("dead letters", "orders", "errors.deadletterqueue.group.enable=true")]
-    public Task A_schedule_topic_needs_fitting_settings(string reason, string target, params string[] settings) =>
+    public Task Creating_a_schedule_topic_with_invalid_settings_is_rejected(string reason, string target, params string[] settings) =>
         AssertRejectedAsync(reason, Admin.CreateTopicAsync("new", 1, 1, SettingsFor(target, settings)));
 
     [Fact]
-    public async Task Schedule_topics_form_no_chain()
+    public async Task A_schedule_topic_cannot_target_another_schedule_topic()
     {
         await Admin.CreateTopicAsync("first", 1, 1, SettingsFor("second"));
         await AssertRejectedAsync("cannot itself be", Admin.CreateTopicAsync("second", 1, 1, SettingsFor("third")));
@@ -168,7 +168,7 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     }
 
     [Fact]
-    public async Task The_client_schedules_nothing_in_an_ordinary_topic_and_creates_none()
+    public async Task The_client_refuses_to_schedule_in_an_ordinary_or_missing_topic()
     {
         var topic = await CreateAsync(node.Client);
         await AssertRejectedAsync(

@@ -84,7 +84,7 @@ internal sealed record ScheduledTopic(MilenaClient Client, string Name, string T
     }
 
     /// <summary>Waits for the status of partition 0.</summary>
-    public async Task<ScheduleStatus> StatusAsync(MilenaNode node, Func<ScheduleStatus, bool> isExpected) =>
+    public async Task<ScheduleStatus> WaitForStatusAsync(MilenaNode node, Func<ScheduleStatus, bool> isExpected) =>
         (await Wait.UntilAsync(
             () => Task.FromResult(node.Context.Get<SchedulerService>().ReadStatus()
                 .FirstOrDefault(status => status.Partition == new TopicPartition(Name, 0))),

@@ -12,7 +12,7 @@ namespace Milena.Data.Integration.Tests.Scheduling;
 public sealed class SchedulerFullDiskTests
 {
     [SkippableFact]
-    public async Task A_scheduler_without_space_names_the_reason_and_later_delivers_each_record_once()
+    public async Task A_scheduler_reports_a_full_disk_and_delivers_each_record_once_after_space_is_freed()
     {
         Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
         using var disk = new SmallDisk(megabytes: 8);

@@ -18,7 +18,7 @@ public sealed class SchedulerModelTests
     private const int Writers = 4;
     private const int KeysPerWriter = 40;
 
-    private static readonly string[] Compacting =
+    private static readonly string[] FastCompactionSettings =
         ["segment.ms=50", "min.cleanable.dirty.ratio=0", "file.delete.delay.ms=0"];
     private static readonly string[] NodeSettings =
         [
@@ -41,7 +41,7 @@ public sealed class SchedulerModelTests
     {
         await using var cluster = await InProcessCluster.StartedAsync(1, NodeSettings);
         await using var client = cluster[1].CreateClient();
-        var topic = await CreateAsync(client, settings: Compacting);
+        var topic = await CreateAsync(client, settings: FastCompactionSettings);
         var partition = new SchedulePartition(
             new(topic.Name, 0), cluster[1].Metadata.Current.FindTopic(topic.Name)!.Id, topic.Target);
         var random = new Random(seed);
@@ -79,7 +79,7 @@ public sealed class SchedulerModelTests
     {
         await using var cluster = await InProcessCluster.StartedAsync([new SchedulerModule()], 3, NodeSettings);
         await using var client = MilenaClient.Connect(cluster.BootstrapServers);
-        var topic = await CreateAsync(client, partitions: 3, replicas: 3, Compacting);
+        var topic = await CreateAsync(client, partitions: 3, replicas: 3, FastCompactionSettings);
         var writing = WriteAsync(topic, seed: 1);
         await topic.ReceiveAsync(10);
         // Under load, a node can lose its partition, or start its scheduler after the others have delivered.
@@ -100,7 +100,7 @@ public sealed class SchedulerModelTests
     }
 
     [Fact]
-    public async Task A_large_partition_delivers_from_a_small_index_until_it_has_the_whole_one()
+    public async Task A_large_partition_delivers_from_a_partial_index_while_the_full_index_is_built()
     {
         await using var cluster = await InProcessCluster.StartedAsync(1, NodeSettings);
         await using var client = cluster[1].CreateClient();

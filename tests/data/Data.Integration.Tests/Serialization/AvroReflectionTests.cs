@@ -10,7 +10,7 @@ namespace Milena.Data.Integration.Tests.Serialization;
 public sealed class AvroReflectionTests
 {
     [Fact]
-    public void A_record_comes_back_as_it_was()
+    public void A_record_with_every_member_type_round_trips()
     {
         var read = RoundTrip<Everything, Everything>(Everything.Sample);
         // A DateTimeOffset keeps its instant but is read back in UTC.
@@ -37,7 +37,7 @@ public sealed class AvroReflectionTests
     }
 
     [Fact]
-    public void The_schema_follows_from_the_type()
+    public void The_schema_is_derived_from_the_type()
     {
         Assert.Equal(
             """
@@ -71,7 +71,7 @@ public sealed class AvroReflectionTests
     }
 
     [Fact]
-    public void A_type_may_contain_itself()
+    public void Recursive_types_round_trip_and_cyclic_values_are_rejected()
     {
         var tree = new Tree
         {
@@ -87,7 +87,7 @@ public sealed class AvroReflectionTests
     }
 
     [Fact]
-    public void Old_data_is_read_with_a_new_type_and_new_data_with_an_old_one()
+    public void Old_data_is_readable_with_a_newer_type_only_if_the_type_is_compatible()
     {
         Assert.Equal(
             new Versions.V2(30, null, "Alice", 3, "IT"), RoundTrip<Versions.V1, Versions.V2>(new("Alice", 30)));
@@ -97,7 +97,7 @@ public sealed class AvroReflectionTests
     }
 
     [Fact]
-    public void A_null_that_must_not_be_is_named()
+    public void The_error_for_null_in_a_non_nullable_member_names_the_member()
     {
         var problem = Assert.Throws<FormatException>(() => Serialize(new Address(null!)));
         Assert.StartsWith("Address.Street is null", problem.Message, StringComparison.Ordinal);
@@ -131,7 +131,7 @@ public sealed class AvroReflectionTests
     }
 
     [Fact]
-    public void Types_whose_data_would_all_be_lost_are_refused()
+    public void Types_that_would_be_serialized_as_empty_objects_are_rejected()
     {
         var registry = new InMemorySchemaRegistry();
         Action[] lossySerdeFactories =
@@ -182,7 +182,7 @@ public sealed class AvroReflectionTests
     }
 
     [Fact]
-    public void A_schema_that_does_not_fit_costs_little()
+    public void Resolving_a_mismatched_recursive_schema_does_not_take_exponential_time()
     {
         // Each record refers to the next one twice, and none fits. Without memoization, each would double the work.
         const int count = 60;

@@ -15,7 +15,7 @@ namespace Milena.Data.Integration.Tests.Serialization;
 [Trait("Set", "Full")]
 public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
-    private static readonly SerializationContext Value = new(MessageComponentType.Value, "users", []);
+    private static readonly SerializationContext ValueContext = new(MessageComponentType.Value, "users", []);
 
     private RegistryInTest _server = null!;
     private SchemaRegistryClient _registry = null!;
@@ -36,7 +36,7 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
     }
 
     [Fact]
-    public async Task Generic_records_of_Confluents_are_read_as_plain_types_and_of_newer_ones()
+    public async Task Confluent_generic_records_are_read_into_current_and_newer_dotnet_types()
     {
         var schema = (RecordSchema)Avro.Schema.Parse(
             ParsedSchema.Parse(SchemaFormat.Avro, new PlainAvro<Versions.V1>(null).SchemaOf(default!).Definition.Text)
@@ -44,7 +44,7 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
         var user = new GenericRecord(schema);
         user.Add("Name", "Alice");
         user.Add("Age", 30);
-        var bytes = await new AvroSerializer<GenericRecord>(_confluent).SerializeAsync(user, Value);
+        var bytes = await new AvroSerializer<GenericRecord>(_confluent).SerializeAsync(user, ValueContext);
         Assert.Equal(new Versions.V1("Alice", 30), await _registry.Avro<Versions.V1>().ReadAsync(bytes));
         Assert.Equal(new Versions.V2(30, null, "Alice", 3), await _registry.Avro<Versions.V2>().ReadAsync(bytes));
         Assert.Equal("Alice", (await _registry.Avro<GenericRecord>().ReadAsync(bytes))["Name"]);
@@ -53,31 +53,31 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
     }
 
     [Fact]
-    public async Task Confluents_reads_plain_types()
+    public async Task The_Confluent_deserializer_reads_data_written_from_dotnet_types()
     {
         var bytes = await _registry.Avro<Everything>().WriteAsync(Everything.Sample);
         var record =
-            await new AvroDeserializer<GenericRecord>(_confluent).DeserializeAsync(bytes, isNull: false, Value);
+            await new AvroDeserializer<GenericRecord>(_confluent).DeserializeAsync(bytes, isNull: false, ValueContext);
         Assert.Equal(
             (Everything.Sample.Text, Everything.Sample.Day.ToDateTime(default)), (record["Text"], record["Day"]));
     }
 
     [Fact]
-    public async Task Generated_classes_travel_both_ways()
+    public async Task Generated_Avro_classes_interoperate_in_both_directions()
     {
         var user = new GeneratedUser { Name = "Alice", Age = 30 };
         var bytes = await _registry.Avro<GeneratedUser>().WriteAsync(user);
-        Assert.Equal(bytes, await new AvroSerializer<GeneratedUser>(_confluent).SerializeAsync(user, Value));
+        Assert.Equal(bytes, await new AvroSerializer<GeneratedUser>(_confluent).SerializeAsync(user, ValueContext));
         Assert.Equal(
             30,
-            (await new AvroDeserializer<GeneratedUser>(_confluent).DeserializeAsync(bytes, isNull: false, Value)).Age);
+            (await new AvroDeserializer<GeneratedUser>(_confluent).DeserializeAsync(bytes, isNull: false, ValueContext)).Age);
         Assert.Equal("Alice", (await _registry.Avro<GeneratedUser>().ReadAsync(bytes)).Name);
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_id_may_stand_in_a_header(bool isKey)
+    public async Task The_schema_id_can_be_sent_in_a_header(bool isKey)
     {
         var serde = (IRecordSerde<Versions.V1>)_registry.Avro<Versions.V1>(new() { IdInHeader = true });
         var part = new RecordPart("users", isKey);
@@ -101,13 +101,13 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
     }
 
     [Fact]
-    public async Task Json_travels_both_ways()
+    public async Task Json_interoperates_in_both_directions()
     {
         var user = new JsonUser { Name = "Alice", Tags = ["a"] };
         var bytes = await _registry.Json<JsonUser>().WriteAsync(user);
         Assert.Equal(
             "Alice",
-            (await new JsonDeserializer<JsonUser>(_confluent).DeserializeAsync(bytes, isNull: false, Value)).Name);
+            (await new JsonDeserializer<JsonUser>(_confluent).DeserializeAsync(bytes, isNull: false, ValueContext)).Name);
         var confluentBytes = await new JsonSerializer<JsonUser>(_confluent)
             .SerializeAsync(user, new SerializationContext(MessageComponentType.Value, "others", []));
         Assert.Equal("a", Assert.Single((await _registry.Json<JsonUser>().ReadAsync(confluentBytes)).Tags));

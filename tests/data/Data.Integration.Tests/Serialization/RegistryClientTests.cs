@@ -15,7 +15,7 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     private const string Response = """{"schema":"\"int\""}""";
 
     [Fact]
-    public async Task Schemas_are_registered_and_found_under_any_name()
+    public async Task Subject_names_with_special_characters_are_escaped()
     {
         await using var server = await RegistryInTest.StartAsync(milena.Broker);
         using var registry = new SchemaRegistryClient(server.Url);
@@ -36,7 +36,7 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task What_a_schema_refers_to_is_loaded_with_it()
+    public async Task Referenced_schemas_are_loaded_with_the_schema()
     {
         await using var server = await RegistryInTest.StartAsync(milena.Broker);
         using var registry = new SchemaRegistryClient(server.Url);
@@ -61,7 +61,7 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task Callers_who_ask_for_one_id_at_the_same_time_share_a_request()
+    public async Task Concurrent_lookups_of_one_id_share_a_request()
     {
         var requestedPaths = new ConcurrentQueue<string>();
         var response = new TaskCompletionSource<HttpResponseMessage>();
@@ -84,7 +84,7 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task The_newest_version_is_asked_for_again_after_a_while()
+    public async Task The_cached_latest_version_expires_after_LatestMaxAge()
     {
         var time = new FakeTimeProvider();
         var id = 0;
@@ -99,7 +99,7 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task Another_server_is_asked_when_one_cannot_respond()
+    public async Task The_client_fails_over_to_the_next_url_and_keeps_using_it()
     {
         var requestedHosts = new ConcurrentQueue<string>();
         using var handler = new Handler(request =>
@@ -163,7 +163,7 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
-    public async Task Requests_carry_credentials_and_errors_do_not()
+    public async Task Credentials_are_sent_but_never_appear_in_error_messages()
     {
         var sent = new ConcurrentQueue<AuthenticationHeaderValue?>();
         using var handler = new Handler(request =>

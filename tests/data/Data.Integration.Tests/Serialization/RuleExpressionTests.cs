@@ -51,7 +51,7 @@ public sealed class RuleExpressionTests
         RuleBudget.Begin();
         try
         {
-            var scope = new CelScope("now", DateTimeOffset.MaxValue, new CelScope("message", Read(), null));
+            var scope = new CelScope("now", DateTimeOffset.MaxValue, new CelScope("message", ParseMessage(), null));
             var text = JsonataText.Of(CelParser.Parse(expression).Evaluate(scope));
             Assert.Equal(expected, expected[0] == '"' ? $"\"{text}\"" : text);
         }
@@ -76,7 +76,7 @@ public sealed class RuleExpressionTests
         "00112233-4455-6677-8899-aabbccddeeff",
         "{00112233-4455-6677-8899-aabbccddeeff}",
         "00112233445566778899aabbccddeeff")]
-    public void Formats_in_Cel(string function, string taken, params string[] rejected)
+    public void Cel_format_functions_accept_only_valid_strings(string function, string taken, params string[] rejected)
     {
         RuleBudget.Begin();
         Assert.True(IsValid(taken));
@@ -142,7 +142,7 @@ public sealed class RuleExpressionTests
         RuleBudget.Begin();
         try
         {
-            Assert.Equal(expected, JsonataText.Of(JsonataEvaluator.Evaluate(JsonataParser.Parse(expression), Read())));
+            Assert.Equal(expected, JsonataText.Of(JsonataEvaluator.Evaluate(JsonataParser.Parse(expression), ParseMessage())));
         }
         catch (JsonataException e)
         {
@@ -157,7 +157,7 @@ public sealed class RuleExpressionTests
     [InlineData("", "'a'", ".replace('a', 'aaaaaaaaaa')")]
     [InlineData("", "[1]", ".map(a, {'l': a, 'r': a})")]
     [InlineData("[1, 2].all(a, ", "true", ")")]
-    public void Cel_that_asks_for_too_much(string before, string inner, string behind)
+    public void Cel_evaluation_stops_when_the_budget_is_exhausted(string before, string inner, string behind)
     {
         BeginSmallBudget();
         var expression = CelParser.Parse(
@@ -171,11 +171,11 @@ public sealed class RuleExpressionTests
     [InlineData("$reduce([1..60], function($all, $one) {{'l': $all, 'r': $all}}, 1).**")]
     [InlineData("[1..100000].[1..100000]")]
     [InlineData("[1..100000].$pad('', 1000000)")]
-    public void Jsonata_that_asks_for_too_much(string expression)
+    public void Jsonata_evaluation_stops_when_the_budget_is_exhausted(string expression)
     {
         BeginSmallBudget();
         var problem = Assert.ThrowsAny<Exception>(
-            () => JsonataEvaluator.Evaluate(JsonataParser.Parse(expression), Read()));
+            () => JsonataEvaluator.Evaluate(JsonataParser.Parse(expression), ParseMessage()));
         Assert.Contains("too much data", problem.Message, StringComparison.Ordinal);
     }
 
@@ -184,11 +184,11 @@ public sealed class RuleExpressionTests
     {
         RuleBudget.Begin();
         var expression = JsonataParser.Parse("$count([9223372036854775806..9223372036854775807])");
-        Assert.True(JsonataEvaluator.Evaluate(expression, Read()) is 2L);
+        Assert.True(JsonataEvaluator.Evaluate(expression, ParseMessage()) is 2L);
     }
 
     [Fact]
-    public void Each_item_of_a_long_list_may_ask_for_its_size()
+    public void Calling_size_for_each_item_of_a_long_list_stays_within_the_budget()
     {
         RuleBudget.Begin();
         var scope = new CelScope("items", Enumerable.Range(0, 100_000).Select(i => (object?)(long)i).ToList(), null);
@@ -196,7 +196,7 @@ public sealed class RuleExpressionTests
     }
 
     [Fact]
-    public void Null_in_a_record_is_a_field_that_is_not_set()
+    public void Has_returns_false_for_a_null_record_field()
     {
         RuleBudget.Begin();
         var scope = new CelScope("message", new ValueMap("Order") { ["note"] = null, ["id"] = 0L }, null);
@@ -214,7 +214,7 @@ public sealed class RuleExpressionTests
         RuleBudget.Spend(RuleBudget.MaxUnits - 1_000_000);
     }
 
-    private static object? Read()
+    private static object? ParseMessage()
     {
         using var document = JsonDocument.Parse(Message);
         return RuleJsonCodec.Read(document.RootElement);

@@ -15,16 +15,16 @@ namespace Milena.Data.Integration.Tests.Serialization;
 /// </summary>
 public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
-    private const string Id = """{"name": "id", "type": "int"}""";
-    private const string Note = """{"name": "note", "type": "string"}""";
-    private const string Next = """{"name": "next", "type": ["null", "A"], "default": null}""";
+    private const string IdField = """{"name": "id", "type": "int"}""";
+    private const string NoteField = """{"name": "note", "type": "string"}""";
+    private const string NextField = """{"name": "next", "type": ["null", "A"], "default": null}""";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-schemas-").FullName;
     private readonly Dictionary<string, SchemaItem> _items = [];
     private RegistryInTest _server = null!;
     private SchemaRegistryClient _registry = null!;
 
-    private string Code => Path.Combine(_folder, "code.cs");
+    private string GeneratedCodePath => Path.Combine(_folder, "code.cs");
 
     public async Task InitializeAsync()
     {
@@ -63,7 +63,7 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task Data_of_another_version_gets_the_defaults_that_a_new_record_has()
+    public async Task Fields_missing_from_the_data_get_the_same_defaults_as_a_new_instance()
     {
         var id = Guid.NewGuid();
         var bytes = await _registry.Avro<OtherParcel>().WriteAsync(new(id, new("Rome"), OtherState.Lost), "others");
@@ -81,11 +81,11 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         var letter = new Letter { Text = "hello", Weight = new Weight { Grams = 20 } };
         var serde = _registry.Protobuf<Letter>();
         Assert.Equal(letter, await serde.ReadAsync(await serde.WriteAsync(letter, "letters"), "letters"));
-        Write("letter.proto", ReadProjectSchema("letter.proto"), subject: "letters-value");
-        Write("common/weight.proto", ReadProjectSchema("common/weight.proto"));
+        WriteSchemaFile("letter.proto", ReadProjectSchema("letter.proto"), subject: "letters-value");
+        WriteSchemaFile("common/weight.proto", ReadProjectSchema("common/weight.proto"));
         Assert.Empty(await CheckAsync(_server.Url));
 
-        Write(
+        WriteSchemaFile(
             "common/weight.proto",
             ReadProjectSchema("common/weight.proto").Replace("int32", "string", StringComparison.Ordinal));
         Assert.StartsWith(
@@ -99,29 +99,29 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         {
             "a.avsc",
             "BACKWARD",
-            Record(Id),
-            Record(Id, Note),
+            Record(IdField),
+            Record(IdField, NoteField),
             3,
             "'note': this schema cannot read data of release 1.*Give the field a"
         },
         {
             "a.avsc",
             "FORWARD",
-            Record(Id, Note),
-            Record(Id),
+            Record(IdField, NoteField),
+            Record(IdField),
             1,
             "'note': release 1 cannot read data of this schema.*Keep the field"
         },
         {
             "a.avsc",
             "full",
-            Record(Note, Id),
-            Record("""{"name": "id", "type": "long"}""", Note),
+            Record(NoteField, IdField),
+            Record("""{"name": "id", "type": "long"}""", NoteField),
             2,
             "'id': release 1.*Keep the type"
         },
-        { "a.avsc", "BACKWARD", Optional(Id), Optional(Id, Note), 4, "'part.note'.*Give the field a" },
-        { "a.avsc", "BACKWARD", Record(Next), Record(Next, Note), 3, "'note'.*Give the field a" },
+        { "a.avsc", "BACKWARD", Optional(IdField), Optional(IdField, NoteField), 4, "'part.note'.*Give the field a" },
+        { "a.avsc", "BACKWARD", Record(NextField), Record(NextField, NoteField), 3, "'note'.*Give the field a" },
         {
             "a.proto",
             "BACKWARD",
@@ -146,43 +146,43 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task An_incompatible_change_is_an_error_with_line_field_and_fix_and_is_not_released(
         string name, string level, string old, string now, int line, string fieldAndFix)
     {
-        Write(name, old, level);
+        WriteSchemaFile(name, old, level);
         Assert.True(await Build(TextWriter.Null).ReleaseAsync());
         Assert.Empty(await CheckAsync());
 
-        Write(name, now, level);
+        WriteSchemaFile(name, now, level);
         Assert.Matches($@"^{name}\({line}\): error MILENA002: Field {fieldAndFix}", Assert.Single(await CheckAsync()));
         Assert.False(await Build(TextWriter.Null).ReleaseAsync());
         Assert.Single(Directory.GetDirectories(Path.Combine(_folder, "Released")));
     }
 
     [Fact]
-    public async Task Only_a_transitive_level_looks_behind_the_newest_release()
+    public async Task Only_transitive_levels_check_releases_before_the_latest()
     {
         foreach (var text in new[]
         {
-            Record(Id),
-            Record(Id),
-            Record(Id, """{"name": "note", "type": "string", "default": ""}"""),
+            Record(IdField),
+            Record(IdField),
+            Record(IdField, """{"name": "note", "type": "string", "default": ""}"""),
         })
         {
-            Write("a.avsc", text);
+            WriteSchemaFile("a.avsc", text);
             Assert.True(await Build(TextWriter.Null).ReleaseAsync());
         }
 
         // Renumber the releases to 9 and 10 to check that they are ordered numerically.
         Directory.Move(Path.Combine(_folder, "Released", "1"), Path.Combine(_folder, "Released", "9"));
         Directory.Move(Path.Combine(_folder, "Released", "2"), Path.Combine(_folder, "Released", "10"));
-        Write("a.avsc", Record(Id, Note));
+        WriteSchemaFile("a.avsc", Record(IdField, NoteField));
         Assert.Empty(await CheckAsync());
-        Write("a.avsc", Record(Id, Note), "BACKWARD_TRANSITIVE");
+        WriteSchemaFile("a.avsc", Record(IdField, NoteField), "BACKWARD_TRANSITIVE");
         Assert.Contains("data of release 9", Assert.Single(await CheckAsync()), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_file_that_is_compared_with_nothing_is_a_warning()
+    public async Task A_schema_without_a_baseline_to_compare_with_gives_a_warning()
     {
-        Write("a.avsc", Record(Id), subject: "new-value");
+        WriteSchemaFile("a.avsc", Record(IdField), subject: "new-value");
         Assert.StartsWith(
             "a.avsc(1): warning MILENA006: There is no earlier",
             Assert.Single(await CheckAsync()),
@@ -192,22 +192,22 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
 
         Assert.True(await Build(TextWriter.Null).ReleaseAsync());
         _items.Clear();
-        Write("renamed.avsc", Record(Id, Note));
+        WriteSchemaFile("renamed.avsc", Record(IdField, NoteField));
         Assert.StartsWith(
             "Released/1/a.avsc(1): warning MILENA007", Assert.Single(await CheckAsync()), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_registry_is_asked_at_its_own_level_and_only_read()
+    public async Task A_registry_check_uses_the_registry_compatibility_level_and_registers_nothing()
     {
-        await _server.RegisterAsync("a-value", Record(Id, Note));
-        await _server.RegisterAsync("a-value", Record(Id, Next));
-        await _server.RegisterAsync("a-value", Record(Id));
+        await _server.RegisterAsync("a-value", Record(IdField, NoteField));
+        await _server.RegisterAsync("a-value", Record(IdField, NextField));
+        await _server.RegisterAsync("a-value", Record(IdField));
         await _server.DeleteAsync("/subjects/a-value/versions/2");
-        Write("a.avsc", Record(Id, Note), subject: "a-value");
+        WriteSchemaFile("a.avsc", Record(IdField, NoteField), subject: "a-value");
         Assert.Empty(await CheckAsync(_server.Url));
 
-        Write("a.avsc", Record(Note, Id), subject: "a-value");
+        WriteSchemaFile("a.avsc", Record(NoteField, IdField), subject: "a-value");
         Assert.Contains(
             "cannot read data of version 3 of 'a-value'",
             Assert.Single(await CheckAsync(_server.Url)),
@@ -222,35 +222,35 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
 
     public static TheoryData<string, string, string, string> Mistakes => new()
     {
-        { "a.avsc", Record(Id, """{"name": "b", "type": "Missing"}"""), "NONE", "a.avsc(3): error MILENA001" },
-        { "a.avsc", Record(Id, "{"), "NONE", "a.avsc(3): error MILENA001" },
+        { "a.avsc", Record(IdField, """{"name": "b", "type": "Missing"}"""), "NONE", "a.avsc(3): error MILENA001" },
+        { "a.avsc", Record(IdField, "{"), "NONE", "a.avsc(3): error MILENA001" },
         { "a.proto", Message("int32 total 2;"), "NONE", "a.proto(3): error MILENA001" },
         {
             "a.avsc",
-            Record(Id, """{"name": "b", "type": ["int", "string"]}"""),
+            Record(IdField, """{"name": "b", "type": ["int", "string"]}"""),
             "NONE",
             "a.avsc(3): error MILENA003: Field 'b'"
         },
-        { "a.avsc", Record(Id), "SIDEWAYS", "a.avsc(1): error MILENA005" },
+        { "a.avsc", Record(IdField), "SIDEWAYS", "a.avsc(1): error MILENA005" },
     };
 
     [Theory]
     [MemberData(nameof(Mistakes))]
-    public async Task A_mistake_is_an_error_at_its_line(string name, string text, string level, string start)
+    public async Task An_invalid_schema_is_reported_with_its_line_number(string name, string text, string level, string start)
     {
-        Write(name, text, level);
+        WriteSchemaFile(name, text, level);
         Assert.StartsWith(start, Assert.Single(await CheckAsync()), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Code_that_does_not_change_is_not_written_again()
     {
-        Write("a.avsc", Record(Id), "NONE");
+        WriteSchemaFile("a.avsc", Record(IdField), "NONE");
         await CheckAsync();
-        File.SetLastWriteTimeUtc(Code, DateTime.UnixEpoch);
-        Write("a.avsc", Record(Id).ReplaceLineEndings("\r\n"), "NONE");
+        File.SetLastWriteTimeUtc(GeneratedCodePath, DateTime.UnixEpoch);
+        WriteSchemaFile("a.avsc", Record(IdField).ReplaceLineEndings("\r\n"), "NONE");
         await CheckAsync();
-        Assert.Equal(DateTime.UnixEpoch, File.GetLastWriteTimeUtc(Code));
+        Assert.Equal(DateTime.UnixEpoch, File.GetLastWriteTimeUtc(GeneratedCodePath));
     }
 
     private static string Record(params string[] fields) =>
@@ -268,7 +268,7 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
     private static string ReadProjectSchema(string name) =>
         File.ReadAllText(Checkout.InProject("Data.Integration.Tests", "Serialization", "Schemas", name));
 
-    private void Write(string name, string text, string level = "BACKWARD", string subject = "")
+    private void WriteSchemaFile(string name, string text, string level = "BACKWARD", string subject = "")
     {
         var path = Path.GetFullPath(Path.Combine(_folder, name));
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
@@ -283,7 +283,7 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
     private async Task<string[]> CheckAsync(string? registry = null)
     {
         var output = new StringWriter();
-        var hasPassed = await Build(output, registry).CheckAsync(Code);
+        var hasPassed = await Build(output, registry).CheckAsync(GeneratedCodePath);
         Assert.Equal(hasPassed, !output.ToString().Contains(": error ", StringComparison.Ordinal));
         return output.ToString()
             .Replace(_folder + Path.DirectorySeparatorChar, "", StringComparison.Ordinal)

@@ -77,7 +77,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task The_newest_version_may_be_written_with()
+    public async Task UseLatestVersion_writes_with_the_registered_schema()
     {
         await _server.RegisterAsync(
             "latest-value",
@@ -92,7 +92,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task A_newer_version_is_taken_over_and_a_registry_that_is_down_stops_no_writer()
+    public async Task UseLatestVersion_survives_a_registry_outage_and_picks_up_new_versions()
     {
         const string first = """{"type":"record","name":"Address","fields":[{"name":"street","type":"string"}]}""";
         var id = await _server.RegisterAsync("renewed-value", first);
@@ -117,7 +117,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task Without_registering_a_schema_has_to_be_there()
+    public async Task With_AutoRegister_off_the_schema_must_already_be_registered()
     {
         var serde = _registry.Avro<Address>(new() { AutoRegister = false, Subject = SubjectNames.Record });
         Assert.Equal(
@@ -129,7 +129,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task Bytes_without_a_known_schema_are_passed_over()
+    public async Task Records_without_a_known_schema_id_are_reported_and_skipped()
     {
         byte[] withUnknownId = [0, 0, 0, 99, 99, 1], withoutId = [1, 2, 3];
         await Client.SendAsync("strange", 1, withUnknownId);
@@ -151,7 +151,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task A_record_is_read_when_the_registry_is_back()
+    public async Task A_registry_outage_does_not_skip_the_record()
     {
         await Client.SendAsync("waiting", 1, new Address("Road"), _registry.Avro<Address>());
         using var gate = new Gate();
@@ -167,7 +167,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task Hosted_consumers_read_them_and_tombstones_stay_null()
+    public async Task Hosted_consumers_deserialize_Avro_and_keep_tombstones_null()
     {
         await Client.SendAsync("hosted", 1, new Address("Road"), _registry.Avro<Address>());
         await Client.SendAsync<int, Address>("hosted", 1, null, _registry.Avro<Address>());
@@ -199,7 +199,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     [Theory]
     [InlineData("Avro")]
     [InlineData("Json")]
-    public async Task A_registry_among_the_services_gives_schemas_to_calls_that_name_no_serde(string format)
+    public async Task AddMilenaSchemaRegistry_provides_the_default_serdes(string format)
     {
         var read = new TaskCompletionSource<(Duration?, Address?)>();
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
@@ -223,7 +223,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     [Theory]
     [InlineData("Urls", "no url", "Registry:Urls")]
     [InlineData("Client:Retrys", "1", "Retrys")]
-    public async Task A_wrong_section_of_the_registry_is_refused_when_the_host_starts(
+    public async Task Invalid_registry_configuration_fails_host_startup(
         string name, string value, string named)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
@@ -249,7 +249,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task Protobuf_messages_bring_the_files_that_they_import()
+    public async Task Protobuf_imports_are_registered_as_references_and_message_indexes_are_written()
     {
         var purchase = new Purchase
         {
@@ -280,7 +280,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task A_schema_of_ones_own_takes_the_place_of_the_types()
+    public async Task An_explicit_schema_or_schema_id_overrides_the_derived_schema()
     {
         var schema = new SchemaDefinition(
             SchemaFormat.Avro,

@@ -10,7 +10,7 @@ namespace Milena.Data.Integration.Tests.Serialization;
 public sealed class SerializerConcurrencyTests
 {
     [Fact]
-    public async Task Data_is_read_with_its_own_schema_also_when_other_data_is_read_meanwhile()
+    public async Task Interleaved_reads_each_use_their_own_writer_schema()
     {
         using var handler = new Handler((request, _) =>
         {
@@ -27,11 +27,11 @@ public sealed class SerializerConcurrencyTests
         var interleavingHeaders =
             new Meanwhile(() => Assert.Equal(new Pair(2, 1), serde.Read(dataWithSchema2, new RecordPart("pairs", isKey: false))));
         Assert.Equal(new Pair(1, 2), serde.Read(dataWithSchema1, new RecordPart("pairs", isKey: false, interleavingHeaders)));
-        Assert.True(interleavingHeaders.IsOver);
+        Assert.True(interleavingHeaders.HasRun);
     }
 
     [Fact]
-    public async Task A_schema_is_registered_once_for_all_records_that_wait_for_it()
+    public async Task Concurrent_writes_share_one_schema_registration()
     {
         var requests = new ConcurrentQueue<string>();
         var gate = new TaskCompletionSource();
@@ -57,7 +57,7 @@ public sealed class SerializerConcurrencyTests
     }
 
     [Fact]
-    public async Task After_a_registry_has_failed_the_next_record_asks_it_again()
+    public async Task A_failed_registration_is_retried_by_the_next_write()
     {
         var isDown = true;
         using var handler = new Handler((_, _) =>
@@ -92,15 +92,15 @@ public sealed class SerializerConcurrencyTests
     /// <summary>Empty headers that run an action when they are first read, to simulate another thread.</summary>
     private sealed class Meanwhile(Action act) : IReadOnlyList<KeyValuePair<string, byte[]?>>
     {
-        public bool IsOver { get; private set; }
+        public bool HasRun { get; private set; }
 
         public int Count
         {
             get
             {
-                if (!IsOver)
+                if (!HasRun)
                 {
-                    IsOver = true;
+                    HasRun = true;
                     act();
                 }
 

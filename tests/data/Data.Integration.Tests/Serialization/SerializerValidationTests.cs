@@ -70,7 +70,7 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
     }
 
     [Fact]
-    public async Task Rules_at_single_fields_are_checked_in_each_format()
+    public async Task Field_rules_are_checked_in_each_format()
     {
         const string rules = """ "confluent:rules":[{"name":"positive","expr":"this > 0 ? '' : 'too small'"}]""";
         await RegisterAsync("avro", RegistryInTest.Record("Count", $$"""{"name":"Cents","type":"long",{{rules}}}"""));
@@ -116,7 +116,7 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
     }
 
     [Fact]
-    public async Task Avro_writes_a_value_whose_constructor_makes_equal_objects_again()
+    public async Task Avro_accepts_read_only_members_only_if_the_constructor_recreates_their_values()
     {
         var serde = _registry.Avro<Route>();
         var route = new Route("a b");
@@ -128,7 +128,7 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
     }
 
     [Fact]
-    public async Task A_subject_without_a_context_is_found_in_other_contexts_only_where_that_is_turned_on_and_never_by_serializers()
+    public async Task SearchesContexts_finds_unqualified_subjects_in_other_contexts_except_for_serializers()
     {
         await _server.RegisterAsync("other", "\"int\"");
         Assert.Equal(1, await _server.RegisterAsync(":.west:users-value", "\"long\""));

@@ -12,7 +12,7 @@ public sealed class UnionBranchTests
     [InlineData("""["float","long"]""", (1L << 24) + 1)]
     [InlineData("""["int","long"]""", long.MaxValue)]
     [InlineData("""["null","double","int"]""", 16_777_217)]
-    public void A_whole_number_goes_where_it_stays_as_it_is(string union, long value) =>
+    public void An_integer_is_written_to_a_branch_that_preserves_its_value(string union, long value) =>
         Assert.Equal(new Measure(value), RoundTrip(new Measure(value), Record("Value", union)));
 
     [Fact]
@@ -27,7 +27,7 @@ public sealed class UnionBranchTests
     }
 
     [Fact]
-    public void A_text_is_a_string_rather_than_a_symbol()
+    public void A_string_prefers_the_string_branch_to_an_enum()
     {
         var address = new Street("Main Road");
         Assert.Equal(

@@ -13,11 +13,11 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     private const int CasesPerRun = 100;
 
     // The allocation limit allows for one error message per rejected record. A record can be as small as seven bytes.
-    private const int AllocatedAtLeast = 16 * 1024;
+    private const int BaseAllocationLimit = 16 * 1024;
     private const int AllocatedPerByte = 64;
 
     [Fact]
-    public void A_whole_batch_is_found_valid_and_stays_so() => RunCases("valid batch", random =>
+    public void A_random_intact_batch_is_valid() => RunCases("valid batch", random =>
     {
         var batch = RandomBatch(random);
         Assert.Equal(ErrorCode.None, ProducedRecords.FindBatch(batch, out var length, out _));
@@ -35,7 +35,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         var rules = RandomRules(random);
         var isUncompressed = RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None
             || header.Codec == CompressionCodec.None;
-        var bound = Allocation.Buffer + AllocatedAtLeast + ((long)AllocatedPerByte * batch.Length)
+        var bound = Allocation.Buffer + BaseAllocationLimit + ((long)AllocatedPerByte * batch.Length)
             + (isUncompressed && rules.TargetCodec is null ? 0 : 3L * Compression.DecompressedBound(batch.Length));
         var result = default(BatchValidation);
         // Validation modifies the batch in place, so each measurement gets a fresh copy.
@@ -55,7 +55,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     });
 
     [Fact]
-    public void A_records_field_is_split_or_refused() => RunCases("records field", random =>
+    public void FindBatch_returns_either_a_length_or_an_error_for_corrupt_input() => RunCases("records field", random =>
     {
         byte[] records = [.. RandomBatch(random), .. random.Next(2) == 0 ? RandomBatch(random) : []];
         records = Damage.Apply(records, [], random);
@@ -67,7 +67,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     });
 
     [Fact]
-    public void Random_bytes_are_walked_as_records_without_an_exception_or_allocation() =>
+    public void Reading_random_bytes_as_records_neither_throws_nor_allocates() =>
         RunCases("random records", random =>
         {
             var bytes = new byte[random.Next(200)];
@@ -176,7 +176,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     /// <summary>Usually repairs the CRC, so that the damage reaches the later checks.</summary>
     private static byte[] DamageBatch(byte[] batch, Random random)
     {
-        var damaged = random.Next(3) == 0 ? Damage.Apply(batch, [], random) : DamagedBehindCrc(batch, random);
+        var damaged = random.Next(3) == 0 ? Damage.Apply(batch, [], random) : DamageBytesAfterCrc(batch, random);
         if (damaged.Length >= RecordBatchHeader.Size && random.Next(10) > 0)
         {
             damaged[RecordBatchHeader.MagicAt] = RecordBatchHeader.CurrentMagic;
@@ -189,7 +189,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         return damaged;
     }
 
-    private static byte[] DamagedBehindCrc(byte[] batch, Random random)
+    private static byte[] DamageBytesAfterCrc(byte[] batch, Random random)
     {
         var from = random.Next(4) == 0 ? RecordBatchHeader.AttributesAt : RecordBatchHeader.Size;
         return [.. batch[..from], .. Damage.Apply(batch[from..], [], random)];
@@ -218,6 +218,6 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     private void RunCases(string subject, Action<Random> attempt)
     {
         output.WriteLine($"FUZZ_SEED={Fuzzing.Seed} FUZZ_COUNT={Fuzzing.Count}");
-        Fuzzing.Try(subject, CasesPerRun * Fuzzing.Count, attempt);
+        Fuzzing.RunCases(subject, CasesPerRun * Fuzzing.Count, attempt);
     }
 }

@@ -22,7 +22,7 @@ internal static class Fuzzing
         ?? (TestProfile.IsNightly ? NightlyFactor * UsualCount : UsualCount);
 
     /// <summary>Gives each case its own seed, so that it can be repeated without the cases before it.</summary>
-    public static void Try(string subject, int cases, Action<Random> attempt)
+    public static void RunCases(string subject, int cases, Action<Random> attempt)
     {
         for (var number = 0; number < cases; number++)
         {

@@ -46,7 +46,7 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
     public void Whatever_a_client_sends_to_log_in_is_served_in_bounded_memory()
     {
         output.WriteLine($"FUZZ_SEED={Fuzzing.Seed} FUZZ_COUNT={Fuzzing.Count}");
-        Fuzzing.Try("login", CasesPerRun * Fuzzing.Count, random =>
+        Fuzzing.RunCases("login", CasesPerRun * Fuzzing.Count, random =>
         {
             var mechanism = Mechanisms[random.Next(Mechanisms.Length)];
             byte[][] messages = [RandomMessage(random), RandomMessage(random), RandomMessage(random)];
@@ -83,7 +83,7 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
     {
         var keys = Encoding.UTF8.GetBytes(
             """{"keys":[{"kty":"EC","crv":"P-256","x":"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU","y":"x0FA7KcWkbH8dHAMvOWfKzCDyVHP_zxvGGqU8z1yZgM","kid":"1"}]}""");
-        Fuzzing.Try("keys", 20 * Fuzzing.Count, random =>
+        Fuzzing.RunCases("keys", 20 * Fuzzing.Count, random =>
         {
             try
             {

@@ -11,7 +11,7 @@ public sealed class MetadataRecordTests(Xunit.Abstractions.ITestOutputHelper out
     private static readonly Codec[] Records = [.. Codec.All.Values.Where(codec => codec.Spec.Kind == "record")];
 
     [Fact]
-    public void A_framed_record_that_is_read_is_written_so_that_it_reads_again() => RunCases("framed record", random =>
+    public void A_decoded_record_round_trips() => RunCases("framed record", random =>
     {
         var (frame, _) = Frame(random);
         if (MetadataRecords.TryDecode(frame, out var record))
@@ -35,7 +35,7 @@ public sealed class MetadataRecordTests(Xunit.Abstractions.ITestOutputHelper out
     [InlineData(65_536 + TopicRecord.ApiKey, TopicRecord.HighestVersion)]
     [InlineData(TopicRecord.ApiKey, 65_536 + TopicRecord.HighestVersion)]
     [InlineData(TopicRecord.ApiKey, TopicRecord.HighestVersion + 1)]
-    public void A_type_or_version_that_is_unknown_is_not_taken_for_a_known_one(int type, int version)
+    public void An_unknown_type_or_version_is_rejected_even_if_its_low_16_bits_are_known(int type, int version)
     {
         var record = Codec.Write(
             new TopicRecord { Name = "orders", TopicId = Guid.NewGuid() }, TopicRecord.HighestVersion);
@@ -65,6 +65,6 @@ public sealed class MetadataRecordTests(Xunit.Abstractions.ITestOutputHelper out
     private void RunCases(string subject, Action<Random> attempt)
     {
         output.WriteLine($"FUZZ_SEED={Fuzzing.Seed} FUZZ_COUNT={Fuzzing.Count}");
-        Fuzzing.Try(subject, CasesPerRun * Fuzzing.Count, attempt);
+        Fuzzing.RunCases(subject, CasesPerRun * Fuzzing.Count, attempt);
     }
 }

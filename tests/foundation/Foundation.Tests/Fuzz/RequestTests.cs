@@ -38,7 +38,7 @@ public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
     });
 
     [Fact]
-    public void An_api_or_version_that_nobody_knows_is_refused() => RunCases("unknown api", (random, api, version) =>
+    public void An_unknown_api_key_or_version_is_rejected() => RunCases("unknown api", (random, api, version) =>
     {
         var frame = new byte[random.Next(40)];
         random.NextBytes(frame);
@@ -55,7 +55,7 @@ public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
     private void RunCases(string subject, Action<Random, ApiInfo, short> attempt)
     {
         output.WriteLine($"FUZZ_SEED={Fuzzing.Seed} FUZZ_COUNT={Fuzzing.Count}");
-        Fuzzing.Try(subject, CasesPerRun * Fuzzing.Count, random =>
+        Fuzzing.RunCases(subject, CasesPerRun * Fuzzing.Count, random =>
         {
             var api = ApiCatalog.All[random.Next(ApiCatalog.All.Count)];
             attempt(random, api, (short)random.Next(api.MinVersion, api.MaxVersion + 1));

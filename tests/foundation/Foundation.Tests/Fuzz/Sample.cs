@@ -27,14 +27,14 @@ internal sealed class Sample
     private readonly bool _flexible;
     private readonly Dictionary<string, FieldSpec> _structs;
     private readonly List<byte> _bytes = [];
-    private readonly FieldSpec? _dense;
+    private readonly FieldSpec? _denseArrayField;
     private readonly int _denseStringBytes;
 
     private Sample(MessageSpec message, short version, Random random, FieldSpec? dense = null)
     {
         _random = random;
         _version = version;
-        _dense = dense;
+        _denseArrayField = dense;
         _denseStringBytes = random.Next(2);
         _flexible = IsVersionIn(message.Flexible);
         _structs = message.Structs.ToDictionary(Specs.StructName);
@@ -72,14 +72,14 @@ internal sealed class Sample
         if (_flexible)
         {
             WriteTagged(
-                [.. fields.Where(field => _dense is null && IsVersionIn(field.Tagged) && (mustDiffer || _random.Next(2) == 0)).OrderBy(field => field.Tag)],
+                [.. fields.Where(field => _denseArrayField is null && IsVersionIn(field.Tagged) && (mustDiffer || _random.Next(2) == 0)).OrderBy(field => field.Tag)],
                 fields);
         }
     }
 
     private void WriteTagged(List<FieldSpec> present, List<FieldSpec> all)
     {
-        var unknown = _dense is null && _random.Next(10) == 0;
+        var unknown = _denseArrayField is null && _random.Next(10) == 0;
         WriteVarint((uint)(present.Count + (unknown ? 1 : 0)));
         foreach (var field in present)
         {
@@ -116,7 +116,7 @@ internal sealed class Sample
     {
         var compact = _flexible && !field.NeverCompact;
         var canBeNull = IsVersionIn(field.Nullable) && !(mustDiffer && field.Default == "null");
-        if (canBeNull && _dense is null && _random.Next(4) == 0)
+        if (canBeNull && _denseArrayField is null && _random.Next(4) == 0)
         {
             WriteNull(field, compact);
         }
@@ -143,17 +143,17 @@ internal sealed class Sample
 
     private int ChooseElementCount(FieldSpec field, bool mustDiffer)
     {
-        if (_dense is null)
+        if (_denseArrayField is null)
         {
             return _random.Next(mustDiffer ? 1 : 0, MaxElements);
         }
 
-        if (field == _dense)
+        if (field == _denseArrayField)
         {
             return DenseElements;
         }
 
-        return ContainsField(field, _dense) ? 1 : 0;
+        return ContainsField(field, _denseArrayField) ? 1 : 0;
     }
 
     private bool ContainsField(FieldSpec field, FieldSpec wanted) =>
@@ -200,7 +200,7 @@ internal sealed class Sample
                 WriteRandom(16);
                 break;
             case "string":
-                if (_dense is not null)
+                if (_denseArrayField is not null)
                 {
                     WriteLength(_denseStringBytes, compact, LengthForm.Int16);
                     _bytes.AddRange(Enumerable.Repeat((byte)'s', _denseStringBytes));
@@ -214,7 +214,7 @@ internal sealed class Sample
                 break;
             case "bytes" or "records":
                 var minLength = mustDiffer ? 1 : 0;
-                var length = _dense is not null ? 0 : _random.Next(minLength, 20);
+                var length = _denseArrayField is not null ? 0 : _random.Next(minLength, 20);
                 WriteLength(length, compact, LengthForm.Int32);
                 WriteRandom(length);
                 break;

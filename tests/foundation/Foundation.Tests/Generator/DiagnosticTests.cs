@@ -123,7 +123,7 @@ public sealed class DiagnosticTests
     }
 
     [Fact]
-    public void A_message_of_two_files_is_an_error_in_the_second_alone()
+    public void A_message_defined_in_two_files_is_reported_only_in_the_second()
     {
         var error = Assert.Single(
             GeneratorHarness.Diagnostics(new SpecText("a.spec", Data), new SpecText("b.spec", "# a note\n" + Data)));
@@ -133,7 +133,7 @@ public sealed class DiagnosticTests
     }
 
     [Fact]
-    public void An_api_key_of_two_apis_is_an_error_in_the_second_alone()
+    public void A_duplicate_api_key_is_reported_only_in_the_second_file()
     {
         const string Sections = "request\nresponse\n";
         var error = Assert.Single(GeneratorHarness.Diagnostics(
@@ -152,7 +152,7 @@ public sealed class DiagnosticTests
     }
 
     [Fact]
-    public void A_mistake_in_one_file_leaves_the_others_their_codecs()
+    public void An_error_in_one_file_does_not_stop_generation_for_the_others()
     {
         var result =
             GeneratorHarness.Driver(new SpecText("a.spec", "nonsense"), new SpecText("b.spec", Data))
@@ -163,6 +163,6 @@ public sealed class DiagnosticTests
     }
 
     [Fact]
-    public void Other_files_are_none_of_the_generators_business() =>
+    public void Files_without_the_spec_extension_are_ignored() =>
         Assert.Empty(GeneratorHarness.Diagnostics(new SpecText("notes.txt", "nonsense")));
 }

@@ -6,12 +6,12 @@ namespace Milena.Foundation.Tests.Generator;
 /// <summary>An edit of one spec must not regenerate the codecs of the others.</summary>
 public sealed class IncrementalTests
 {
-    private static readonly SpecText Ask =
+    private static readonly SpecText ApiSpec =
         new("ask.spec", "api 1 Ask 0 flexible none\nrequest\n  A int8 0+\nresponse\n  B int8 0+\n");
-    private static readonly SpecText Thing = new("thing.spec", "data Thing 0 flexible none\n  A int8 0+\n");
+    private static readonly SpecText DataSpec = new("thing.spec", "data Thing 0 flexible none\n  A int8 0+\n");
 
     [Fact]
-    public void Specs_that_stay_are_neither_parsed_nor_emitted_again()
+    public void Unchanged_specs_are_neither_parsed_nor_emitted_again()
     {
         var second = RunAgain(driver => driver, changedSource: true);
         Assert.All(
@@ -20,19 +20,19 @@ public sealed class IncrementalTests
     }
 
     [Fact]
-    public void The_same_text_saved_again_is_emitted_by_nobody()
+    public void Saving_identical_text_emits_nothing()
     {
-        var same = new SpecText(Thing.Path, Thing.GetText()!.ToString());
-        var second = RunAgain(driver => driver.ReplaceAdditionalText(Thing, same));
+        var same = new SpecText(DataSpec.Path, DataSpec.GetText()!.ToString());
+        var second = RunAgain(driver => driver.ReplaceAdditionalText(DataSpec, same));
         Assert.Contains(IncrementalStepRunReason.Unchanged, Reasons(second, SpecGenerator.ParseStep));
         Assert.All(Outputs(second), reason => Assert.Equal(IncrementalStepRunReason.Cached, reason));
     }
 
     [Fact]
-    public void A_changed_spec_is_emitted_again_and_no_other_and_not_the_catalog()
+    public void Only_the_changed_spec_is_emitted_again()
     {
-        var changed = new SpecText(Thing.Path, "data Thing 0 flexible none\n  A int16 0+\n");
-        var second = RunAgain(driver => driver.ReplaceAdditionalText(Thing, changed));
+        var changed = new SpecText(DataSpec.Path, "data Thing 0 flexible none\n  A int16 0+\n");
+        var second = RunAgain(driver => driver.ReplaceAdditionalText(DataSpec, changed));
         Assert.Equal(
             [IncrementalStepRunReason.Modified, IncrementalStepRunReason.Cached],
             Reasons(second, SpecGenerator.ParseStep).Order());
@@ -41,22 +41,22 @@ public sealed class IncrementalTests
     }
 
     [Fact]
-    public void Fields_of_an_api_do_not_touch_the_catalog_and_its_name_does()
+    public void The_catalog_is_regenerated_for_an_api_rename_but_not_for_a_field_change()
     {
-        var field = RunAgain(driver => driver.ReplaceAdditionalText(Ask, Replaced(Ask, "A int8", "A int16")));
+        var field = RunAgain(driver => driver.ReplaceAdditionalText(ApiSpec, Replaced(ApiSpec, "A int8", "A int16")));
         Assert.All(
             Reasons(field, SpecGenerator.CatalogStep),
             reason => Assert.NotEqual(IncrementalStepRunReason.Modified, reason));
-        var name = RunAgain(driver => driver.ReplaceAdditionalText(Ask, Replaced(Ask, "Ask", "Tell")));
+        var name = RunAgain(driver => driver.ReplaceAdditionalText(ApiSpec, Replaced(ApiSpec, "Ask", "Tell")));
         Assert.Contains(IncrementalStepRunReason.Modified, Reasons(name, SpecGenerator.CatalogStep));
         Assert.Contains("Tell = 1,", Catalog(name), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_clash_that_appears_is_reported_and_one_that_goes_is_not()
+    public void A_duplicate_definition_is_reported_until_it_is_removed()
     {
-        var clash = new SpecText("other.spec", Thing.GetText()!.ToString());
-        var driver = GeneratorHarness.Driver(Ask, Thing).RunGenerators(GeneratorHarness.Compilation());
+        var clash = new SpecText("other.spec", DataSpec.GetText()!.ToString());
+        var driver = GeneratorHarness.Driver(ApiSpec, DataSpec).RunGenerators(GeneratorHarness.Compilation());
         driver = driver.AddAdditionalTexts([clash]).RunGenerators(GeneratorHarness.Compilation());
         Assert.Single(driver.GetRunResult().Diagnostics);
         driver = driver.RemoveAdditionalTexts([clash]).RunGenerators(GeneratorHarness.Compilation());
@@ -66,7 +66,7 @@ public sealed class IncrementalTests
     private static GeneratorRunResult RunAgain(
         Func<GeneratorDriver, GeneratorDriver> change, bool changedSource = false)
     {
-        var first = GeneratorHarness.Driver(Ask, Thing).RunGenerators(GeneratorHarness.Compilation());
+        var first = GeneratorHarness.Driver(ApiSpec, DataSpec).RunGenerators(GeneratorHarness.Compilation());
         return change(first)
             .RunGenerators(GeneratorHarness.Compilation(changedSource ? "class Other;" : ""))
             .GetRunResult()

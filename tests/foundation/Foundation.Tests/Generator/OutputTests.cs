@@ -19,7 +19,7 @@ public sealed class OutputTests
     [InlineData(1, "FFFFFFFF" + "000161" + "00000001" + "0002")]
     [InlineData(2, "FFFFFFFF" + "0261" + "0000000000000000" + "02" + "000200" + "00")]
     [InlineData(3, "FFFFFFFF" + "0261" + "0000000000000000" + "02" + "000200" + "00")]
-    public void A_field_is_written_in_its_versions_and_in_their_form(short version, string hex) => Assert.Equal(hex, GeneratorHarness.Run(Spec, $$"""
+    public void Each_version_writes_its_own_fields_in_its_own_encoding(short version, string hex) => Assert.Equal(hex, GeneratorHarness.Run(Spec, $$"""
         return Hex(new Thing { Name = "a", Items = [new() { Id = 2 }] }, {{version}});
         """));
 
@@ -49,7 +49,7 @@ public sealed class OutputTests
         """));
 
     [Fact]
-    public void A_version_outside_the_range_is_read_by_nobody() => Assert.Equal("True False False", GeneratorHarness.Run(Spec, """
+    public void An_unsupported_version_is_not_read() => Assert.Equal("True False False", GeneratorHarness.Run(Spec, """
         var bytes = Convert.FromHexString("0000000000000000000000000000000000000000");
         return string.Join(' ', new short[] { 0, -1, 4 }.Select(version => Thing.TryRead(bytes.AsMemory(0, 8), version, out _)));
         """));
@@ -62,7 +62,7 @@ public sealed class OutputTests
     // The input declares 20,001 two-byte elements but has only 40,000 bytes. The reader must reject it up front, based on
     // the minimum element size.
     [Fact]
-    public void An_array_that_its_bytes_cannot_hold_is_refused_before_it_is_allocated() => Assert.Equal("False True", GeneratorHarness.Run(Spec, """
+    public void An_array_count_that_exceeds_the_input_is_rejected_before_allocating() => Assert.Equal("False True", GeneratorHarness.Run(Spec, """
         var bytes = new byte[8 + 40_000];
         System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(4), 20_001);
         var read = true;
@@ -85,7 +85,7 @@ public sealed class OutputTests
     }
 
     [Fact]
-    public void A_shared_struct_serves_several_fields_and_is_described_once() => Assert.Equal("0001" + "0002" + "00", GeneratorHarness.Run("""
+    public void A_shared_struct_can_be_used_by_several_fields() => Assert.Equal("0001" + "0002" + "00", GeneratorHarness.Run("""
         data Pair 0 flexible 0+
           Left End 0+
           Right End 0+

@@ -31,7 +31,7 @@ public sealed class DurationMetricTests
     }
 
     [Fact]
-    public void What_was_slow_long_ago_is_forgotten_and_still_counted()
+    public void Old_samples_leave_the_quantiles_and_mean_but_stay_in_the_count()
     {
         var durations = new Durations(_time);
         Assert.Equal(TimeSpan.Zero, durations.Read().Quantile(0.5));

@@ -6,7 +6,7 @@ namespace Milena.Foundation.Tests.Metrics;
 public sealed class MetricsPageTests
 {
     [Fact]
-    public void Names_of_users_stay_text()
+    public void Metrics_are_written_in_Prometheus_format_with_help_and_labels_escaped()
     {
         var text = new MetricsText();
         text.Gauge("lag", "Two\nlines \\ here.")

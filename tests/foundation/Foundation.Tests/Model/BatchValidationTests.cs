@@ -11,7 +11,7 @@ public sealed class BatchValidationTests
 
     [Theory]
     [MemberData(nameof(Codecs))]
-    public void A_sound_batch_passes_untouched(CompressionCodec codec)
+    public void A_valid_batch_passes_unchanged(CompressionCodec codec)
     {
         var batch = Batch(codec);
         var before = batch.ToArray();
@@ -119,7 +119,7 @@ public sealed class BatchValidationTests
 
     [Theory]
     [MemberData(nameof(Codecs))]
-    public void A_large_batch_is_taken_however_well_it_packs(CompressionCodec codec) =>
+    public void A_large_highly_compressible_batch_is_accepted(CompressionCodec codec) =>
         Assert.True(BatchValidator.Validate(CreateRepetitiveBatch(codec, mebibytes: 48), Rules()).IsValid);
 
     // The error code matters: a client splits a batch that is too large, but resends a corrupt one unchanged.
@@ -128,7 +128,7 @@ public sealed class BatchValidationTests
     [InlineData(CompressionCodec.Snappy)]
     [InlineData(CompressionCodec.Lz4)]
     [InlineData(CompressionCodec.Zstd)]
-    public void A_batch_that_unpacks_beyond_the_bound_is_too_large_and_not_corrupt(CompressionCodec codec) =>
+    public void Exceeding_the_decompression_limit_returns_MessageTooLarge(CompressionCodec codec) =>
         Assert.Equal(
             ErrorCode.MessageTooLarge,
             BatchValidator.Validate(
@@ -142,7 +142,7 @@ public sealed class BatchValidationTests
     [InlineData(RecordBatchHeader.LastOffsetDeltaAt, -1)]
     [InlineData(RecordBatchHeader.LastOffsetDeltaAt, int.MaxValue)]
     [InlineData(RecordBatchHeader.LastOffsetDeltaAt, int.MinValue)]
-    public void Counts_that_disagree_are_invalid_records(int at, int value) =>
+    public void An_inconsistent_record_count_or_last_offset_delta_is_invalid(int at, int value) =>
         Assert.Equal(
             ErrorCode.InvalidRecord,
             ValidateAfterChange(batch => BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(at), value)));
@@ -150,7 +150,7 @@ public sealed class BatchValidationTests
     [Theory]
     [InlineData(5)]
     [InlineData(3)]
-    public void A_count_and_offset_range_that_only_agree_with_each_other_are_invalid(int count) =>
+    public void A_consistent_header_that_does_not_match_the_records_is_invalid(int count) =>
         Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch =>
         {
             BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(RecordBatchHeader.RecordCountAt), count);
@@ -158,7 +158,7 @@ public sealed class BatchValidationTests
         }));
 
     [Fact]
-    public void Clients_may_not_send_control_batches_nor_base_offsets_nor_half_a_producer()
+    public void Header_values_that_clients_must_not_send_are_invalid()
     {
         // In order: the control bit, a non-zero base offset, a producer ID without epoch and sequence, an unknown codec.
         Assert.Equal(
@@ -191,7 +191,7 @@ public sealed class BatchValidationTests
     }
 
     [Fact]
-    public void Null_keys_are_named_one_by_one_on_compacted_topics()
+    public void Each_record_with_a_null_key_is_reported_on_a_compacted_topic()
     {
         var batch = Batch(CompressionCodec.Zstd);
         var result = BatchValidator.Validate(batch, Rules() with { Compacted = true });
@@ -201,7 +201,7 @@ public sealed class BatchValidationTests
 
     [Theory]
     [MemberData(nameof(Codecs))]
-    public void A_batch_with_records_that_fail_the_topics_own_check_stays_as_it_was_and_may_be_validated_again(
+    public void A_failed_record_check_leaves_the_batch_unchanged(
         CompressionCodec codec)
     {
         var batch = Batch(codec);
@@ -215,7 +215,7 @@ public sealed class BatchValidationTests
     }
 
     [Fact]
-    public void Timestamps_too_far_from_now_are_named_one_by_one()
+    public void Each_record_with_an_out_of_range_timestamp_is_reported()
     {
         var result = BatchValidator.Validate(
             Batch(CompressionCodec.None), Rules() with { TimestampAfterMaxMs = 9, TimestampBeforeMaxMs = 4 });

@@ -7,7 +7,7 @@ public sealed class GoldenBatchTests
     public static TheoryData<string> Names() => GoldenBatch.Names();
 
     [Fact]
-    public void All_37_are_there() => Assert.Equal(37, GoldenBatch.All.Count);
+    public void All_37_golden_batches_are_loaded() => Assert.Equal(37, GoldenBatch.All.Count);
 
     [Theory]
     [MemberData(nameof(Names))]
@@ -45,7 +45,7 @@ public sealed class GoldenBatchTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_builder_writes_them_again(string name)
+    public void The_builder_reproduces_each_golden_batch(string name)
     {
         var golden = GoldenBatch.Named(name);
         RecordBatchHeader.TryRead(golden.Bytes, out var header);
@@ -78,7 +78,7 @@ public sealed class GoldenBatchTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_validator_accepts_them_from_a_coordinator_and_leaves_them_as_they_are(string name)
+    public void The_validator_accepts_golden_batches_from_a_coordinator_unchanged(string name)
     {
         var golden = GoldenBatch.Named(name);
         var bytes = golden.Bytes;

@@ -15,7 +15,7 @@ public sealed class IdentifierTests
     [InlineData("a/b", false)]
     [InlineData("a b", false)]
     [InlineData("ä", false)]
-    public void A_topic_name_is_ascii_letters_digits_and_three_signs(string? name, bool valid)
+    public void A_topic_name_allows_ascii_letters_digits_dots_underscores_and_hyphens(string? name, bool valid)
     {
         Assert.Equal(valid, TopicNames.IsValid(name));
         Assert.Equal(valid, TopicNames.TryValidate(name, out var reason));
@@ -23,7 +23,7 @@ public sealed class IdentifierTests
     }
 
     [Fact]
-    public void A_new_id_never_looks_like_an_option_of_a_command()
+    public void New_ids_are_unique_and_never_start_with_a_hyphen()
     {
         var random = new Random(1);
         var texts = Enumerable.Range(0, 5000).Select(_ => Uuid.ToText(Uuid.New(random))).ToList();
@@ -78,13 +78,13 @@ public sealed class IdentifierTests
     [InlineData("orders-+1")]
     [InlineData("orders-99999999999")]
     [InlineData("or ders-1")]
-    public void Other_folder_names_are_no_partitions(string text) => Assert.False(TopicPartition.TryParse(text, out _));
+    public void Malformed_partition_folder_names_are_rejected(string text) => Assert.False(TopicPartition.TryParse(text, out _));
 
     [Fact]
-    public void Crc_has_its_check_value() => Assert.Equal(0xE3069283, Crc32C.Compute("123456789"u8));
+    public void Crc32C_matches_the_standard_check_value() => Assert.Equal(0xE3069283, Crc32C.Compute("123456789"u8));
 
     [Fact]
-    public void Crc_lanes_agree_with_the_bitwise_definition_at_every_length()
+    public void Crc32C_matches_a_bitwise_implementation_at_various_lengths()
     {
         var random = new Random(7);
         var bytes = new byte[10_000];
@@ -109,7 +109,7 @@ public sealed class IdentifierTests
     [InlineData(int.MinValue)]
     [InlineData(long.MaxValue)]
     [InlineData(long.MinValue)]
-    public void Varints_read_back_in_the_size_they_announce(long value)
+    public void Varints_round_trip_and_have_the_predicted_size(long value)
     {
         var bytes = new byte[Varint.MaxBytes64];
         var written = Varint.WriteInt64(bytes, value);

@@ -8,7 +8,7 @@ public sealed class ProducedRecordTests
     private static readonly byte[] Batch = new RecordBatchBuilder().Add(1, null, new byte[20]).Build();
 
     [Fact]
-    public void One_batch_is_found_also_with_an_incomplete_one_behind_it()
+    public void A_trailing_partial_batch_is_ignored()
     {
         for (var tail = 0; tail < Batch.Length; tail++)
         {
@@ -19,7 +19,7 @@ public sealed class ProducedRecordTests
     }
 
     [Fact]
-    public void No_whole_batch_and_two_batches_are_invalid()
+    public void Exactly_one_complete_batch_is_required()
     {
         for (var cut = 0; cut < Batch.Length; cut++)
         {
@@ -55,7 +55,7 @@ public sealed class ProducedRecordTests
     }
 
     [Fact]
-    public void The_largest_length_is_just_not_there()
+    public void A_length_of_int_MaxValue_is_treated_as_an_incomplete_batch()
     {
         var bytes = Batch.ToArray();
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(RecordBatchHeader.BatchLengthAt), int.MaxValue);

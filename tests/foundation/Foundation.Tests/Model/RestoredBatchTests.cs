@@ -4,17 +4,17 @@ namespace Milena.Foundation.Tests.Model;
 
 public sealed class RestoredBatchTests
 {
-    private static readonly BatchRules Restoring = new() { NowMs = 0, KeepsOffsets = true };
+    private static readonly BatchRules RestoreRules = new() { NowMs = 0, KeepsOffsets = true };
 
     [Fact]
-    public void Only_a_batch_that_keeps_its_offsets_may_have_gaps()
+    public void Offset_gaps_are_allowed_only_with_KeepsOffsets()
     {
-        var validation = BatchValidator.Validate(CreateBatchWithGaps(), Restoring);
+        var validation = BatchValidator.Validate(CreateBatchWithGaps(), RestoreRules);
         Assert.Equal(
             (ErrorCode.None, 2, 5), (validation.Error, validation.RecordCount, validation.OffsetDeltaOfMaxTimestamp));
         Assert.Equal(
             ErrorCode.InvalidRecord,
-            BatchValidator.Validate(CreateBatchWithGaps(), Restoring with { KeepsOffsets = false }).Error);
+            BatchValidator.Validate(CreateBatchWithGaps(), RestoreRules with { KeepsOffsets = false }).Error);
     }
 
     [Theory]
@@ -33,7 +33,7 @@ public sealed class RestoredBatchTests
         (header with { LastOffsetDelta = lastOffsetDelta, RecordCount = records, Attributes = (short)attributes })
             .Write(batch);
         RecordBatchHeader.SetCrc(batch);
-        Assert.False(BatchValidator.Validate(batch, Restoring).IsValid);
+        Assert.False(BatchValidator.Validate(batch, RestoreRules).IsValid);
     }
 
     /// <summary>Records at the offsets 2 and 5.</summary>

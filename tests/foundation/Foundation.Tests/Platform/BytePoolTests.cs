@@ -5,7 +5,7 @@ namespace Milena.Foundation.Tests.Platform;
 public sealed class BytePoolTests
 {
     [Fact]
-    public void A_large_buffer_is_at_most_twice_as_large_as_asked_for_and_has_one_user_at_a_time()
+    public void A_large_buffer_is_at_most_twice_the_requested_size_and_is_never_rented_twice()
     {
         const int Size = (33 << 20) + 1;
         var first = BytePool.Rent(Size);

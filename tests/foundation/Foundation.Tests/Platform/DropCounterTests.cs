@@ -9,7 +9,7 @@ public sealed class DropCounterTests
     private readonly FakeTimeProvider _time = new();
 
     [Fact]
-    public void Records_are_recent_for_the_window_and_stay_in_the_total()
+    public void Drops_expire_from_the_recent_count_but_stay_in_the_total()
     {
         var counter = new DropCounter(_time, new DropReport(5, 5, 5, null));
         counter.AddRead(202);
@@ -25,7 +25,7 @@ public sealed class DropCounterTests
     }
 
     [Fact]
-    public void A_drop_is_worth_a_log_line_when_the_total_passes_a_power_of_two()
+    public void AddDropped_requests_logging_when_the_total_reaches_a_power_of_two()
     {
         var counter = new DropCounter(_time);
         long[] counts = [0, 1, 1, 1, 100, 1];
@@ -35,7 +35,7 @@ public sealed class DropCounterTests
     }
 
     [Fact]
-    public void A_long_cause_is_cut_between_two_characters()
+    public void A_long_cause_is_truncated_without_splitting_a_surrogate_pair()
     {
         var counter = new DropCounter(_time);
         counter.AddDropped(new DropCause($"a{string.Concat(Enumerable.Repeat("😀", 100_000))}"));

@@ -10,12 +10,12 @@ namespace Milena.Foundation.Tests.Platform;
 
 public sealed class HttpClientFactoryTests
 {
-    private static readonly HttpHandlerOptions Direct = new() { UsesSystemProxy = false };
+    private static readonly HttpHandlerOptions NoProxyOptions = new() { UsesSystemProxy = false };
     private static readonly HttpClientOptions Limits = new() { Timeout = Wait.Timeout };
     private static readonly TimeSpan ShortTimeout = TimeSpan.FromMilliseconds(50);
 
     [Fact]
-    public async Task A_redirect_is_followed_only_on_request()
+    public async Task Redirects_are_followed_only_when_enabled()
     {
         await using var server = await MockHttpServer.StartAsync(context =>
         {
@@ -27,9 +27,9 @@ public sealed class HttpClientFactoryTests
             return context.Response.WriteAsync(context.Request.Path);
         });
 
-        var error = await Assert.ThrowsAsync<HttpRequestException>(() => GetTextAsync(server.Address, Direct));
+        var error = await Assert.ThrowsAsync<HttpRequestException>(() => GetTextAsync(server.Address, NoProxyOptions));
         Assert.Equal(HttpStatusCode.Redirect, error.StatusCode);
-        Assert.Equal("/moved", await GetTextAsync(server.Address, Direct with { FollowsRedirects = true }));
+        Assert.Equal("/moved", await GetTextAsync(server.Address, NoProxyOptions with { FollowsRedirects = true }));
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class HttpClientFactoryTests
             await using var gzip = new GZipStream(context.Response.Body, CompressionLevel.Fastest);
             await gzip.WriteAsync(new byte[BodyBytes]);
         });
-        var options = Direct with { Decompression = DecompressionMethods.GZip };
+        var options = NoProxyOptions with { Decompression = DecompressionMethods.GZip };
 
         var body = await GetTextAsync(server.Address, options, Limits with { MaxResponseBytes = BodyBytes });
         var error = await Assert.ThrowsAsync<HttpRequestException>(
@@ -57,7 +57,7 @@ public sealed class HttpClientFactoryTests
     {
         await using var server =
             await MockHttpServer.StartAsync(context => Task.Delay(Timeout.Infinite, context.RequestAborted));
-        using var client = HttpClientFactory.CreateClient(Direct, Limits with { Timeout = ShortTimeout });
+        using var client = HttpClientFactory.CreateClient(NoProxyOptions, Limits with { Timeout = ShortTimeout });
 
         var error = await Assert.ThrowsAsync<TaskCanceledException>(() => client.GetAsync(server.Address));
 
@@ -73,7 +73,7 @@ public sealed class HttpClientFactoryTests
 
         var request = GetTextAsync(
             new Uri($"https://{silentServer.LocalEndpoint}"),
-            Direct with { ConnectTimeout = ShortTimeout },
+            NoProxyOptions with { ConnectTimeout = ShortTimeout },
             Limits with { Timeout = Timeout.InfiniteTimeSpan });
 
         var error = await Assert.ThrowsAsync<TaskCanceledException>(() => request.WaitAsync(Wait.Timeout));
@@ -81,7 +81,7 @@ public sealed class HttpClientFactoryTests
     }
 
     [Fact]
-    public async Task A_private_authority_is_trusted_only_on_request()
+    public async Task A_private_certificate_authority_is_trusted_only_when_configured()
     {
         using var certificates = new TestCertificates();
         using var certificate = certificates.IssueForTls("CN=server");
@@ -92,10 +92,10 @@ public sealed class HttpClientFactoryTests
             RevocationMode = X509RevocationMode.NoCheck,
         };
         policy.CustomTrustStore.ImportFromPemFile(certificates.Authority);
-        var trusting = Direct with { Tls = new() { CertificateChainPolicy = policy } };
-        var unverified = Direct with { Tls = HttpClientFactory.CreateUnverifiedTls() };
+        var trusting = NoProxyOptions with { Tls = new() { CertificateChainPolicy = policy } };
+        var unverified = NoProxyOptions with { Tls = HttpClientFactory.CreateUnverifiedTls() };
 
-        var error = await Assert.ThrowsAsync<HttpRequestException>(() => GetTextAsync(server.Address, Direct));
+        var error = await Assert.ThrowsAsync<HttpRequestException>(() => GetTextAsync(server.Address, NoProxyOptions));
         Assert.Equal(HttpRequestError.SecureConnectionError, error.HttpRequestError);
         Assert.Equal("secure", await GetTextAsync(server.Address, trusting));
         Assert.Equal("secure", await GetTextAsync(server.Address, unverified));
@@ -107,20 +107,20 @@ public sealed class HttpClientFactoryTests
         await using var server = await MockHttpServer.StartAsync(RespondWith("server"));
         await using var proxy = await MockHttpServer.StartAsync(RespondWith("proxy"));
 
-        Assert.Equal("proxy", await GetTextAsync(server.Address, Direct with { Proxy = new WebProxy(proxy.Address) }));
+        Assert.Equal("proxy", await GetTextAsync(server.Address, NoProxyOptions with { Proxy = new WebProxy(proxy.Address) }));
     }
 
     [Theory]
     [InlineData(true, "session=1")]
     [InlineData(false, "")]
-    public async Task Cookies_return_to_the_server_if_they_are_kept(bool keepsCookies, string expected)
+    public async Task Cookies_are_sent_back_only_with_KeepsCookies(bool keepsCookies, string expected)
     {
         await using var server = await MockHttpServer.StartAsync(context =>
         {
             context.Response.Headers.SetCookie = "session=1";
             return context.Response.WriteAsync(context.Request.Headers.Cookie.ToString());
         });
-        using var client = HttpClientFactory.CreateClient(Direct with { KeepsCookies = keepsCookies }, Limits);
+        using var client = HttpClientFactory.CreateClient(NoProxyOptions with { KeepsCookies = keepsCookies }, Limits);
 
         await client.GetStringAsync(server.Address);
 
@@ -132,7 +132,7 @@ public sealed class HttpClientFactoryTests
     {
         await using var server = await MockHttpServer.StartAsync(
             context => context.Response.WriteAsync(context.Request.Headers["City"].ToString()));
-        using var client = HttpClientFactory.CreateClient(Direct with { SendsUtf8Headers = true }, Limits);
+        using var client = HttpClientFactory.CreateClient(NoProxyOptions with { SendsUtf8Headers = true }, Limits);
         client.DefaultRequestHeaders.Add("City", "Łódź");
 
         Assert.Equal("Łódź", await client.GetStringAsync(server.Address));
@@ -142,7 +142,7 @@ public sealed class HttpClientFactoryTests
     public async Task Only_its_owner_disposes_a_shared_handler()
     {
         await using var server = await MockHttpServer.StartAsync(RespondWith("open"));
-        var handler = HttpClientFactory.CreateHandler(Direct);
+        var handler = HttpClientFactory.CreateHandler(NoProxyOptions);
         using var client = HttpClientFactory.CreateClient(handler, Limits, disposeHandler: false);
 
         HttpClientFactory.CreateClient(handler, Limits, disposeHandler: false).Dispose();
@@ -155,7 +155,7 @@ public sealed class HttpClientFactoryTests
     [Fact]
     public void The_options_of_the_connection_pool_reach_the_handler()
     {
-        var options = Direct with { IdleTimeout = ShortTimeout, DrainsAbandonedResponses = false };
+        var options = NoProxyOptions with { IdleTimeout = ShortTimeout, DrainsAbandonedResponses = false };
 
         using var handler = (SocketsHttpHandler)HttpClientFactory.CreateHandler(options);
 
@@ -166,7 +166,7 @@ public sealed class HttpClientFactoryTests
     }
 
     [Fact]
-    public void The_runtime_defaults_are_those_of_the_runtime()
+    public void RuntimeDefaults_match_an_unconfigured_handler_and_client()
     {
         using var plainHandler = new SocketsHttpHandler();
         using var plainClient = new HttpClient();

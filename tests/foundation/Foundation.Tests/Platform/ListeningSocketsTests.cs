@@ -29,7 +29,7 @@ public sealed class ListeningSocketsTests
     }
 
     [Fact]
-    public void A_port_that_is_taken_on_one_loopback_address_is_taken()
+    public void Binding_fails_if_the_port_is_in_use_on_either_loopback_address()
     {
         foreach (var address in Loopbacks)
         {
@@ -41,7 +41,7 @@ public sealed class ListeningSocketsTests
     }
 
     [Fact]
-    public void A_plain_address_is_bound_alone()
+    public void An_ordinary_endpoint_binds_a_single_socket()
     {
         using var sockets = ListeningSockets.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         Assert.Single(sockets.All);

@@ -11,7 +11,7 @@ public sealed class MediumBuffersTests
     private readonly FakeTimeProvider _time = new();
 
     [Fact]
-    public async Task Another_thread_gets_a_returned_array_and_only_once()
+    public async Task A_returned_array_can_be_rented_once_from_another_thread()
     {
         var pool = new MediumBuffers(maxBytes: 10 * Size, _time);
         var array = pool.Rent(Size - 1);

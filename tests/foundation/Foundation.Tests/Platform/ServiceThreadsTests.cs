@@ -13,7 +13,7 @@ public sealed class ServiceThreadsTests
         Thread.CurrentThread is { Name: ServiceThreadPool.ThreadName, IsThreadPoolThread: false };
 
     [Fact]
-    public async Task Work_keeps_its_threads_and_its_context_across_awaits()
+    public async Task Work_stays_on_service_threads_and_keeps_async_locals_across_awaits()
     {
         var local = new AsyncLocal<int> { Value = 7 };
         await ServiceThreads.Run(async () =>

@@ -9,7 +9,7 @@ public sealed class SocketOptionsTests
     private const int UnknownOption = 9999;
 
     [Fact]
-    public void A_connection_works_after_options_that_the_system_lacks()
+    public void Setting_unsupported_options_fails_without_breaking_the_connection()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();

@@ -16,14 +16,14 @@ public sealed class SupervisedLoopTests
     /// <summary>Where the loop runs: on the thread pool, in the caller's context, or on a dedicated thread.</summary>
     public static TheoryData<string> Ways() => ["pool", "caller", "thread"];
 
-    private SupervisedLoop Restarts =>
+    private SupervisedLoop RestartingLoop =>
         SupervisedLoop.Restarts((error, _) => _logged.Add(error)).WithBackoff(Second, 5 * Second, _time);
 
     [Theory]
     [MemberData(nameof(Ways))]
-    public async Task A_loop_goes_on_with_growing_pauses_that_restart_after_a_long_run(string way)
+    public async Task The_restart_backoff_doubles_up_to_its_maximum_and_resets_after_a_long_run(string way)
     {
-        await RunAsync(way, Restarts, () =>
+        await RunAsync(way, RestartingLoop, () =>
         {
             // The first seven runs fail. The sixth lasts long enough to reset the backoff.
             _time.Advance(_runs == 6 ? 11 * Second : TimeSpan.Zero);
@@ -36,7 +36,7 @@ public sealed class SupervisedLoopTests
 
     [Theory]
     [MemberData(nameof(Ways))]
-    public async Task A_loop_that_ends_tells_its_owner_once(string way)
+    public async Task A_non_restarting_loop_reports_its_failure_once(string way)
     {
         await RunAsync(way, SupervisedLoop.Ends(_reported.Add), () => FailIf(true));
 
@@ -46,9 +46,9 @@ public sealed class SupervisedLoopTests
 
     [Theory]
     [MemberData(nameof(Ways))]
-    public async Task A_cancellation_that_is_not_the_owners_is_a_failure_and_a_final_one_ends_the_loop(string way)
+    public async Task An_unrelated_cancellation_restarts_the_loop_and_a_fatal_error_ends_it(string way)
     {
-        var loop = Restarts.Unless(error => error is IOException, _reported.Add);
+        var loop = RestartingLoop.Unless(error => error is IOException, _reported.Add);
         await RunAsync(way, loop, () => throw (_runs == 1 ? new OperationCanceledException() : new IOException()));
 
         Assert.IsType<OperationCanceledException>(Assert.Single(_logged));
@@ -60,14 +60,14 @@ public sealed class SupervisedLoopTests
     public async Task A_loop_that_is_stopped_before_it_starts_runs_once_and_has_not_failed(string way)
     {
         var stopped = new CancellationToken(canceled: true);
-        await RunAsync(way, Restarts, stopped.ThrowIfCancellationRequested, stopped);
+        await RunAsync(way, RestartingLoop, stopped.ThrowIfCancellationRequested, stopped);
 
         Assert.Equal((1, 0), (_runs, _logged.Count));
     }
 
     [Theory]
     [MemberData(nameof(Ways))]
-    public async Task Stopping_ends_a_pause(string way)
+    public async Task Stopping_interrupts_the_backoff(string way)
     {
         using var stopping = new CancellationTokenSource();
         var failed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -83,7 +83,7 @@ public sealed class SupervisedLoopTests
 
     [Theory]
     [MemberData(nameof(Ways))]
-    public async Task A_loop_outlives_its_log(string way)
+    public async Task A_loop_restarts_even_if_its_logging_callback_throws(string way)
     {
         await RunAsync(
             way,
@@ -97,7 +97,7 @@ public sealed class SupervisedLoopTests
     public async Task A_blocking_loop_keeps_its_own_thread_across_failures()
     {
         var threads = new HashSet<(string? Name, int Id)>();
-        await RunAsync("thread", Restarts, () =>
+        await RunAsync("thread", RestartingLoop, () =>
         {
             threads.Add((Thread.CurrentThread.Name, Environment.CurrentManagedThreadId));
             FailIf(_runs < 3);

@@ -9,21 +9,21 @@ public sealed class CommentTests
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void Every_field_says_what_it_means(string file) => Assert.All(
-        Specs.Read(file).SelectMany(Lines),
+    public void Every_field_has_a_comment(string file) => Assert.All(
+        Specs.Read(file).SelectMany(EnumerateFields),
         field => Assert.True(field.Comment.Length > 0, $"{file}({field.Line}): {field.Name} has no comment"));
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void A_field_that_may_be_null_says_what_null_means(string file) => Assert.All(
-        Specs.Read(file).SelectMany(Lines).Where(field => !field.Nullable.IsNone),
+    public void The_comment_of_a_nullable_field_mentions_null(string file) => Assert.All(
+        Specs.Read(file).SelectMany(EnumerateFields).Where(field => !field.Nullable.IsNone),
         field =>
             Assert.True(
                 field.Comment.Contains("null", StringComparison.Ordinal),
                 $"{file}({field.Line}): {field.Name} does not say what null means"));
 
-    private static IEnumerable<FieldSpec> Lines(MessageSpec message) =>
-        message.Fields.Concat(message.CommonStructs).SelectMany(Lines);
+    private static IEnumerable<FieldSpec> EnumerateFields(MessageSpec message) =>
+        message.Fields.Concat(message.CommonStructs).SelectMany(EnumerateFields);
 
-    private static IEnumerable<FieldSpec> Lines(FieldSpec field) => field.Fields.SelectMany(Lines).Prepend(field);
+    private static IEnumerable<FieldSpec> EnumerateFields(FieldSpec field) => field.Fields.SelectMany(EnumerateFields).Prepend(field);
 }

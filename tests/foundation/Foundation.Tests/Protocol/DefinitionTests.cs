@@ -21,7 +21,7 @@ public sealed class DefinitionTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_spec_says_what_the_reference_says(string name)
+    public void Each_spec_matches_the_Kafka_definition(string name)
     {
         Assert.True(Definitions.TryGetValue(name, out var definition), $"the reference has no {name}");
         if (Text(definition, "validVersions") == "none")

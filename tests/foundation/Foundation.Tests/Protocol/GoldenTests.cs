@@ -8,16 +8,16 @@ namespace Milena.Foundation.Tests.Protocol;
 /// <summary>Checks that every codec reads and writes exactly the bytes that Kafka's released Java library wrote.</summary>
 public sealed class GoldenTests
 {
-    private static readonly string Reference = Path.Combine(AppContext.BaseDirectory, "Protocol", "Reference");
+    private static readonly string ReferenceFolder = Path.Combine(AppContext.BaseDirectory, "Protocol", "Reference");
 
-    private static IEnumerable<ApiInfo> OfKafka => ApiCatalog.All.Where(api => api.Key < ApiCatalog.FirstOwnKey);
+    private static IEnumerable<ApiInfo> KafkaApis => ApiCatalog.All.Where(api => api.Key < ApiCatalog.FirstOwnKey);
 
     public static TheoryData<string> Files()
     {
         var files = new TheoryData<string>();
-        foreach (var file in Directory.GetFiles(Reference, "*.jsonl", SearchOption.AllDirectories).Order())
+        foreach (var file in Directory.GetFiles(ReferenceFolder, "*.jsonl", SearchOption.AllDirectories).Order())
         {
-            files.Add(Path.GetRelativePath(Reference, file));
+            files.Add(Path.GetRelativePath(ReferenceFolder, file));
         }
 
         return files;
@@ -28,7 +28,7 @@ public sealed class GoldenTests
     public void Every_golden_case_is_read_and_written_byte_for_byte(string file)
     {
         var type = TypeOf(file);
-        foreach (var line in File.ReadLines(Path.Combine(Reference, file)))
+        foreach (var line in File.ReadLines(Path.Combine(ReferenceFolder, file)))
         {
             using var golden = JsonDocument.Parse(line);
             var version = golden.RootElement.GetProperty("version").GetInt16();
@@ -52,7 +52,7 @@ public sealed class GoldenTests
     public void A_golden_case_cut_short_is_refused_and_never_throws(string file)
     {
         var type = TypeOf(file);
-        foreach (var line in File.ReadLines(Path.Combine(Reference, file)).Take(4))
+        foreach (var line in File.ReadLines(Path.Combine(ReferenceFolder, file)).Take(4))
         {
             using var golden = JsonDocument.Parse(line);
             var version = golden.RootElement.GetProperty("version").GetInt16();
@@ -69,18 +69,18 @@ public sealed class GoldenTests
     [Fact]
     public void The_cases_cover_every_api_that_has_a_codec()
     {
-        var covered = Directory.GetFiles(Path.Combine(Reference, "messages"))
+        var covered = Directory.GetFiles(Path.Combine(ReferenceFolder, "messages"))
             .Select(Path.GetFileNameWithoutExtension)
             .ToHashSet();
         Assert.True(ApiCatalog.All.Count >= 70);
-        Assert.All(OfKafka, api => Assert.Contains(api.Name + "Request", covered));
-        Assert.All(OfKafka, api => Assert.Contains(api.Name + "Response", covered));
+        Assert.All(KafkaApis, api => Assert.Contains(api.Name + "Request", covered));
+        Assert.All(KafkaApis, api => Assert.Contains(api.Name + "Response", covered));
     }
 
     [Fact]
-    public void Version_ranges_are_those_of_the_reference()
+    public void Version_ranges_match_Kafka()
     {
-        using var reference = JsonDocument.Parse(File.ReadAllText(Path.Combine(Reference, "api-keys.json")));
+        using var reference = JsonDocument.Parse(File.ReadAllText(Path.Combine(ReferenceFolder, "api-keys.json")));
         var expected = reference.RootElement.GetProperty("apis").EnumerateArray()
             .Where(api => api.GetProperty("min").ValueKind == JsonValueKind.Number)
             .Select(
@@ -90,13 +90,13 @@ public sealed class GoldenTests
                         api.GetProperty("max").GetInt16()));
         Assert.Equal(
             expected.OrderBy(api => api.Item1),
-            OfKafka.Select(api => (api.Key, (string?)api.Name, api.MinVersion, api.MaxVersion)));
+            KafkaApis.Select(api => (api.Key, (string?)api.Name, api.MinVersion, api.MaxVersion)));
     }
 
     [Fact]
-    public void Error_codes_are_those_of_the_reference()
+    public void Error_codes_match_Kafka()
     {
-        using var reference = JsonDocument.Parse(File.ReadAllText(Path.Combine(Reference, "errors.json")));
+        using var reference = JsonDocument.Parse(File.ReadAllText(Path.Combine(ReferenceFolder, "errors.json")));
         var expected = reference.RootElement.GetProperty("errors").EnumerateArray()
             .Select(
                 error => (error.GetProperty("code").GetInt16(),

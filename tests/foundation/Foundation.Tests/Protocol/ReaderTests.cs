@@ -48,7 +48,7 @@ public sealed class ReaderTests
     [Theory]
     [InlineData(ProtocolWriter.MaxStringBytes, true)]
     [InlineData(ProtocolWriter.MaxStringBytes + 1, false)]
-    public void A_compact_string_is_no_longer_than_one_with_a_length_of_two_bytes(int bytes, bool isRead)
+    public void A_compact_string_has_the_same_length_limit_as_an_int16_prefixed_string(int bytes, bool isRead)
     {
         var body = WriteBody((ref ProtocolWriter writer) =>
         {
@@ -62,7 +62,7 @@ public sealed class ReaderTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_string_that_no_peer_would_read_is_not_written(short version)
+    public void Writing_an_oversized_string_throws(short version)
     {
         using var buffer = new MessageBuffer();
         var request = new DeleteGroupsRequest { GroupsNames = [new string('é', 20_000)] };
@@ -79,7 +79,7 @@ public sealed class ReaderTests
     [InlineData("C0AF")]
     [InlineData("EDA080")]
     [InlineData("F4908080")]
-    public void What_is_no_utf8_in_a_string_is_replaced_as_kafka_does(string hex)
+    public void Invalid_utf8_is_replaced_as_in_Kafka(string hex)
     {
         byte[] body = [2, (byte)((hex.Length / 2) + 1), .. Convert.FromHexString(hex), 0];
         Assert.True(DeleteGroupsRequest.TryRead(body, 2, out var read));
@@ -89,7 +89,7 @@ public sealed class ReaderTests
     [Theory]
     [InlineData(short.MaxValue / 3, true)]
     [InlineData((short.MaxValue / 3) + 1, false)]
-    public void A_string_that_replacement_would_make_too_long_for_a_response_is_refused(int length, bool accepted)
+    public void A_string_is_rejected_if_replacing_invalid_utf8_would_make_it_too_long(int length, bool accepted)
     {
         // Each invalid byte becomes U+FFFD, which takes three bytes when the string is written to a response.
         byte[] bytes = [.. Enumerable.Repeat((byte)0x80, length)];

@@ -25,7 +25,7 @@ public class AclTests
     [InlineData("allow User:* Read Literal orders-eu;deny User:alice Read Prefixed o", false)]
     [InlineData("allow User:alice Read Literal orders-eu;deny User:* All Literal *", false)]
     [InlineData("allow User:alice Read Literal orders-eu;deny User:alice Write Literal orders-eu", true)]
-    public void A_client_may_read_what_a_rule_allows_and_none_denies(string rules, bool allowed) =>
+    public void Access_requires_a_matching_allow_rule_and_no_matching_deny_rule(string rules, bool allowed) =>
         Assert.Equal(allowed, Authorizer(rules).IsAllowed(Alice, Host, Operation.Read, Orders));
 
     [Theory]
@@ -36,12 +36,12 @@ public class AclTests
     [InlineData("allow User:alice AlterConfigs Literal orders-eu", Operation.Describe, false)]
     [InlineData(
         "allow User:alice Describe Literal orders-eu;deny User:alice Read Literal orders-eu", Operation.Describe, true)]
-    public void What_a_rule_allows_implies_knowing_the_resource_and_what_it_denies_implies_nothing(
+    public void Allow_rules_imply_describe_operations_but_deny_rules_do_not(
         string rules, Operation operation, bool allowed) =>
         Assert.Equal(allowed, Authorizer(rules).IsAllowed(Alice, Host, operation, Orders));
 
     [Fact]
-    public void A_rule_for_an_address_counts_for_no_other()
+    public void A_host_specific_rule_applies_only_to_that_host()
     {
         var authorizer = Authorizer([ParseRule("allow User:alice Read Literal *") with { Host = "10.0.0.2" }]);
         Assert.Equal(
@@ -51,7 +51,7 @@ public class AclTests
     }
 
     [Fact]
-    public void Super_users_may_do_what_is_denied_to_all()
+    public void Super_users_bypass_deny_rules()
     {
         var authorizer = Authorizer([ParseRule("deny User:* All Literal *")], superUsers: ["User:alice"]);
         Assert.Equal(
@@ -62,7 +62,7 @@ public class AclTests
     }
 
     [Fact]
-    public void A_resource_without_rules_is_open_where_the_settings_say_so_and_one_with_a_rule_is_not()
+    public void AllowWithoutRule_applies_only_to_resources_without_any_rule()
     {
         var authorizer = Authorizer([ParseRule("allow User:bob Read Prefixed orders")], allowWithoutRule: true);
         Assert.Equal(
@@ -81,14 +81,14 @@ public class AclTests
     [InlineData("allow User:alice Write Prefixed a;deny User:alice Write Literal a", true)]
     [InlineData("allow User:alice Write Prefixed ab;deny User:* All Prefixed a", false)]
     [InlineData("allow User:alice Write Literal *;deny User:* Write Literal *", false)]
-    public void An_operation_is_allowed_somewhere_unless_every_rule_for_it_is_overruled(string rules, bool allowed) =>
+    public void IsAllowedOnAny_needs_an_allow_rule_that_no_deny_rule_fully_covers(string rules, bool allowed) =>
         Assert.Equal(allowed, Authorizer(rules).IsAllowedOnAny(Alice, Host, Operation.Write, ResourceType.Topic));
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void The_index_decides_as_a_look_at_each_rule_does(int seed)
+    public void The_indexed_authorizer_agrees_with_a_linear_scan_of_the_rules(int seed)
     {
         var random = new Random(seed);
         for (var round = 0; round < 200; round++)
@@ -110,7 +110,7 @@ public class AclTests
     }
 
     [Fact]
-    public void Changed_rules_count_at_once()
+    public void Rule_changes_take_effect_immediately()
     {
         IReadOnlyDictionary<Guid, AccessRule> rules = new Dictionary<Guid, AccessRule>();
         var authorizer = new RuleAuthorizer(() => rules, [], allowWithoutRule: false);

@@ -16,14 +16,14 @@ public sealed class AuditTrailTests
     [InlineData(Operation.ClusterAction, true, false)]
     [InlineData(Operation.Describe, false, true)]
     [InlineData(Operation.Write, false, true)]
-    public void Changes_and_rejections_are_wanted(Operation operation, bool isGranted, bool isWanted) =>
+    public void Management_auditing_records_changes_and_denials(Operation operation, bool isGranted, bool isWanted) =>
         Assert.Equal(
             isWanted,
             new AuditTrail("audit", AuditedKinds.Management, TimeProvider.System)
                 .Wants(Alice, operation, Resource.Topic("orders"), isGranted));
 
     [Fact]
-    public void Writing_and_reading_events_makes_no_more_of_them()
+    public void Routine_access_to_the_audit_topic_is_not_audited()
     {
         var trail = new AuditTrail(
             "audit", AuditedKinds.Management | AuditedKinds.Produce | AuditedKinds.Consume, TimeProvider.System);
@@ -39,7 +39,7 @@ public sealed class AuditTrailTests
     }
 
     [Fact]
-    public void An_event_without_space_is_counted_and_the_next_one_tells()
+    public void Events_dropped_from_a_full_queue_are_counted_in_the_next_written_event()
     {
         var trail = new AuditTrail("audit", AuditedKinds.Management, TimeProvider.System);
         for (var count = 0; count < AuditTrail.MaxWaiting + 3; count++)

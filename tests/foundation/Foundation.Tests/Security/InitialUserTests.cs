@@ -9,7 +9,7 @@ public class InitialUserTests
     [InlineData("SCRAM-SHA-256=[name=admin,password=se=cret,iterations=8192]", "se=cret")]
     [InlineData("SCRAM-SHA-256=[name=\"admin\",password=\"se,cret]\"]", "se,cret]")]
     [InlineData("SCRAM-SHA-256=[name=admin,salt=\"AAEC\",password=secret]", "secret")]
-    public void They_are_written_as_for_Kafkas_tool(string text, string password)
+    public void Parse_accepts_the_add_scram_syntax_of_Kafka(string text, string password)
     {
         var user = InitialUser.Parse(text);
         Assert.Equal(("admin", true), (user.Name, user.Credential.IsOf(user.Hash, password)));
@@ -27,6 +27,6 @@ public class InitialUserTests
     [InlineData("SCRAM-SHA-256=[name=admin,saltedpassword=topsecret]")]
     [InlineData("SCRAM-SHA-256=[name=admin,salt=AAEC,saltedpassword=AAEC]")]
     [InlineData("SCRAM-SHA-256=[name=admin,password=\"topsecret]")]
-    public void Another_form_is_refused_without_a_word_of_the_password(string text) =>
+    public void Parse_rejects_invalid_input_without_revealing_the_password(string text) =>
         Assert.DoesNotContain("topsecret", Assert.Throws<FormatException>(() => InitialUser.Parse(text)).Message);
 }

@@ -10,18 +10,18 @@ public class QuotaTests
 {
     private static readonly Principal Alice = Principal.User("alice");
     private readonly FakeTimeProvider _clock = new();
-    private ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> _set =
+    private ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> _configuredQuotas =
         ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty;
 
     [Fact]
-    public void Without_a_quota_nothing_is_held_back()
+    public void Nothing_is_throttled_without_a_quota()
     {
         Assert.False(CreateQuotas().AreSet);
         Assert.Equal(TimeSpan.Zero, CreateQuotas().Take(QuotaKeys.ProducerByteRate, Alice, "app", 1e12));
     }
 
     [Fact]
-    public void A_burst_is_free_and_what_follows_is_paid_by_a_pause()
+    public void Usage_beyond_the_burst_allowance_is_throttled()
     {
         SetQuota(new("alice"), null, 100);
         var quotas = CreateQuotas();
@@ -35,7 +35,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void A_producer_that_reconnects_instead_of_pausing_owes_only_its_recent_bytes()
+    public void The_throttle_time_stays_bounded_for_a_producer_that_ignores_it()
     {
         SetQuota(new("alice"), null, 100);
         var quotas = CreateQuotas();
@@ -47,7 +47,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void The_most_precise_quota_counts()
+    public void The_most_specific_quota_applies()
     {
         var anyone = new QuotaPart(null);
         // Ordered from least to most specific: each entry overrides all earlier ones.
@@ -67,7 +67,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void Clients_share_the_quota_of_their_user_and_each_user_has_the_default_for_itself()
+    public void The_default_user_quota_is_per_user_and_shared_by_its_clients()
     {
         SetQuota(new(null), null, 100);
         var quotas = CreateQuotas();
@@ -77,7 +77,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void What_is_refused_takes_nothing()
+    public void A_rejected_request_consumes_no_quota()
     {
         SetQuota(new("alice"), null, 1, QuotaKeys.ControllerMutationRate);
         var quotas = CreateQuotas();
@@ -88,9 +88,9 @@ public class QuotaTests
     }
 
     [Fact]
-    public void Addresses_open_connections_at_their_rate()
+    public void The_connection_rate_is_limited_per_address()
     {
-        _set = _set.Add(
+        _configuredQuotas = _configuredQuotas.Add(
             new(null, null, new(null)),
             ImmutableSortedDictionary<string, double>.Empty.Add(QuotaKeys.ConnectionCreationRate, 1));
         var quotas = CreateQuotas();
@@ -100,7 +100,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void Client_ids_that_are_made_up_take_bounded_memory_and_win_nothing_in_the_end()
+    public void Cycling_through_client_ids_uses_bounded_memory_and_is_eventually_throttled()
     {
         SetQuota(new(null), new(null), 1);
         var quotas = CreateQuotas();
@@ -109,12 +109,12 @@ public class QuotaTests
             Take(quotas, Alice, $"app-{id}", 1);
         }
 
-        Assert.InRange(quotas.Buckets, 1, 50_001);
+        Assert.InRange(quotas.BucketCount, 1, 50_001);
         Assert.True(Take(quotas, Alice, "another", 1) > TimeSpan.Zero);
     }
 
     [Fact]
-    public void Only_a_quota_that_names_a_service_of_the_node_holds_for_it()
+    public void Default_quotas_do_not_apply_to_built_in_services()
     {
         var sql = Principal.Service("sql");
         SetQuota(new(null), null, 100);
@@ -129,8 +129,8 @@ public class QuotaTests
     private static TimeSpan Take(ClientQuotas quotas, Principal user, string clientId, double amount) =>
         quotas.Take(QuotaKeys.ProducerByteRate, user, clientId, amount);
 
-    private ClientQuotas CreateQuotas() => new(() => _set, TimeSpan.FromSeconds(10), _clock);
+    private ClientQuotas CreateQuotas() => new(() => _configuredQuotas, TimeSpan.FromSeconds(10), _clock);
 
     private void SetQuota(QuotaPart? user, QuotaPart? clientId, double rate, string key = QuotaKeys.ProducerByteRate) =>
-        _set = _set.SetItem(new(user, clientId, null), ImmutableSortedDictionary<string, double>.Empty.Add(key, rate));
+        _configuredQuotas = _configuredQuotas.SetItem(new(user, clientId, null), ImmutableSortedDictionary<string, double>.Empty.Add(key, rate));
 }

@@ -12,7 +12,7 @@ public class ScramLoginTests
     private readonly Users _users = new();
 
     [Fact]
-    public async Task The_example_of_the_standard_is_served_byte_by_byte()
+    public async Task The_RFC_7677_example_is_reproduced_exactly()
     {
         _users.Add(
             "user",
@@ -20,12 +20,12 @@ public class ScramLoginTests
                 ScramHash.Sha256, Salt, ScramCredential.SaltedPassword(ScramHash.Sha256, "pencil", Salt, 4096), 4096));
         var exchange = new ScramMechanism(new ScramUsers(ScramHash.Sha256, _users))
             .Begin("%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0");
-        var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=user,r=rOprNGfwEbeRWgbNEkqO"));
+        var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.SendTextAsync("n,,n=user,r=rOprNGfwEbeRWgbNEkqO"));
         Assert.Equal(
             "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096",
             challenge.Bytes.Text());
         var accepted = Assert.IsType<ExchangeStep.Accepted>(
-            await exchange.Say(
+            await exchange.SendTextAsync(
                 "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="));
         Assert.Equal(
             ("User:user", "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="),
@@ -35,7 +35,7 @@ public class ScramLoginTests
     [Theory]
     [InlineData(ScramHash.Sha256)]
     [InlineData(ScramHash.Sha512)]
-    public async Task A_user_logs_in_with_its_password_and_no_other(ScramHash hash)
+    public async Task Only_the_correct_password_is_accepted(ScramHash hash)
     {
         _users.Add("al,i=ce", ScramCredential.Of(hash, "secret"));
         Assert.Equal(
@@ -71,8 +71,8 @@ public class ScramLoginTests
     [InlineData("x,,n=alice,r=abc")]
     [InlineData("p=tls-unique,,n=alice,r=abc")]
     [InlineData("n,a=bob,n=alice,r=abc")]
-    public async Task A_first_message_of_another_form_is_refused(string message) =>
-        Assert.IsType<ExchangeStep.Rejected>(await CreateMechanism(ScramHash.Sha256).Begin().Say(message));
+    public async Task A_malformed_client_first_message_is_rejected(string message) =>
+        Assert.IsType<ExchangeStep.Rejected>(await CreateMechanism(ScramHash.Sha256).Begin().SendTextAsync(message));
 
     [Theory]
     [InlineData("c=biws,r={0},p=AAAA")]
@@ -80,31 +80,31 @@ public class ScramLoginTests
     [InlineData("c=biws,r={0},p=!")]
     [InlineData("c=biws,r=other,p=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=")]
     [InlineData("c=eSws,r={0},p=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=")]
-    public async Task A_second_message_of_another_form_is_refused_and_ends_the_login(string form)
+    public async Task A_malformed_client_final_message_is_rejected_and_ends_the_exchange(string form)
     {
         _users.Add("alice", ScramCredential.Of(ScramHash.Sha256, "secret"));
         var exchange = CreateMechanism(ScramHash.Sha256).Begin();
-        var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc"))
+        var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.SendTextAsync("n,,n=alice,r=abc"))
             .Bytes.Text()
             .Split(',')[0][2..];
-        Assert.IsType<ExchangeStep.Rejected>(await exchange.Say(string.Format(null, form, nonce)));
-        Assert.IsType<ExchangeStep.Rejected>(await exchange.Say("n,,n=alice,r=abc"));
+        Assert.IsType<ExchangeStep.Rejected>(await exchange.SendTextAsync(string.Format(null, form, nonce)));
+        Assert.IsType<ExchangeStep.Rejected>(await exchange.SendTextAsync("n,,n=alice,r=abc"));
     }
 
     [Fact]
     public async Task An_old_librdkafka_that_repeats_its_nonce_is_asked_to_update()
     {
         var exchange = CreateMechanism(ScramHash.Sha256).Begin();
-        var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc"))
+        var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.SendTextAsync("n,,n=alice,r=abc"))
             .Bytes.Text()
             .Split(',')[0][2..];
-        var rejected = Assert.IsType<ExchangeStep.Rejected>(await exchange.Say($"c=biws,r=abc{nonce},p=AAAA"));
+        var rejected = Assert.IsType<ExchangeStep.Rejected>(await exchange.SendTextAsync($"c=biws,r=abc{nonce},p=AAAA"));
         Assert.All(
             [rejected.Response, rejected.Reason], text => Assert.Matches("librdkafka is too old .*2.6.1.*PLAIN", text));
     }
 
     [Fact]
-    public async Task A_clear_password_is_judged_by_the_same_credentials()
+    public async Task Plaintext_passwords_are_verified_against_SCRAM_credentials()
     {
         _users.Add("alice", ScramCredential.Of(ScramHash.Sha512, "secret"));
         var passwords = new ScramPasswords([new(ScramHash.Sha256, new Users()), new(ScramHash.Sha512, _users)]);
@@ -130,13 +130,13 @@ public class ScramLoginTests
     }
 
     private async Task<string> GetChallengeAsync(string user) =>
-        Assert.IsType<ExchangeStep.Challenge>(await CreateMechanism(ScramHash.Sha256).Begin().Say($"n,,n={user},r=abc"))
+        Assert.IsType<ExchangeStep.Challenge>(await CreateMechanism(ScramHash.Sha256).Begin().SendTextAsync($"n,,n={user},r=abc"))
             .Bytes.Text();
 
     private static string GetSalt(string challenge) => challenge.Split(',')[1];
 
     [Fact]
-    public async Task A_broker_logs_in_for_a_service_and_a_user_for_nothing_but_itself()
+    public async Task Only_a_broker_may_act_as_a_service()
     {
         _users.Add("broker", ScramCredential.Of(ScramHash.Sha256, "secret"));
         _users.Add("alice", ScramCredential.Of(ScramHash.Sha256, "secret"));
@@ -151,10 +151,10 @@ public class ScramLoginTests
                 new ScramMechanism(
                     new ScramUsers(ScramHash.Sha256, _users),
                     new ServiceLogins((principal, _) => principal.Name == "broker")).Begin();
-            var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say($"n,a={service},n={user},r=abc"))
+            var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.SendTextAsync($"n,a={service},n={user},r=abc"))
                 .Bytes.Text();
             return await exchange.NextAsync(
-                ScramClient.Final(ScramHash.Sha256, "secret", $"n={user},r=abc", challenge, $"n,a={service},"),
+                ScramClient.CreateFinalMessage(ScramHash.Sha256, "secret", $"n={user},r=abc", challenge, $"n,a={service},"),
                 CancellationToken.None);
         }
     }
@@ -163,8 +163,8 @@ public class ScramLoginTests
     {
         var exchange = CreateMechanism(hash).Begin();
         var bare = $"n={user.Replace("=", "=3D").Replace(",", "=2C")},r=abc";
-        var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,," + bare)).Bytes.Text();
-        return await exchange.NextAsync(ScramClient.Final(hash, password, bare, challenge), CancellationToken.None);
+        var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.SendTextAsync("n,," + bare)).Bytes.Text();
+        return await exchange.NextAsync(ScramClient.CreateFinalMessage(hash, password, bare, challenge), CancellationToken.None);
     }
 
     private sealed class Users : IScramCredentials
@@ -182,7 +182,7 @@ public class ScramLoginTests
 /// <summary>The client side of SCRAM, implemented from the RFC independently of the server code.</summary>
 internal static class ScramClient
 {
-    public static byte[] Final(ScramHash hash, string password, string bare, string challenge, string header = "n,,")
+    public static byte[] CreateFinalMessage(ScramHash hash, string password, string bare, string challenge, string header = "n,,")
     {
         var fields = challenge.Split(',');
         var salted = ScramCredential.SaltedPassword(

@@ -183,7 +183,7 @@ public sealed class TokenLoginTests
             Assert.IsType<ExchangeStep.Rejected>(
                 await new OAuthBearerMechanism(CreateSignedTokenValidator(new TokenRules()))
                     .Begin()
-                    .Say(message)).Reason);
+                    .SendTextAsync(message)).Reason);
 
     private SignedTokens CreateSignedTokenValidator(TokenRules rules) => new(
         new JsonWebKeys(
@@ -200,7 +200,7 @@ public sealed class TokenLoginTests
         _clock);
 
     private static async Task<ExchangeStep> LogIn(ITokens tokens, string token) =>
-        await new OAuthBearerMechanism(tokens).Begin().Say($"n,,\u0001auth=Bearer {token}\u0001\u0001");
+        await new OAuthBearerMechanism(tokens).Begin().SendTextAsync($"n,,\u0001auth=Bearer {token}\u0001\u0001");
 
     private static string Sign(string key, string algorithm, string claims, RSA? another = null)
     {

@@ -5,7 +5,7 @@ namespace Milena.Foundation.Tests.TextFiles;
 
 public sealed class EncodingDetectionTests
 {
-    private static readonly string[] Western = """
+    private static readonly string[] WesternWords = """
         Zoë Jürgen Müller Straße Größe Köln Äpfel Übergröße Maßstäbe Hélène Orléans Nîmes français cœur Noël Genève crème août Besançon déjà
         José María García Muñoz ¿Qué? ¡Olé! Ávila Córdoba Perú São João coração AÇÃO Gonçalves português città Niccolò più così Søren Bjørn
         Ålesund Tromsø blåbærsyltetøy Malmö Västerås Jyväskylä hääyö Þórður Guðrún Reykjavík België coördinatie 12€ £5 20°C m² m³ 5µm ½ §3
@@ -14,14 +14,14 @@ public sealed class EncodingDetectionTests
 
     [Fact]
     public void Each_western_word_alone_is_read_as_Windows_1252() =>
-        Assert.All(Western, word => AssertRead($"id,name\r\n1,Smith\r\n2,{word}\r\n", "windows-1252"));
+        Assert.All(WesternWords, word => AssertRead($"id,name\r\n1,Smith\r\n2,{word}\r\n", "windows-1252"));
 
     [Fact]
     public void Lists_that_mix_western_languages_are_read_as_Windows_1252()
     {
         var random = new Random(1);
         var lists = Enumerable.Range(0, 2000)
-            .Select(_ => string.Join('\n', random.GetItems(Western, random.Next(2, 30))));
+            .Select(_ => string.Join('\n', random.GetItems(WesternWords, random.Next(2, 30))));
         Assert.All(lists, list => AssertRead(list, "windows-1252"));
     }
 
@@ -36,7 +36,7 @@ public sealed class EncodingDetectionTests
     [InlineData("windows-1257", "Šiaulių;Panevėžys;Klaipėda;Mažeikių;Biržų;Kėdainių;Jonušas;Plungė;Telšių")]
     [InlineData("ibm850", "Müller;Köln;Straße;café")]
     [InlineData("macintosh", "Müller;Köln;Hélène;café")]
-    public void Another_code_page_is_chosen_where_the_words_speak_for_it(string page, string text) =>
+    public void Other_Latin_code_pages_are_detected_from_the_text(string page, string text) =>
         AssertRead(text, page);
 
     [Theory]
@@ -55,14 +55,14 @@ public sealed class EncodingDetectionTests
     [InlineData("utf-16BE")]
     [InlineData("utf-32")]
     [InlineData("utf-32BE")]
-    public void Unicode_is_read_without_a_notice_with_or_without_its_mark(string name) => Assert.All(
+    public void Unicode_is_read_without_a_notice_with_or_without_a_BOM(string name) => Assert.All(
         (string[])["", "\uFEFF"],
         mark => Assert.Equal(
             "a: Zoë 東京",
             TextFile.Decode(Encodings.Find(name)!.GetBytes($"{mark}a: Zoë 東京"), Comments.Sql, Assert.Fail)));
 
     [Fact]
-    public void One_invalid_line_far_into_UTF_8_is_refused_and_not_the_rest_garbled()
+    public void A_UTF_8_file_with_one_invalid_line_is_rejected_with_the_line_number()
     {
         byte[] file =
         [
@@ -87,7 +87,7 @@ public sealed class EncodingDetectionTests
     [InlineData("line 1, column 3: no.", "a.sql, line 4, column 12: no.")]
     [InlineData("line 2, column 3: no.", "a.sql, line 5, column 3: no.")]
     [InlineData("no.", "a.sql, line 4: no.")]
-    public void An_error_in_a_part_gets_its_place_in_the_file(string error, string expected) =>
+    public void An_error_position_in_a_fragment_is_mapped_to_its_position_in_the_file(string error, string expected) =>
         Assert.Equal(expected, new TextPlace(4, 10).Locate("a.sql", error));
 
     private static void AssertRead(string text, string page)

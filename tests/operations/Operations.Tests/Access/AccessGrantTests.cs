@@ -6,7 +6,7 @@ namespace Milena.Operations.Tests.Access;
 public sealed class AccessGrantTests
 {
     [Fact]
-    public void A_producer_and_a_consumer_get_what_they_need()
+    public void Produce_and_consume_expand_to_the_required_ACLs()
     {
         var scope = new AccessScope { Topics = ["orders"], Groups = ["billing"], TransactionalIds = ["tx"] };
         Assert.Equal(
@@ -21,7 +21,7 @@ public sealed class AccessGrantTests
     }
 
     [Fact]
-    public void Names_can_be_prefixes_and_a_star_is_all()
+    public void Names_become_prefixed_patterns_except_for_the_wildcard()
     {
         var rules = AccessGrant.RulesFor(
             "Group:admins",
@@ -42,7 +42,7 @@ public sealed class AccessGrantTests
     [InlineData("fly", true, "fly")]
     [InlineData("consume", false, "group")]
     [InlineData("any", true, "any")]
-    public void What_cannot_be_a_rule_is_refused(string word, bool hasTopic, string mentioned)
+    public void An_unknown_operation_or_missing_resource_is_rejected(string word, bool hasTopic, string mentioned)
     {
         var scope = hasTopic ? new AccessScope { Topics = ["a"] } : new AccessScope { IncludesCluster = true };
         Assert.Contains(

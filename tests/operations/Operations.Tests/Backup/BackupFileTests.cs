@@ -9,7 +9,7 @@ public sealed class BackupFileTests : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-backup-files-").FullName;
 
     [Fact]
-    public async Task A_partition_that_is_too_large_for_one_file_goes_on_in_another()
+    public async Task A_partition_rolls_over_to_a_new_file_at_the_size_limit()
     {
         using var store = new FolderStore(_folder);
         await using var writer =

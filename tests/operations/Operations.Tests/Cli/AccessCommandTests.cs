@@ -41,7 +41,7 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
     }
 
     [Fact]
-    public async Task Quotas_are_set_listed_and_taken_back()
+    public async Task Quotas_are_set_listed_and_reset()
     {
         var user = NewName("carol");
         (await RunAsync(

@@ -28,14 +28,14 @@ public sealed class RuledCluster() : MilenaFixture(new TestBrokerOptions
 
 public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClassFixture<RuledCluster>, IDisposable
 {
-    private readonly string _settings = Path.GetTempFileName();
+    private readonly string _configFile = Path.GetTempFileName();
 
     private AdminClient Admin => cluster.Broker.Client.Admin;
 
-    public void Dispose() => File.Delete(_settings);
+    public void Dispose() => File.Delete(_configFile);
 
     [Fact]
-    public async Task The_response_is_what_the_broker_does_for_random_rules_with_seed_43()
+    public async Task The_explanation_agrees_with_the_broker_for_random_ACLs()
     {
         var random = new Random(43);
         await using var client = await NewUserAsync("rita");
@@ -87,7 +87,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     }
 
     [Fact]
-    public async Task The_commands_of_the_fix_let_the_client_read_and_delete_no_other_rule()
+    public async Task The_suggested_fixes_grant_access_without_deleting_unrelated_ACLs()
     {
         await using var vera = await NewUserAsync("vera");
         await cluster.Broker.Client.SendAsync("orders", "a", "1");
@@ -127,7 +127,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     }
 
     [Fact]
-    public async Task The_response_names_super_users_hosts_the_audit_topic_and_what_it_cannot_know()
+    public async Task The_explanation_covers_super_users_hosts_the_audit_topic_and_unknown_users()
     {
         await using var hugo = await NewUserAsync("hugo");
         (await RunAsync("admin", "acl allow hugo write --topic '*' --host 10.0.0.7")).Succeeded();
@@ -153,7 +153,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     }
 
     [Fact]
-    public async Task The_response_counts_the_groups_of_a_token_and_names_those_that_would_change_it()
+    public async Task The_explanation_applies_given_groups_and_names_groups_that_would_change_the_result()
     {
         (await RunAsync("admin", "role grant Group:sales DeveloperRead --topic leads")).Succeeded();
         (await RunAsync("admin", "acl deny Group:guests read --topic leads")).Succeeded();
@@ -171,7 +171,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     }
 
     [Fact]
-    public async Task A_role_gives_its_rights_until_it_is_revoked_and_other_roles_keep_theirs()
+    public async Task Revoking_a_role_keeps_the_ACLs_that_other_roles_need()
     {
         await using var rosa = await NewUserAsync("rosa");
         (await RunAsync("admin", "role grant rosa DeveloperWrite --topic order --prefixed")).Succeeded();
@@ -208,7 +208,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     [InlineData("role grant nils ResourceOwner --topic a --cluster", "is granted on resources of these kinds")]
     [InlineData("role grant nils SystemAdmin --topic a", "is for the whole cluster")]
     [InlineData("role revoke nils DeveloperRead --topic a", "has no ACL of DeveloperRead")]
-    public async Task A_role_that_does_not_fit_changes_nothing(string command, string error)
+    public async Task An_invalid_role_command_changes_nothing(string command, string error)
     {
         var run = await RunAsync("admin", command);
         Assert.NotEqual(ExitCodes.Success, run.ExitCode);
@@ -226,7 +226,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     [InlineData("role grant group:wanda DeveloperRead --topic a", "write Group:wanda")]
     [InlineData("acl allow wanda read --topic a --host 10.0.0.0/8", "one IP address")]
     [InlineData("quota set --user 'wanda*' producer_byte_rate=1000", "write 'default'")]
-    public async Task A_name_that_is_no_pattern_is_taken_with_one_warning(string command, string warning)
+    public async Task A_literal_name_that_looks_mistaken_is_accepted_with_one_warning(string command, string warning)
     {
         var run = await RunAsync("admin", command);
         Assert.Equal(ExitCodes.Success, run.ExitCode);
@@ -234,7 +234,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     }
 
     [Fact]
-    public async Task A_user_without_rights_is_not_notified_that_there_is_nothing()
+    public async Task Empty_lists_distinguish_missing_permissions_from_missing_resources()
     {
         await using var nora = await NewUserAsync("nora");
         foreach (var (command, what) in new[]
@@ -308,9 +308,9 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     private async Task<Run> RunAsync(string user, string command)
     {
         await File.WriteAllTextAsync(
-            _settings,
+            _configFile,
             $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret\n");
         var words = Words().Matches(command).Select(word => word.Groups[1].Value + word.Groups[2].Value);
-        return await Run.OfAsync([.. words, "--server", cluster.Broker.BootstrapServers, "--config", _settings]);
+        return await Run.OfAsync([.. words, "--server", cluster.Broker.BootstrapServers, "--config", _configFile]);
     }
 }

@@ -9,7 +9,7 @@ public sealed class AclPruningTests(RuledCluster cluster) : IClassFixture<RuledC
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task The_login_keeps_its_user_and_rules_and_the_right_to_delete_rules_goes_last()
+    public async Task Pruning_spares_the_current_user_and_deletes_cluster_ACLs_last()
     {
         Write("password", "secret");
         await PruneAsync("admin", """

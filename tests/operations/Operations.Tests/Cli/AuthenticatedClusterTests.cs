@@ -37,12 +37,12 @@ public sealed class ClosedCluster() : MilenaFixture(new TestBrokerOptions
 
 public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFixture<ClosedCluster>, IDisposable
 {
-    private readonly string _settings = Path.GetTempFileName();
+    private readonly string _configFile = Path.GetTempFileName();
 
-    public void Dispose() => File.Delete(_settings);
+    public void Dispose() => File.Delete(_configFile);
 
     [Fact]
-    public async Task A_user_logs_in_with_its_password_and_may_do_what_its_rules_say()
+    public async Task A_user_authenticates_with_a_password_and_is_limited_by_ACLs()
     {
         await RunAsSuperUserAsync(["user", "set", "alice"], typed: "secret");
         await using var alice = Connect("alice", "secret");
@@ -62,7 +62,7 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     }
 
     [Fact]
-    public async Task The_rules_for_a_service_hold_at_the_brokers_of_other_nodes_too()
+    public async Task ACLs_for_a_service_are_also_enforced_by_remote_brokers()
     {
         using var http = new HttpClient();
         await RunAsSuperUserAsync("acl", "allow", "Service:rest-proxy", "produce", "--topic", "shared");
@@ -88,10 +88,10 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     public async Task A_wrong_password_is_reported_as_such()
     {
         await File.WriteAllTextAsync(
-            _settings,
+            _configFile,
             "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password=guessed\n");
         var run = await Run.OfAsync(
-            ["topic", "list", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]);
+            ["topic", "list", "--server", cluster.Broker.BootstrapServers, "--command-config", _configFile]);
         Assert.Equal(ExitCodes.Unreachable, run.ExitCode);
         Assert.StartsWith(
             "milena: The broker refuses the authentication of 'broker' by SCRAM-SHA-512: ",
@@ -104,16 +104,16 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     public async Task A_super_user_is_not_deleted_without_a_warning()
     {
         await File.WriteAllTextAsync(
-            _settings,
+            _configFile,
             $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password={ClosedCluster.Password}\n");
         var run = await Run.OfAsync(
-            ["user", "delete", "broker", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]);
+            ["user", "delete", "broker", "--server", cluster.Broker.BootstrapServers, "--command-config", _configFile]);
         Assert.Equal(ExitCodes.Usage, run.ExitCode);
         Assert.StartsWith("milena: broker is one of super.users", run.Errors, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_backup_keeps_what_a_user_with_fewer_rights_cannot_read()
+    public async Task A_backup_run_with_fewer_permissions_keeps_the_group_data_of_the_earlier_run()
     {
         var folder = Directory.CreateTempSubdirectory("milena-backup-").FullName;
         try
@@ -135,13 +135,13 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
                 [.. allowed.Select(operation => new AclRule(AclResourceType.Topic, "orders", "User:bob", operation))]))
                 .ThrowIfFailed();
             await File.WriteAllTextAsync(
-                _settings,
+                _configFile,
                 "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=bob\nsasl.password=secret\n");
             await cluster.Broker.WaitForMetadataAsync(Wait.Token());
             var run = await Run.OfAsync(
                 [
                     "backup", folder, "--topics", "orders", "--server", cluster.Broker.BootstrapServers,
-                    "--command-config", _settings,
+                    "--command-config", _configFile,
                 ]);
             Assert.Equal(ExitCodes.Success, run.ExitCode);
             Assert.Contains(" of 1 topic ", run.Output, StringComparison.Ordinal);
@@ -181,10 +181,10 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     private async Task RunAsSuperUserAsync(string[] arguments, string? typed)
     {
         await File.WriteAllTextAsync(
-            _settings,
+            _configFile,
             $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password={ClosedCluster.Password}\n");
         var run = await Run.OfAsync(
-            [.. arguments, "--server", cluster.Broker.BootstrapServers, "--command-config", _settings], typed);
+            [.. arguments, "--server", cluster.Broker.BootstrapServers, "--command-config", _configFile], typed);
         Assert.True(run.ExitCode == ExitCodes.Success, run.Errors);
         await cluster.Broker.WaitForMetadataAsync(Wait.Token());
     }

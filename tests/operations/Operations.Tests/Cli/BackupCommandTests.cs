@@ -20,7 +20,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task A_cluster_is_restored_in_another_with_all_that_it_had()
+    public async Task Restore_recreates_records_offsets_configs_ACLs_quotas_and_schemas_in_another_cluster()
     {
         var orderCount = await FillAsync();
         await using var target = await MilenaTestBroker.StartAsync(Options);
@@ -85,7 +85,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
     }
 
     [Fact]
-    public async Task A_compacted_topic_that_may_have_forgotten_keys_is_copied_again()
+    public async Task A_compacted_topic_is_copied_in_full_if_its_tombstones_may_have_expired()
     {
         var topic = NewName("forgetful");
         await Client.Admin.CreateTopicAsync(
@@ -109,7 +109,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
     }
 
     [Fact]
-    public async Task Records_keep_times_that_new_topics_refuse()
+    public async Task Restore_accepts_timestamps_that_default_topic_settings_would_reject()
     {
         var topic = NewName("planned");
         await Client.Admin.CreateTopicAsync(
@@ -159,7 +159,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
     }
 
     [Fact]
-    public async Task A_group_with_members_is_named_and_not_counted()
+    public async Task Restore_skips_and_reports_a_group_with_active_members()
     {
         var topic = NewName("read");
         var group = NewName("readers");

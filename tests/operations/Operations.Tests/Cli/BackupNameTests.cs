@@ -13,7 +13,7 @@ public sealed class BackupNameTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task A_backup_of_any_topics_has_only_paths_that_every_system_takes()
+    public async Task Backup_paths_are_portable_for_any_topic_name()
     {
         await using var source = await MilenaTestBroker.StartAsync();
         await source.Client.Admin.CreateTopicAsync("ORDERS", partitions: 1);

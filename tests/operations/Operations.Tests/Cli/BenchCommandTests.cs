@@ -6,7 +6,7 @@ namespace Milena.Operations.Tests.Cli;
 public sealed class BenchCommandTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task Producing_and_consuming_are_reported_in_the_lines_of_Kafkas_tools()
+    public async Task Bench_output_matches_the_format_of_the_Kafka_tools()
     {
         var topic = NewName("measured");
         (await RunAsync("topic", "create", topic, "--partitions", "2")).Succeeded();

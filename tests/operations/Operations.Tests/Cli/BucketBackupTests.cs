@@ -23,7 +23,7 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
     }
 
     [SkippableFact]
-    public async Task A_later_run_adds_what_is_new_and_all_of_it_is_restored()
+    public async Task An_incremental_backup_to_S3_is_fully_restored()
     {
         using var bucket = await _server.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
@@ -116,7 +116,7 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
     }
 
     [Fact]
-    public async Task A_backup_at_Google_is_restored()
+    public async Task A_backup_to_Google_Cloud_Storage_is_restored()
     {
         await using var google = await TestService.StartAsync(new GcsMock().RespondAsync);
         var topic = NewName("orders");
@@ -142,7 +142,7 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
     }
 
     [Fact]
-    public async Task A_signature_in_an_address_is_refused_and_not_repeated()
+    public async Task An_address_with_a_SAS_signature_is_rejected_without_echoing_it()
     {
         var run = await RunAsync("backup", "az://container/shop?sv=1&sig=hunter2");
         Assert.Equal(
@@ -155,7 +155,7 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
     [InlineData("s3://")]
     [InlineData("gs:/bucket")]
     [InlineData("ftp://bucket")]
-    public async Task An_address_that_is_no_bucket_is_no_folder_either(string address)
+    public async Task A_malformed_bucket_address_is_not_treated_as_a_folder(string address)
     {
         var run = await RunAsync("backup", address);
         Assert.Equal(ExitCodes.Usage, run.ExitCode);

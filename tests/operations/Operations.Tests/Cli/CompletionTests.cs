@@ -24,7 +24,7 @@ public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena),
     }
 
     [Fact]
-    public async Task Names_come_from_the_cluster_that_the_line_names()
+    public async Task Topic_names_are_completed_from_the_cluster_given_by_the_server_option()
     {
         var topic = NewName("sensors");
         await Client.SendAsync(topic, "key", "value");
@@ -43,7 +43,7 @@ public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena),
             "milena complete", (await Run.OfAsync(["completion", shell])).Succeeded().Replace("\"$1\"", "milena"));
 
     [Fact]
-    public async Task The_manual_has_the_help_of_the_node_and_of_both_kinds_of_commands()
+    public async Task The_man_page_covers_start_cluster_commands_and_module_commands()
     {
         using var output = new StringWriter();
         Assert.Equal(0, await new CommandList(NodeModules.All, "").RunAsync(["manual"], new Terminal(output, output)));

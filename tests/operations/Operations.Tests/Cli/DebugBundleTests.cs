@@ -49,9 +49,9 @@ public sealed class DebugBundleTests(WholeNode node)
     }
 
     [Fact]
-    public async Task What_cannot_be_had_is_named_and_does_not_end_the_bundle()
+    public async Task Unavailable_parts_are_listed_as_missing_and_the_bundle_is_still_written()
     {
-        var nowhere = node.Nowhere;
+        var nowhere = node.UnusedAddress;
         string[] command =
         [
             "debug", "bundle", _zip, "--server", nowhere, "--worker", $"http://me:hunter2@{nowhere}",

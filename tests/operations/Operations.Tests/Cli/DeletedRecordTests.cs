@@ -13,8 +13,8 @@ namespace Milena.Operations.Tests.Cli;
 public sealed class DeletedRecordTests(MilenaFixture milena)
     : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable
 {
-    private const int Records = 8;
-    private const int NewStart = 6;
+    private const int RecordCount = 8;
+    private const int NewLogStartOffset = 6;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-backup-").FullName;
     private readonly TopicPartition _partition = new(NewName("short-lived"), 0);
@@ -22,7 +22,7 @@ public sealed class DeletedRecordTests(MilenaFixture milena)
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task A_stream_has_an_entry_for_the_gap_and_goes_on()
+    public async Task A_stream_reports_the_deleted_offsets_and_continues()
     {
         await FillAsync();
         await using var client = ConnectAndDeleteAfterFirstFetch();
@@ -79,8 +79,8 @@ public sealed class DeletedRecordTests(MilenaFixture milena)
     }
 
     [Theory]
-    [InlineData(Records, 0)]
-    [InlineData(Records + 1, 1)]
+    [InlineData(RecordCount, 0)]
+    [InlineData(RecordCount + 1, 1)]
     public async Task A_backup_names_the_topics_that_lost_records_between_its_runs(int deletedBefore, int notes)
     {
         await FillAsync();
@@ -97,7 +97,7 @@ public sealed class DeletedRecordTests(MilenaFixture milena)
     private async Task FillAsync()
     {
         await Client.Admin.CreateTopicAsync(_partition.Topic, partitions: 1);
-        for (var i = 0; i < Records; i++)
+        for (var i = 0; i < RecordCount; i++)
         {
             var value = new byte[600_000];
             new Random(i).NextBytes(value);
@@ -109,5 +109,5 @@ public sealed class DeletedRecordTests(MilenaFixture milena)
         MilenaClient.Connect(new WatchedTransport { Responded = DeleteAfterFetchAsync }, Server);
 
     private Task DeleteAfterFetchAsync(ApiKey key, IRequestMessage request) =>
-        key == ApiKey.Fetch ? Client.Admin.DeleteRecordsAsync(_partition, NewStart) : Task.CompletedTask;
+        key == ApiKey.Fetch ? Client.Admin.DeleteRecordsAsync(_partition, NewLogStartOffset) : Task.CompletedTask;
 }

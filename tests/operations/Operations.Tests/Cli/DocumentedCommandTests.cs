@@ -17,18 +17,18 @@ namespace Milena.Operations.Tests.Cli;
 /// </remarks>
 public sealed partial class DocumentedCommandTests
 {
-    private static readonly string[] Endings =
+    private static readonly string[] ScannedExtensions =
         ["", ".cs", ".resx", ".razor", ".js", ".md", ".yml", ".yaml", ".json", ".sh", ".ps1", ".conf", ".service"];
 
     private static readonly CommandList Commands = new(NodeModules.All, "");
 
     [Fact]
-    public async Task Each_exists_with_its_options()
+    public async Task Every_mentioned_command_and_option_exists()
     {
         string[] folders = ["src", "deploy", "docs", "config"];
         var files = folders.SelectMany(FilesBelow).Concat(Directory.EnumerateFiles(Checkout.Root))
             .Concat(FilesBelow("tests").Where(file => Path.GetExtension(file) == ".md"))
-            .Where(file => Endings.Contains(Path.GetExtension(file)) && !Path.GetFileName(file).StartsWith('.'))
+            .Where(file => ScannedExtensions.Contains(Path.GetExtension(file)) && !Path.GetFileName(file).StartsWith('.'))
             .ToList();
         Assert.Contains(Checkout.PathOf("deploy", "monitoring", "alerts.yml"), files);
         List<string> mistakes = [];
@@ -52,7 +52,7 @@ public sealed partial class DocumentedCommandTests
     [InlineData("milena sql migrations undo", "undo")]
     [InlineData("ExecStart=/opt/milena/milena start --data-dir x", "--data-dir")]
     [InlineData("milena --port 1", "--port")]
-    public async Task A_wrong_one_is_found(string text, string word) =>
+    public async Task The_scan_detects_an_unknown_command_or_option(string text, string word) =>
         Assert.EndsWith($"'{word}' is unknown", Assert.Single(await FindMistakesAsync(text)), StringComparison.Ordinal);
 
     private static IEnumerable<string> FilesBelow(string folder) =>
@@ -87,7 +87,7 @@ public sealed partial class DocumentedCommandTests
     /// <returns>The first word that the program does not know; null if it knows all.</returns>
     private static async Task<string?> FindUnknownWordAsync(string[] words, bool isWhole)
     {
-        if (words[0] == CommandTree.Complete)
+        if (words[0] == CommandTree.CompleteCommandName)
         {
             return null;
         }
@@ -99,7 +99,7 @@ public sealed partial class DocumentedCommandTests
 
         var options = words.Where(word => OptionName().IsMatch(word) && word is not ("--help" or "-h"))
             .Select(word => word.Split('=')[0]);
-        if (CommandTree.GroupOf(words[0])?.Parse(words, CommandTree.Parsing)
+        if (CommandTree.CreateGroup(words[0])?.Parse(words, CommandTree.Parsing)
             is { CommandResult.Command: ClusterCommand command } parsed)
         {
             return options.Except(command.Options.SelectMany(option => option.Aliases.Append(option.Name)))

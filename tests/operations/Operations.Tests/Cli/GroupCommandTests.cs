@@ -10,7 +10,7 @@ namespace Milena.Operations.Tests.Cli;
 public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task A_reset_is_shown_before_it_is_done()
+    public async Task A_reset_can_be_previewed_and_requires_confirmation()
     {
         var (topic, group) = await CreateTopicAndGroupAsync(records: 5, read: 4);
         Assert.Matches($@"(?m)^{group} +classic +Empty +0 +1$", (await RunAsync("group", "list", group)).Succeeded());
@@ -69,7 +69,7 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
     }
 
     [Fact]
-    public async Task A_share_group_is_seen_and_moved_as_others_are()
+    public async Task A_share_group_can_be_listed_described_reset_and_deleted()
     {
         var topic = NewName("jobs");
         var group = NewName("workers");

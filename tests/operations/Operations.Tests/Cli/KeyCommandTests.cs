@@ -10,7 +10,7 @@ namespace Milena.Operations.Tests.Cli;
 public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task An_append_with_another_version_fails_and_prints_the_actual_one()
+    public async Task An_append_with_a_wrong_expected_version_fails_and_prints_the_actual_version()
     {
         var topic = await CreateIndexedTopicAsync();
         Assert.Equal("-1\n", (await RunAsync("key", "version", topic, "a")).Succeeded());
@@ -51,7 +51,7 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     }
 
     [Fact]
-    public async Task The_lines_of_a_file_are_appended_all_or_none_and_read_in_pages()
+    public async Task The_lines_of_a_file_are_appended_atomically_and_read_in_pages()
     {
         var topic = await CreateIndexedTopicAsync();
         var file = Path.GetTempFileName();
@@ -117,7 +117,7 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData("topic alter T --set milena.key.index=FALSE")]
     [InlineData("config reset topic T milena.key.index")]
     [InlineData("config set topic T milena.key.index=false")]
-    public async Task Turning_the_index_off_needs_a_confirmation_where_it_is_final(string command)
+    public async Task Turning_the_index_off_needs_confirmation_if_it_is_irreversible(string command)
     {
         var multiPartitionTopic = await CreateIndexedTopicAsync();
         var singlePartitionTopic = NewName("keys");

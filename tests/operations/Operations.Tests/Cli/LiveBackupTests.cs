@@ -16,7 +16,7 @@ public sealed class LiveBackupTests(MilenaFixture milena)
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task What_lies_behind_the_open_transaction_of_another_producer_is_in_the_backup()
+    public async Task A_backup_waits_for_an_open_transaction_to_include_the_records_after_it()
     {
         var topic = NewName("shared");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
@@ -52,7 +52,7 @@ public sealed class LiveBackupTests(MilenaFixture milena)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_topic_that_is_deleted_meanwhile_does_not_hold_the_others_up(bool isReplaced)
+    public async Task A_topic_deleted_during_a_backup_does_not_block_the_others(bool isReplaced)
     {
         var first = NewName("a");
         var second = NewName("b");
@@ -79,7 +79,7 @@ public sealed class LiveBackupTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_topic_that_was_made_again_keeps_no_other_from_being_copied()
+    public async Task A_recreated_topic_fails_the_backup_but_the_other_topics_are_copied()
     {
         var first = NewName("anew");
         var second = $"{first}-beside";
@@ -98,7 +98,7 @@ public sealed class LiveBackupTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task The_retention_of_all_topics_holds_before_their_records_are_back()
+    public async Task Restore_applies_the_cluster_wide_retention_before_it_writes_old_records()
     {
         await using var broker = await MilenaTestBroker.StartAsync(
             new TestBrokerOptions

@@ -13,7 +13,7 @@ namespace Milena.Operations.Tests.Cli;
 public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task A_mirror_is_started_watched_switched_handed_back_and_stopped_and_never_shows_its_secrets()
+    public async Task The_mirror_commands_cover_the_whole_lifecycle_and_never_show_secrets()
     {
         const string Secret = "open-sesame";
         await using var source =

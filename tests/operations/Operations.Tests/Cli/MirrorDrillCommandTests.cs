@@ -19,7 +19,7 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
 {
     private const string Mirror = "first";
 
-    private static readonly string[] Worker =
+    private static readonly string[] WorkerArguments =
     [
         "--connect-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0", "--set",
         "offsets.topic.num.partitions=1",
@@ -29,7 +29,7 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-drill-").FullName;
     private InProcessCluster _source = null!;
-    private InProcessCluster _own = null!;
+    private InProcessCluster _target = null!;
 
     [Fact]
     public async Task A_drill_shows_what_connectors_would_lose_and_a_forced_switch_says_how_to_start_them()
@@ -93,13 +93,13 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _source = await InProcessCluster.StartedAsync(NodeModules.All, 1, Worker);
-        _own = await InProcessCluster.StartedAsync(NodeModules.All, 1, Worker);
+        _source = await InProcessCluster.StartedAsync(NodeModules.All, 1, WorkerArguments);
+        _target = await InProcessCluster.StartedAsync(NodeModules.All, 1, WorkerArguments);
     }
 
     public async Task DisposeAsync()
     {
-        await _own.DisposeAsync();
+        await _target.DisposeAsync();
         await _source.DisposeAsync();
         Directory.Delete(_folder, recursive: true);
     }
@@ -116,8 +116,8 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
 
     private async Task<Run> RunAsync(string command, params string[] arguments)
     {
-        var run = await Run.OfAsync(["mirror", command, Mirror, .. arguments, "--server", _own.BootstrapServers]);
-        await _own.WhenMetadataIsAppliedAsync();
+        var run = await Run.OfAsync(["mirror", command, Mirror, .. arguments, "--server", _target.BootstrapServers]);
+        await _target.WhenMetadataIsAppliedAsync();
         return run;
     }
 
@@ -125,7 +125,7 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
     /// Repeats the drill after each synchronization of the connectors, until every pattern matches the start of a line.
     /// </summary>
     private Task<string> WhenDrillShowsAsync(params string[] patterns) => Wait.WhenAsync(
-        () => _own[1].Context.Get<MirrorsService>().WhenRoundCompletesAsync(Mirror, "connectors", skipPause: false),
+        () => _target[1].Context.Get<MirrorsService>().WhenRoundCompletesAsync(Mirror, "connectors", skipPause: false),
         async () => (await RunAsync("drill")).Output,
         output => patterns.All(pattern => Regex.IsMatch(output, $"(?m)^{pattern}")),
         output => output);

@@ -20,7 +20,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     /// Schemas that are hard to replay: the second version of "address" is incompatible with the first, and "order"
     /// refers to it as version 7, a number that an empty registry would not assign.
     /// </summary>
-    private const string History = """
+    private const string SchemasWithHistory = """
         schemas:
           order:
             schema: '{"type":"record","name":"O","fields":[{"name":"to","type":"A"}]}'
@@ -36,7 +36,7 @@ public sealed class ResourceCommandTests(WholeNode node)
         """;
 
     [Fact]
-    public async Task The_file_of_the_guide_is_applied_once_and_its_export_has_nothing_to_change()
+    public async Task Applying_the_documented_example_is_idempotent_and_its_export_plans_no_change()
     {
         var file = await ApplyGuideAsync(node);
         Assert.Equal("Nothing has to change.\n", AssertSuccess(await node.RunAsync("apply", file)).Output);
@@ -59,7 +59,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     public async Task An_export_applies_to_an_empty_cluster()
     {
         await ApplyGuideAsync(node);
-        AssertSuccess(await node.RunAsync("apply", node.Write(History)));
+        AssertSuccess(await node.RunAsync("apply", node.Write(SchemasWithHistory)));
         await using var empty = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true });
         string[] targetOptions = ["--server", empty.BootstrapServers, "--registry", empty.SchemaRegistryUrl!];
         string[] export = ["export", "--only", "cluster,topics,groups,quotas,schemas"];
@@ -149,7 +149,7 @@ public sealed class ResourceCommandTests(WholeNode node)
         "{topics: {first: {}}, connectors: {new: {settings: {connector.class: JdbcSorce}}}}",
         "Did you mean 'JdbcSource'?")]
     [InlineData("{topics: {first: {}}, sql: 'DROP STREAM fixed DELETE TOPIC;'}", "defines nothing")]
-    public async Task What_cannot_be_done_is_refused_before_anything_changes(string text, string reason)
+    public async Task An_invalid_file_is_rejected_before_anything_changes(string text, string reason)
     {
         AssertSuccess(await node.RunAsync("apply", node.Write("""
             topics: {fixed: {partitions: 2}}
@@ -163,7 +163,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
-    public async Task A_plan_names_the_keys_without_effect_and_the_nearest_ones()
+    public async Task A_plan_warns_of_unknown_settings_and_suggests_similar_names()
     {
         var run = AssertSuccess(await node.RunAsync("plan", node.Write("""
             connectors:
@@ -183,7 +183,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
-    public async Task Records_are_lost_only_on_request_and_after_a_confirmation()
+    public async Task Changes_that_delete_records_must_be_requested_and_confirmed()
     {
         AssertSuccess(
             await node.RunAsync(
@@ -205,12 +205,12 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
-    public async Task Pruning_deletes_all_in_an_order_that_works_and_spares_super_users_and_the_topics_of_services()
+    public async Task Pruning_deletes_in_dependency_order_and_spares_super_users_and_service_topics()
     {
         await ApplyGuideAsync(node);
         AssertSuccess(
             await node.RunAsync(
-                "apply", node.Write($"{History}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
+                "apply", node.Write($"{SchemasWithHistory}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
         var emptyFile = node.Write(
             "{topics: {}, groups: {}, users: {}, rules: [], quotas: [], schemas: {}, connectors: {}, sql: []}");
         AssertSuccess(await node.RunAsync("apply", emptyFile, "--prune", "--yes"));
@@ -221,7 +221,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
-    public async Task Pruning_spares_the_processing_log_and_the_topics_of_workers_under_other_names()
+    public async Task Pruning_spares_the_processing_log_and_Connect_topics_with_custom_names()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
         AssertSuccess(await Run.OfAsync(["apply", "--server", broker.BootstrapServers, node.Write("""
@@ -261,7 +261,7 @@ public sealed class ResourceCommandTests(WholeNode node)
                 settings: {connector.class: FileStreamSinkConnector, topics.regex: 'used-input-\d', file: '{{node.Folder}}/out'}
               prefix:
                 state: stopped
-                settings: {connector.class: JdbcSourceConnector, connection.url: 'jdbc:postgresql://{{node.Nowhere}}/db', topic.prefix: used-db.}
+                settings: {connector.class: JdbcSourceConnector, connection.url: 'jdbc:postgresql://{{node.UnusedAddress}}/db', topic.prefix: used-db.}
               hooks:
                 state: stopped
                 settings: {connector.class: WebhookSourceConnector, webhook.topics: '/in=used-hooks', webhook.secret: secret-of-the-hooks}
@@ -371,7 +371,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
-    public async Task A_query_of_the_processing_log_is_left_to_the_server()
+    public async Task A_plan_accepts_a_query_on_the_undeclared_processing_log()
     {
         var plan = AssertSuccess(
             await node.RunAsync(
@@ -408,7 +408,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
-    public async Task Types_added_columns_and_inserting_queries_are_known_again()
+    public async Task Existing_types_added_columns_and_INSERT_queries_are_recognized_as_unchanged()
     {
         const string text = """
             sql: |
@@ -440,7 +440,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
-    public async Task A_failure_halfway_says_what_was_done()
+    public async Task A_partial_failure_reports_the_changes_already_made()
     {
         var run = await node.RunAsync("apply", node.Write("""
             topics: {halfway: {}}
@@ -454,7 +454,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
-    public async Task The_default_address_of_a_service_does_not_count_for_other_brokers()
+    public async Task The_default_registry_address_is_not_used_with_an_explicit_server()
     {
         var run =
             await Run.OfAsync(["apply", node.Write("schemas: {a: {schema: '\"int\"'}}"), "--server", node.Server]);
@@ -477,7 +477,7 @@ public sealed class ResourceCommandTests(WholeNode node)
         node.Write($"{Password}\n", "secrets/archive");
         Environment.SetEnvironmentVariable("SHOP_PASSWORD", Password);
         var sections = string.Concat(guide.Split("```yaml\n").Skip(1).Select(block => block.Split("```")[0]));
-        var file = node.Write(sections.Replace("db:5432", node.Nowhere, StringComparison.Ordinal));
+        var file = node.Write(sections.Replace("db:5432", node.UnusedAddress, StringComparison.Ordinal));
         AssertSuccess(await node.RunAsync("apply", file, "--yes"));
         return file;
     }

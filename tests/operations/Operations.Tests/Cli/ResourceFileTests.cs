@@ -15,7 +15,7 @@ public sealed class ResourceFileTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Fact]
-    public void Values_stay_the_text_that_was_written()
+    public void Scalars_are_read_as_text_without_YAML_type_conversion()
     {
         string[] values =
         [
@@ -28,7 +28,7 @@ public sealed class ResourceFileTests : IDisposable
     }
 
     [Fact]
-    public void Whatever_is_written_is_read_back_unchanged()
+    public void Strings_with_YAML_special_characters_round_trip()
     {
         string[] parts =
             [
@@ -83,11 +83,11 @@ public sealed class ResourceFileTests : IDisposable
     }
 
     [Fact]
-    public void Separators_around_the_document_are_no_second_one() =>
+    public void Leading_and_trailing_document_separators_are_allowed() =>
         Assert.Single(Read("---\ntopics: {a: {}}\n---\n# The end.\n").Topics!);
 
     [Fact]
-    public void An_empty_source_does_not_overwrite_a_secret()
+    public void An_empty_secret_file_is_rejected()
     {
         var empty = Path.GetTempFileName();
         try
@@ -144,7 +144,7 @@ public sealed class ResourceFileTests : IDisposable
     }
 
     [Fact]
-    public void In_every_style_of_YAML_the_statements_are_read_whole_or_the_file_is_refused()
+    public void SQL_in_any_YAML_scalar_style_is_read_completely_or_rejected()
     {
         string[] lines = ["a;", "b", "c;", "-- d", "e; -- f", "", "/* g */", "h `--` i;", "  j;", "😀;"];
         (string Before, string After)[] styles =
@@ -199,7 +199,7 @@ public sealed class ResourceFileTests : IDisposable
     }
 
     [Fact]
-    public void Bytes_of_a_code_page_are_refused()
+    public void A_Latin1_file_is_rejected()
     {
         File.WriteAllText(_file, "topics:\n  a: {settings: {b: Größe}}", Encoding.Latin1);
         var mistake = Assert.Throws<CommandException>(() => ResourceFile.Read(_file));

@@ -12,7 +12,7 @@ public sealed class SchemaFileCommandTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public async Task Files_are_compared_in_the_direction_that_is_asked_for()
+    public async Task Compare_uses_the_requested_compatibility_level()
     {
         var old = Write("old.avsc", """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""");
         var next = Write("next.avsc", """{"type":"record","name":"User","fields":[{"name":"id","type":"long"}]}""");
@@ -28,7 +28,7 @@ public sealed class SchemaFileCommandTests : IDisposable
     [Theory]
     [InlineData(SchemaFormat.Avro)]
     [InlineData(SchemaFormat.Json)]
-    public async Task A_derived_schema_fits_all_samples_and_no_other_type(SchemaFormat format)
+    public async Task A_derived_schema_accepts_all_samples_and_rejects_other_types(SchemaFormat format)
     {
         string[] samples =
         [

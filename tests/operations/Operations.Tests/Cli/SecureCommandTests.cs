@@ -13,7 +13,7 @@ public sealed class SecureCommandTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task Nodes_are_named_by_addresses_of_IPv6_too_and_keep_their_own_user()
+    public async Task Init_accepts_IPv6_addresses_and_reserves_the_user_name_node()
     {
         await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System), "--nodes", "[::1]");
         Assert.Contains(
@@ -33,7 +33,7 @@ public sealed class SecureCommandTests : IDisposable
     [Theory]
     [InlineData("ca.pem", "certificate of CN=Milena cluster CA, and none that this authority has issued for a node")]
     [InlineData("client.properties", "PEM")]
-    public async Task A_file_that_is_not_the_certificate_of_a_node_keeps_all_from_being_renewed(
+    public async Task Renew_changes_nothing_if_any_node_certificate_is_invalid(
         string other, string reason)
     {
         await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System));
@@ -51,7 +51,7 @@ public sealed class SecureCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task The_authority_of_another_cluster_renews_nothing()
+    public async Task Renew_rejects_the_certificate_authority_of_another_cluster()
     {
         await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System));
         var before = await ReadAsync("node-1.pem");

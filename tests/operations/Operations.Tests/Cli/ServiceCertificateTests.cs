@@ -30,7 +30,7 @@ public sealed class ServiceCertificateTests : IDisposable
     [InlineData("ssl.truststore.location", null, 0, null)]
     [InlineData("ssl.ca.location", null, 0, null)]
     [InlineData("schema.registry.ssl.truststore.location", null, 0, null)]
-    public async Task It_is_trusted_as_the_settings_of_a_client_say_or_the_reason_is_reported(
+    public async Task The_certificate_is_validated_with_the_configured_trust_store_and_failures_are_explained(
         string setting, string? host, int days, string? reason)
     {
         var config = _certificates.Write(

@@ -14,6 +14,6 @@ public sealed class SqlDefinitionTests
     public void A_statement_has_a_kind_a_name_and_sources(string statement, string expected)
     {
         var definition = new SqlDefinition(statement);
-        Assert.Equal(expected, $"{definition.Kind} {definition.Name}: {string.Join(' ', definition.Reads)}");
+        Assert.Equal(expected, $"{definition.Kind} {definition.Name}: {string.Join(' ', definition.InputSources)}");
     }
 }

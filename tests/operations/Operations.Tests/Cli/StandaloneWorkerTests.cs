@@ -21,7 +21,7 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena)
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-standalone-");
 
     [Fact]
-    public async Task A_worker_runs_the_connectors_of_its_files_and_continues_after_a_restart_without_topics_of_its_own()
+    public async Task A_standalone_worker_runs_connector_files_and_resumes_without_internal_topics()
     {
         var input = Write("in.txt", "1\n22\n");
         var output = Write("out.txt", "");
@@ -73,7 +73,7 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_wrong_connector_ends_the_worker_and_its_file_is_named()
+    public async Task An_invalid_connector_stops_the_worker_with_an_error_that_names_its_file()
     {
         var run = await RunWorkerAsync(
             [WriteWorker(), Write("in.properties", "name=in\nconnector.class=FileStreamSource\nfile=a")],

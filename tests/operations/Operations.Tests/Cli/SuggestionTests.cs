@@ -14,7 +14,7 @@ namespace Milena.Operations.Tests.Cli;
 public sealed partial class SuggestionTests
 {
     private static readonly CommandList Commands = new(NodeModules.All, "1.2.3");
-    private static readonly int Rounds = TestProfile.IsNightly ? 20 : 1;
+    private static readonly int TyposPerName = TestProfile.IsNightly ? 20 : 1;
 
     private readonly Random _random = new(1);
 
@@ -46,7 +46,7 @@ public sealed partial class SuggestionTests
     [InlineData("export --only topcs", "topics")]
     [InlineData("sql --output cvs", "csv")]
     [InlineData("completion bsah", "bash")]
-    public async Task What_users_type_gets_the_right_suggestion(string line, string meant) =>
+    public async Task Common_mistakes_get_the_right_suggestion(string line, string meant) =>
         Assert.Contains(
             $"Did you mean '{meant}'?", await GetUsageErrorAsync(line.Split(' ')), StringComparison.Ordinal);
 
@@ -55,13 +55,13 @@ public sealed partial class SuggestionTests
     [InlineData("topic create --topic a", "Give TOPIC without an option.")]
     [InlineData("topic create a --config retention.ms=1", "For KEY=VALUE, use --set.")]
     [InlineData("topic list --pasword=secret", "Unknown option '--pasword'.")]
-    public async Task Where_no_name_is_near_none_is_suggested(string line, string error) =>
+    public async Task Nothing_is_suggested_without_a_similar_name(string line, string error) =>
         Assert.Contains(error, await GetUsageErrorAsync(line.Split(' ')), StringComparison.Ordinal);
 
     [Fact]
     public async Task A_typo_in_any_word_of_any_command_gets_a_suggestion()
     {
-        var names = Commands.Tree.Helps.Select(command => command.Name.Split(' ')).ToList();
+        var names = Commands.Tree.HelpTexts.Select(command => command.Name.Split(' ')).ToList();
         Assert.Contains(["sql", "migrations"], names);
         foreach (var words in names)
         {
@@ -88,7 +88,7 @@ public sealed partial class SuggestionTests
     [Fact]
     public async Task A_typo_in_any_option_of_any_command_gets_a_suggestion()
     {
-        foreach (var (name, help) in Commands.Tree.Helps)
+        foreach (var (name, help) in Commands.Tree.HelpTexts)
         {
             var options = OptionInHelp().Matches(help).Select(match => match.Groups[1].Value).Distinct().ToList();
             var known = options.Concat(FindClusterCommand(name)?.Options.SelectMany(option => option.Aliases) ?? [])
@@ -110,7 +110,7 @@ public sealed partial class SuggestionTests
     public void A_typo_in_any_value_that_the_parser_checks_gets_a_suggestion()
     {
         var cases =
-            from command in Commands.Tree.Helps.Select(help => FindClusterCommand(help.Name)).OfType<ClusterCommand>()
+            from command in Commands.Tree.HelpTexts.Select(help => FindClusterCommand(help.Name)).OfType<ClusterCommand>()
             from option in command.Options.Where(option => option.Validators.Count > 0)
             let values = option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty)
                 .Select(item => item.Label)
@@ -138,7 +138,7 @@ public sealed partial class SuggestionTests
     }
 
     private static ClusterCommand? FindClusterCommand(string name) =>
-        CommandTree.GroupOf(name.Split(' ')[0])?.Parse(name, CommandTree.Parsing).CommandResult.Command
+        CommandTree.CreateGroup(name.Split(' ')[0])?.Parse(name, CommandTree.Parsing).CommandResult.Command
         as ClusterCommand;
 
     private static async Task<string> GetUsageErrorAsync(string[] arguments)
@@ -153,7 +153,7 @@ public sealed partial class SuggestionTests
     /// none, because their typos resemble anything.
     /// </summary>
     private IEnumerable<string> GenerateTypos(string name, List<string> known) =>
-        Enumerable.Range(0, name.Trim('-').Length > 2 ? Rounds : 0).Select(_ => Typos.Of(name, _random)).Where(typo =>
+        Enumerable.Range(0, name.Trim('-').Length > 2 ? TyposPerName : 0).Select(_ => Typos.Of(name, _random)).Where(typo =>
             !typo.Equals(name, StringComparison.OrdinalIgnoreCase)
                 && !known.Exists(other => other != name && Typos.AreNear(typo, other)));
 

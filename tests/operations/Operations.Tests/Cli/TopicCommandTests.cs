@@ -48,7 +48,7 @@ public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena
     }
 
     [Fact]
-    public async Task A_list_is_a_table_for_people_and_an_object_a_line_for_scripts()
+    public async Task List_prints_a_table_or_JSON_lines()
     {
         var name = NewName("listed");
         (await RunAsync("topic", "create", $"{name}-a", $"{name}-b", "--partitions", "2")).Succeeded();
@@ -65,7 +65,7 @@ public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena
     }
 
     [Fact]
-    public async Task What_a_deletion_loses_is_named_before()
+    public async Task Delete_states_the_data_loss_and_asks_for_confirmation()
     {
         var topic = NewName("precious");
         await Client.SendAsync(topic, "key", "value");
@@ -103,7 +103,7 @@ public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena
     [InlineData("topic", "config", "describe", "topic", "none")]
     [InlineData("group", "group", "describe", "none")]
     [InlineData("transaction", "transaction", "describe", "none")]
-    public async Task What_is_not_there_is_reported_with_where_to_look(string kind, params string[] command)
+    public async Task The_error_for_a_missing_resource_suggests_the_list_command(string kind, params string[] command)
     {
         var run = await RunAsync(command);
         Assert.Equal(ExitCodes.Failure, run.ExitCode);

@@ -83,7 +83,7 @@ public sealed class TransactionCommandTests(TransactionCommandTests.TrustingBrok
     }
 
     [Fact]
-    public async Task What_is_not_there_cannot_be_ended()
+    public async Task Ending_or_aborting_a_missing_transaction_fails()
     {
         var none = await RunAsync("transaction", "end", "none", "--yes");
         Assert.Equal((ExitCodes.Failure, ""), (none.ExitCode, none.Output));

@@ -28,7 +28,7 @@ public sealed class UsageErrorTests
         "retention.ms")]
     [InlineData("The file none.properties cannot be read: ", "topic", "list", "--config", "none.properties")]
     [InlineData("'http:' is no address of a broker, such as localhost:9092.", "topic", "list", "--server", "http:")]
-    public async Task A_mistake_is_reported_in_a_line_with_what_to_do(string message, params string[] arguments)
+    public async Task A_usage_error_is_one_line_with_a_hint(string message, params string[] arguments)
     {
         var run = await Run.OfAsync(arguments);
         Assert.Equal((ExitCodes.Usage, ""), (run.ExitCode, run.Output));
@@ -51,7 +51,7 @@ public sealed class UsageErrorTests
 
     /// <remarks>Simulates a suspended node: the operating system accepts the connection, but no response comes.</remarks>
     [Fact]
-    public async Task A_broker_that_says_nothing_is_not_waited_for_long()
+    public async Task An_unresponsive_broker_fails_after_the_request_timeout()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();

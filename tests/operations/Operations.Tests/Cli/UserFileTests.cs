@@ -17,7 +17,7 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
     [InlineData("{\"id\":1}\r\n \r\n{\"id\":2}\r\n\r\n", 2, "--value-format", "json")]
     [InlineData("a|1\n\nb|\n\n", 2, "--separator", "|")]
     [InlineData("a\n\nb\n", 3, "--value-format", "text")]
-    public async Task Blank_lines_are_passed_over_where_they_are_no_value(
+    public async Task Blank_lines_are_skipped_unless_they_are_valid_values(
         string text, int count, string option, string value)
     {
         var topic = await NewTopicAsync();
@@ -28,7 +28,7 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
     }
 
     [Fact]
-    public async Task No_record_is_sent_of_a_file_with_a_mistake()
+    public async Task A_file_with_an_invalid_line_produces_no_records()
     {
         var topic = await NewTopicAsync();
         await File.WriteAllTextAsync(_file, "{\"id\":1}\n\n{\"id\":}\n");
@@ -40,7 +40,7 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
     }
 
     [Fact]
-    public async Task A_password_in_a_code_page_is_refused()
+    public async Task A_Latin1_password_file_is_rejected()
     {
         await File.WriteAllTextAsync(_file, "Jürgen\r\n", Encoding.Latin1);
         var run = await RunAsync("user", "set", NewName("user"), "--password-file", _file);
@@ -66,7 +66,7 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
     [InlineData("// exported\n{\"type\": \"object\"}", "JSON")]
     [InlineData("/* exported */ {\"type\": \"record\", // ours\n\"name\": \"a\", \"fields\": []}", "AVRO")]
     [InlineData("// exported\nsyntax = \"proto3\"; message A {}", "PROTOBUF")]
-    public async Task Comments_do_not_hide_the_type_of_a_schema(string text, string type)
+    public async Task The_schema_type_is_detected_despite_leading_comments(string text, string type)
     {
         var subject = NewName("subject");
         await File.WriteAllTextAsync(_file, text);

@@ -20,7 +20,7 @@ public sealed class WholeNode : IAsyncLifetime
     public string Metrics => $"http://{_node.Health.Authority}";
 
     /// <summary>An address at which nothing listens.</summary>
-    public string Nowhere { get; } = $"127.0.0.1:{FreePorts.One()}";
+    public string UnusedAddress { get; } = $"127.0.0.1:{FreePorts.One()}";
 
     /// <summary>The options that name the brokers and all services.</summary>
     public string[] Options =>

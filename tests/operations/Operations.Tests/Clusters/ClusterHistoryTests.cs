@@ -9,11 +9,11 @@ public sealed class ClusterHistoryTests
     private static readonly Guid Id = Guid.Parse("11111111-1111-1111-1111-111111111111");
 
     private readonly SettableClock _time = new(DateTimeOffset.UnixEpoch);
-    private long _end;
+    private long _endOffset;
     private int _surveyCount;
 
     [Fact]
-    public async Task Rates_are_those_since_an_earlier_look()
+    public async Task Rates_are_computed_from_the_previous_snapshot()
     {
         await using var history = CreateHistory();
         await AdvanceAndSurveyAsync(history, seconds: 0, written: 0);
@@ -23,7 +23,7 @@ public sealed class ClusterHistoryTests
     }
 
     [Fact]
-    public async Task A_short_time_between_two_looks_does_not_make_a_rate()
+    public async Task Rates_use_an_older_snapshot_if_the_previous_one_is_too_recent()
     {
         await using var history = CreateHistory();
         await AdvanceAndSurveyAsync(history, seconds: 0, written: 0);
@@ -34,7 +34,7 @@ public sealed class ClusterHistoryTests
     }
 
     [Fact]
-    public async Task A_response_is_given_again_until_it_is_old_or_something_has_changed()
+    public async Task A_snapshot_is_cached_until_the_cluster_changes()
     {
         await using var history = CreateHistory();
         var first = await history.SurveyAsync();
@@ -77,13 +77,13 @@ public sealed class ClusterHistoryTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_look_before_the_topics_or_their_leaders_are_there_makes_no_rate(bool hasTopic)
+    public async Task A_snapshot_without_topics_or_leaders_is_not_used_for_rates(bool hasTopic)
     {
         ClusterSnapshot CreateFirstSnapshot() =>
             hasTopic ? CreateSnapshot(Id, -1) : CreateSnapshot(Id, 0) with { Topics = [] };
 
         await using var history = new ClusterHistory(
-            (before, _) => Task.FromResult(before is null ? CreateFirstSnapshot() : CreateSnapshot(Id, _end)),
+            (before, _) => Task.FromResult(before is null ? CreateFirstSnapshot() : CreateSnapshot(Id, _endOffset)),
             _time);
         Assert.Null((await history.SurveyAsync()).RecordsPerSecond);
         var survey = await AdvanceAndSurveyAsync(history, seconds: 20, written: 1000);
@@ -106,7 +106,7 @@ public sealed class ClusterHistoryTests
 
         _time.StepWallClock(TimeSpan.FromDays(days));
         _time.Advance(TimeSpan.FromSeconds(20));
-        _end += 1000;
+        _endOffset += 1000;
 
         Assert.Equal(50, (await history.SurveyAsync()).RecordsPerSecond);
         Assert.Equal(3, _surveyCount);
@@ -117,14 +117,14 @@ public sealed class ClusterHistoryTests
         (_, _) =>
         {
             Interlocked.Increment(ref _surveyCount);
-            return Task.FromResult(CreateSnapshot(Id, Interlocked.Read(ref _end)));
+            return Task.FromResult(CreateSnapshot(Id, Interlocked.Read(ref _endOffset)));
         },
         _time);
 
     private Task<ClusterSnapshot> AdvanceAndSurveyAsync(ClusterHistory history, int seconds, long written)
     {
         _time.Advance(TimeSpan.FromSeconds(seconds));
-        Interlocked.Add(ref _end, written);
+        Interlocked.Add(ref _endOffset, written);
         history.Changed();
         return history.SurveyAsync();
     }

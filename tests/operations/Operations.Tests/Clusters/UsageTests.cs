@@ -10,10 +10,10 @@ namespace Milena.Operations.Tests.Clusters;
 public sealed class UsageTests
 {
     [Fact]
-    public void A_day_fits_the_bound_with_all_its_records_and_the_last_minutes_in_detail()
+    public void A_day_of_history_fits_the_sample_limit_and_keeps_totals_and_recent_detail()
     {
         var day = TimeSpan.FromDays(1);
-        var history = Record(day, second => second < day.TotalSeconds / 2 ? 10 : 30);
+        var history = CreateHistory(day, second => second < day.TotalSeconds / 2 ? 10 : 30);
         Assert.Equal(UsageHistory.MaxSamples, history.Samples.Length);
         Assert.Equal(20, history.Between(day, TimeSpan.Zero)!.RecordsInPerSecond, 6);
         Assert.Equal(10, history.Between(day, day * 0.55)!.RecordsInPerSecond, 6);
@@ -23,12 +23,12 @@ public sealed class UsageTests
     }
 
     [Fact]
-    public void Brokers_add_up_from_their_own_starts()
+    public void Usage_is_summed_over_brokers_with_different_uptimes()
     {
         var usage = new ClusterUsage(default, new Dictionary<int, UsageHistory?>
         {
-            [1] = Record(TimeSpan.FromSeconds(20), _ => 10),
-            [2] = Record(TimeSpan.FromSeconds(10), _ => 1),
+            [1] = CreateHistory(TimeSpan.FromSeconds(20), _ => 10),
+            [2] = CreateHistory(TimeSpan.FromSeconds(10), _ => 1),
             [3] = null,
         });
         Assert.Equal([10, 10, 11, 11], usage.Steps(usage.Length).Select(step => step.RecordsInPerSecond));
@@ -58,7 +58,7 @@ public sealed class UsageTests
     }
 
     /// <summary>Builds the history of a broker that keeps one of its four cores busy, sampled every 5 seconds.</summary>
-    private static UsageHistory Record(TimeSpan uptime, Func<int, int> recordsPerSecond)
+    private static UsageHistory CreateHistory(TimeSpan uptime, Func<int, int> recordsPerSecond)
     {
         var history = new UsageHistory(Cores: 4, [new UsageSample(0, 0, 0, 0, 0, 0)]);
         for (var second = 0; second < uptime.TotalSeconds; second += 5)

@@ -16,6 +16,6 @@ public sealed class FailureReasonTests
         "Exiting WorkerSinkTask due to unrecoverable exception: Access denied for user 'x'")]
     [InlineData("no stack at all", "no stack at all")]
     [InlineData("java.lang.NullPointerException\n\tat a.b(c.java:1)", "java.lang.NullPointerException")]
-    public void A_trace_becomes_a_sentence(string trace, string reason) =>
+    public void Summarize_reduces_a_stack_trace_to_its_messages(string trace, string reason) =>
         Assert.Equal(reason, FailureTrace.Summarize(trace));
 }

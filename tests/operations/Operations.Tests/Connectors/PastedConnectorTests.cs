@@ -13,7 +13,7 @@ public sealed class PastedConnectorTests
     [InlineData("{“name”:“it's”,“connector.class”:“C”,“tasks.max”:2,“topics”:“a,b”}")]
     [InlineData(
         """curl ${URL}/connectors -d '{"name":"it'\''s","config":{"connector.class":"C","tasks.max":2,"topics":"a,b"}}' | jq""")]
-    public void Reads_what_people_paste(string text) => Assert.Equal(
+    public void Parse_accepts_JSON_pasted_from_responses_documents_and_curl_commands(string text) => Assert.Equal(
         new Dictionary<string, string?>
         {
             ["name"] = "it's",
@@ -32,7 +32,7 @@ public sealed class PastedConnectorTests
     [InlineData("""{"connector.class":"C"},"a":1}""", "Line 1, column 23: The configuration ends here")]
     [InlineData("""{"name":"a","config":{"name":"b"}}""", "\"name\" is given twice")]
     [InlineData("""{"a":"\ud83d"}""", "half of a character")]
-    public void Says_what_is_wrong_and_where(string text, string expected)
+    public void Parse_errors_give_the_cause_and_position_without_secrets(string text, string expected)
     {
         var error = Assert.Throws<FormatException>(() => PastedConnector.Parse(text)).Message;
         Assert.Contains(expected, error, StringComparison.Ordinal);

@@ -9,7 +9,7 @@ namespace Milena.Operations.Tests.Diagnostics;
 /// <summary>Raises alerts on a real node, follows their advice, and checks that the alerts clear.</summary>
 public sealed class AlertAdviceTests : IDisposable
 {
-    private const string Slow = "Starts and breaks nodes: nightly.";
+    private const string NightlyOnlyReason = "Starts and breaks nodes: nightly.";
 
     private readonly TestCertificates _files = new();
     private readonly NodeProcess _node = new();
@@ -32,7 +32,7 @@ public sealed class AlertAdviceTests : IDisposable
     [FollowsAdvice(typeof(FailedConnectors), typeof(FailedQueries), typeof(DroppedRecords), typeof(LateGroups))]
     public async Task Connectors_queries_and_groups_recover()
     {
-        Skip.IfNot(TestProfile.IsNightly, Slow);
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
         _commands.AddServices();
         Start("milena.alerts.lag=1");
         await using var alerts = new AlertWatch(_node.Address);
@@ -44,37 +44,37 @@ public sealed class AlertAdviceTests : IDisposable
         (await client.Admin.AlterGroupOffsetsAsync(
             "old app", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 0 })).ThrowIfFailed();
         await _commands.SucceedAsync(
-            $"{NodeCommands.In(await alerts.RaisedAsync<LateGroups>("If none will come back"))} --yes");
-        await alerts.ClearedAsync();
+            $"{NodeCommands.ExtractCommand(await alerts.WaitForAlertAsync<LateGroups>("If none will come back"))} --yes");
+        await alerts.WaitUntilClearedAsync();
 
         // A sink that fails because its output folder is missing.
         await _commands.SucceedAsync(
             $"connect apply copy --set connector.class=FileStreamSink --set topics=orders --set 'file={PathOf("out/orders")}' "
                 + "--set key.converter=StringConverter --set value.converter=StringConverter");
-        var connector = await alerts.RaisedAsync<FailedConnectors>("Fix its settings or the other system");
+        var connector = await alerts.WaitForAlertAsync<FailedConnectors>("Fix its settings or the other system");
         Directory.CreateDirectory(PathOf("out"));
-        await _commands.SucceedAsync(NodeCommands.In(connector));
-        await alerts.ClearedAsync();
+        await _commands.SucceedAsync(NodeCommands.ExtractCommand(connector));
+        await alerts.WaitUntilClearedAsync();
 
         // A query that drops records because its column has the wrong type.
         await CreateQueryAsync("INT");
         var dropping =
-            await alerts.RaisedAsync<DroppedRecords>("drop the stream with its queries and declare the types");
+            await alerts.WaitForAlertAsync<DroppedRecords>("drop the stream with its queries and declare the types");
         Assert.Contains(
             "2 records were dropped",
-            (await _commands.RunAsync(NodeCommands.In(dropping))).Errors,
+            (await _commands.RunAsync(NodeCommands.ExtractCommand(dropping))).Errors,
             StringComparison.Ordinal);
         await _commands.SucceedAsync("sql -e 'DROP STREAM copied; DROP STREAM orders;'");
         await CreateQueryAsync("STRING");
         await Wait.UntilAsync(
             () => _commands.RunAsync("consume COPIED --from earliest"), run => run.Output.Contains("two"));
-        await alerts.ClearedAsync();
+        await alerts.WaitUntilClearedAsync();
 
         // A query that fails because its input topic is deleted.
         await client.Admin.DeleteTopicAsync("orders");
-        var query = await alerts.RaisedAsync<FailedQueries>("It tries again by itself");
+        var query = await alerts.WaitForAlertAsync<FailedQueries>("It tries again by itself");
         Assert.Contains(
-            "Create it again", await _commands.SucceedAsync(NodeCommands.In(query)), StringComparison.Ordinal);
+            "Create it again", await _commands.SucceedAsync(NodeCommands.ExtractCommand(query)), StringComparison.Ordinal);
         await client.Admin.EnsureTopicsAsync([new NewTopic("orders")]);
         await alerts.AllClearedAsync();
 
@@ -88,7 +88,7 @@ public sealed class AlertAdviceTests : IDisposable
     [FollowsAdvice(typeof(StalledQueries))]
     public async Task A_query_that_makes_no_progress_is_reported_and_idle_or_paused_ones_are_not()
     {
-        Skip.IfNot(TestProfile.IsNightly, Slow);
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
         _commands.AddServices();
         Start();
         await using var alerts = new AlertWatch(_node.Address);
@@ -107,9 +107,9 @@ public sealed class AlertAdviceTests : IDisposable
             CREATE STREAM latest AS SELECT * FROM orders;"
             """);
 
-        var finding = await alerts.RaisedAsync<StalledQueries>("a record of another input");
+        var finding = await alerts.WaitForAlertAsync<StalledQueries>("a record of another input");
         Assert.Contains("JOINED", finding.About, StringComparison.Ordinal);
-        Assert.Contains("STALLED", await _commands.SucceedAsync(NodeCommands.In(finding)), StringComparison.Ordinal);
+        Assert.Contains("STALLED", await _commands.SucceedAsync(NodeCommands.ExtractCommand(finding)), StringComparison.Ordinal);
         var report = (await _commands.RunAsync("doctor")).Output;
         Assert.Single(report.Split('\n'), line => line.Contains("makes no progress", StringComparison.Ordinal));
 
@@ -121,7 +121,7 @@ public sealed class AlertAdviceTests : IDisposable
     [FollowsAdvice(typeof(SilentTier), typeof(LeftRecords), typeof(SilentCluster))]
     public async Task Tiered_storage_is_lost_and_then_replaced()
     {
-        Skip.IfNot(TestProfile.IsNightly, Slow);
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
         StartWith("old");
         await using var alerts = new AlertWatch(_node.Address);
         await using var client = MilenaClient.Connect(_node.Address);
@@ -132,20 +132,20 @@ public sealed class AlertAdviceTests : IDisposable
         // The remote store disappears and comes back.
         Directory.Move(PathOf("old"), PathOf("unmounted"));
         await client.SendAsync<string, string>("orders", "a", "waiting");
-        await alerts.RaisedAsync<SilentTier>("Read in the brokers' logs");
+        await alerts.WaitForAlertAsync<SilentTier>("Read in the brokers' logs");
         _node.AwaitMatch($"(?i)warn.*{Regex.Escape(PathOf("old"))}");
         Directory.Move(PathOf("unmounted"), PathOf("old"));
-        await alerts.ClearedAsync();
+        await alerts.WaitUntilClearedAsync();
 
         // The node restarts with a different store, which leaves the tiered records behind in the old one.
         _node.Stop();
-        var silent = await alerts.RaisedAsync<SilentCluster>("See which brokers do not respond");
+        var silent = await alerts.WaitForAlertAsync<SilentCluster>("See which brokers do not respond");
         Assert.Contains(
-            _node.Address, (await _commands.RunAsync(NodeCommands.In(silent))).Output, StringComparison.Ordinal);
+            _node.Address, (await _commands.RunAsync(NodeCommands.ExtractCommand(silent))).Output, StringComparison.Ordinal);
         StartWith("new");
-        await alerts.ClearedAsync();
+        await alerts.WaitUntilClearedAsync();
 
-        await alerts.RaisedAsync<LeftRecords>("without overwriting any. Then delete the file tier.store");
+        await alerts.WaitForAlertAsync<LeftRecords>("without overwriting any. Then delete the file tier.store");
         foreach (var file in Directory.GetFiles(PathOf("old"), "*", SearchOption.AllDirectories))
         {
             var copy = new FileInfo(Path.Combine(PathOf("new"), Path.GetRelativePath(PathOf("old"), file)));
@@ -175,7 +175,7 @@ public sealed class AlertAdviceTests : IDisposable
     [FollowsAdvice(typeof(ExpiringCertificates), typeof(FailedDirectories))]
     public async Task A_certificate_is_replaced_and_a_disk_repaired()
     {
-        Skip.IfNot(TestProfile.IsNightly, Slow);
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
         string[] command =
         [
             NodeProcess.Program, "start", "--cluster-listen", $"127.0.0.1:{FreePorts.InARow(2)}",
@@ -188,13 +188,13 @@ public sealed class AlertAdviceTests : IDisposable
         _node.StartCommand(command);
         await using var alerts = new AlertWatch(_node.Address);
         await using var client = MilenaClient.Connect(_node.Address);
-        await alerts.RaisedAsync<ExpiringCertificates>("Replace the file that ssl.keystore.location names");
+        await alerts.WaitForAlertAsync<ExpiringCertificates>("Replace the file that ssl.keystore.location names");
         _files.IssueFile("node.pem", "CN=node");
-        await alerts.ClearedAsync();
+        await alerts.WaitUntilClearedAsync();
 
         await client.SendAsync<string, string>("orders", "a", "kept");
         Directory.Move(PathOf("disk"), PathOf("unmounted"));
-        await alerts.RaisedAsync<FailedDirectories>("Repair or replace its disk, and start the broker again");
+        await alerts.WaitForAlertAsync<FailedDirectories>("Repair or replace its disk, and start the broker again");
         _node.Stop();
         Directory.Move(PathOf("unmounted"), PathOf("disk"));
         _node.StartCommand(command);
@@ -207,7 +207,7 @@ public sealed class AlertAdviceTests : IDisposable
     [FollowsAdvice(typeof(HeldUpMirrors), typeof(IncompleteMirrors))]
     public async Task A_mirror_loses_its_source_and_then_a_topic()
     {
-        Skip.IfNot(TestProfile.IsNightly, Slow);
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
         using var source = new NodeProcess().Start();
         Start();
         await using var alerts = new AlertWatch(_node.Address);
@@ -218,14 +218,14 @@ public sealed class AlertAdviceTests : IDisposable
             () => _commands.RunAsync("mirror list"), run => run.Output.Contains("in sync", StringComparison.Ordinal));
 
         source.Stop();
-        var stopped = await alerts.RaisedAsync<HeldUpMirrors>("bring it back, and the mirror continues by itself");
+        var stopped = await alerts.WaitForAlertAsync<HeldUpMirrors>("bring it back, and the mirror continues by itself");
         Assert.Contains(
-            "orders", (await _commands.RunAsync(NodeCommands.In(stopped))).Output, StringComparison.Ordinal);
+            "orders", (await _commands.RunAsync(NodeCommands.ExtractCommand(stopped))).Output, StringComparison.Ordinal);
         source.Start();
-        await alerts.ClearedAsync();
+        await alerts.WaitUntilClearedAsync();
 
         await client.Admin.DeleteTopicAsync("orders");
-        var deleted = await alerts.RaisedAsync<IncompleteMirrors>("To keep them and write here");
+        var deleted = await alerts.WaitForAlertAsync<IncompleteMirrors>("To keep them and write here");
         await _commands.SucceedAsync(Regex.Match(deleted.Problem, "milena (.*--now)").Groups[1].Value);
         await alerts.AllClearedAsync();
     }

@@ -15,7 +15,7 @@ namespace Milena.Operations.Tests.Diagnostics;
 public sealed class AlertTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
-    private static readonly Facts Healthy = new() { Brokers = [new(1), new(2)] }, Away = new()
+    private static readonly Facts Healthy = new() { Brokers = [new(1), new(2)] }, BrokerDown = new()
     {
         Brokers = [new(1), new(2, IsFenced: true)],
     };
@@ -28,71 +28,71 @@ public sealed class AlertTests
     [Theory]
     [InlineData(-1)]
     [InlineData(1)]
-    public void Are_held_equally_long_when_the_wall_clock_is_set(int hours)
+    public void The_hold_time_is_unaffected_by_wall_clock_changes(int hours)
     {
-        Check(0, Away);
+        RecordFactsAt(0, BrokerDown);
         _clock.StepWallClock(TimeSpan.FromHours(hours));
         Assert.Empty(GetUnreportedAt(9));
         AssertAndReportAlert(10, since: 0, until: null);
 
-        Check(20, Healthy);
+        RecordFactsAt(20, Healthy);
         _clock.StepWallClock(TimeSpan.FromHours(hours));
         Assert.Empty(GetUnreportedAt(29));
         Assert.Single(GetUnreportedAt(30));
     }
 
     [Fact]
-    public void Are_reported_once_each_when_they_have_lasted()
+    public void The_start_and_end_of_an_alert_are_each_reported_once_after_the_hold_time()
     {
-        Check(0, Away);
+        RecordFactsAt(0, BrokerDown);
         Assert.Equal("SilentBrokers 2", Assert.Single(_tracker.Present).Id);
         Assert.Empty(GetUnreportedAt(9));
-        Check(10, Away);
+        RecordFactsAt(10, BrokerDown);
         // The alert is not marked as reported here, so it is offered again a second later.
         Assert.Single(GetUnreportedAt(10));
         AssertAndReportAlert(11, since: 0, until: null);
 
-        Check(20, Healthy);
+        RecordFactsAt(20, Healthy);
         Assert.Empty(_tracker.Present);
         Assert.Empty(GetUnreportedAt(29));
         AssertAndReportAlert(30, since: 0, until: 20);
 
-        Check(40, Away);
+        RecordFactsAt(40, BrokerDown);
         AssertAndReportAlert(50, since: 40, until: null);
     }
 
     [Fact]
-    public void Are_joined_by_one_that_says_that_nothing_new_is_heard()
+    public void A_failed_health_check_adds_a_SilentCluster_alert_and_keeps_existing_alerts()
     {
-        Check(0, Away);
-        Check(10, Away with { Problem = "silence" });
+        RecordFactsAt(0, BrokerDown);
+        RecordFactsAt(10, BrokerDown with { Problem = "silence" });
         Assert.Equal(["SilentBrokers 2", "SilentCluster"], _tracker.Present.Select(alert => alert.Id));
-        Check(20, Away);
+        RecordFactsAt(20, BrokerDown);
         Assert.Equal("SilentBrokers 2", Assert.Single(_tracker.Present).Id);
     }
 
     [Fact]
-    public void Are_not_reported_when_they_come_and_go()
+    public void Changes_shorter_than_the_hold_time_are_not_reported()
     {
-        Check(0, Away);
-        Check(5, Healthy);
-        Check(6, Away);
+        RecordFactsAt(0, BrokerDown);
+        RecordFactsAt(5, Healthy);
+        RecordFactsAt(6, BrokerDown);
         Assert.Empty(GetUnreportedAt(15));
         AssertAndReportAlert(16, since: 6, until: null);
-        Check(20, Healthy);
-        Check(25, Away);
+        RecordFactsAt(20, Healthy);
+        RecordFactsAt(25, BrokerDown);
         Assert.Empty(GetUnreportedAt(100));
         Assert.Equal(Start.AddSeconds(6), Assert.Single(_tracker.Present).Since);
     }
 
     [Fact]
-    public void Are_reported_again_when_they_become_serious()
+    public void An_alert_is_reported_again_when_it_becomes_serious()
     {
-        Check(0, Certificate(days: 13));
+        RecordFactsAt(0, Certificate(days: 13));
         AssertAndReportAlert(10, since: 0, until: null);
-        Check(20, Certificate(days: 0.5));
+        RecordFactsAt(20, Certificate(days: 0.5));
         AssertAndReportAlert(20, since: 0, until: null);
-        Check(30, Certificate(days: 13));
+        RecordFactsAt(30, Certificate(days: 13));
         Assert.Empty(GetUnreportedAt(100));
 
         static Facts Certificate(double days) =>
@@ -104,7 +104,7 @@ public sealed class AlertTests
     }
 
     [Fact]
-    public void Last_while_the_cluster_does_not_tell()
+    public void Earlier_facts_are_kept_while_the_cluster_does_not_respond()
     {
         var full = new Facts
         {
@@ -116,33 +116,33 @@ public sealed class AlertTests
     }
 
     [Fact]
-    public void Of_connectors_last_while_their_worker_does_not_respond()
+    public void Connector_alerts_persist_while_the_worker_does_not_respond()
     {
         var failed = new Facts { Connectors = new([new("shop", Condition.Failed)]) };
-        Check(0, new Facts { Connectors = new([], "silence") }.Following(failed));
+        RecordFactsAt(0, new Facts { Connectors = new([], "silence") }.Following(failed));
         Assert.Equal(
             ["FailedConnectors shop", "SilentServices Connectors"], _tracker.Present.Select(alert => alert.Id));
 
         var served = failed with { Brokers = [new(1), new(2) { Report = new() { HasConnectors = true } }] };
-        Check(10, Away.Following(Away.Following(served)));
+        RecordFactsAt(10, BrokerDown.Following(BrokerDown.Following(served)));
         Assert.Equal(
             ["FailedConnectors shop", "SilentBrokers 2", "SilentServices Connectors"],
             _tracker.Present.Select(alert => alert.Id).Order());
     }
 
     [Fact]
-    public void That_end_while_their_start_is_sent_are_reported_to_have_passed()
+    public void An_alert_that_ends_while_its_start_is_being_sent_still_gets_its_end_reported()
     {
-        Check(0, Away);
+        RecordFactsAt(0, BrokerDown);
         var sending = Assert.Single(GetUnreportedAt(10));
-        Check(11, Healthy);
+        RecordFactsAt(11, Healthy);
         _tracker.MarkReported(sending);
-        Check(12, Healthy);
+        RecordFactsAt(12, Healthy);
         AssertAndReportAlert(22, since: 0, until: 12);
     }
 
     [Fact]
-    public async Task Are_not_current_while_a_look_is_under_way_and_all_that_ask_share_it()
+    public async Task Callers_share_a_running_health_check_and_see_stale_health_until_it_completes()
     {
         var response = new TaskCompletionSource<Facts>();
         var readCount = 0;
@@ -161,7 +161,7 @@ public sealed class AlertTests
             _ => ReadFactsAsync(), _tracker, TimeSpan.FromHours(1), new FakeTimeProvider());
         Assert.False((await watch.GetHealthAsync(TimeSpan.Zero)).IsCurrent);
         var waiting = watch.GetHealthAsync(Timeout.InfiniteTimeSpan);
-        response.SetResult(Away);
+        response.SetResult(BrokerDown);
         Assert.Equal("SilentBrokers 2", Assert.Single((await waiting).Alerts).Id);
         Assert.True((await watch.GetHealthAsync(TimeSpan.Zero)).IsCurrent);
         Assert.Equal(1, readCount);
@@ -174,7 +174,7 @@ public sealed class AlertTests
     [InlineData("orders", "here 9")]
     [InlineData("__consumer_offsets", "here 0, gone 9")]
     [InlineData("others", "here 0")]
-    public void Of_late_groups_last_while_a_partition_has_no_leader_to_tell(string topic, string expected)
+    public void Earlier_group_lag_is_kept_while_a_relevant_partition_has_no_leader(string topic, string expected)
     {
         var before = new Facts { Groups = [Group("here", end: 9), Group("gone", end: 9)] };
         var leaderless = new TopicDescription(
@@ -190,7 +190,7 @@ public sealed class AlertTests
             new(null, new GroupLag(name, [new PartitionLag(new TopicPartition("orders", 0), 0, end)]));
     }
 
-    private void Check(int second, Facts facts)
+    private void RecordFactsAt(int second, Facts facts)
     {
         _clock.AdjustTime(Start.AddSeconds(second));
         _tracker.Enter(facts);

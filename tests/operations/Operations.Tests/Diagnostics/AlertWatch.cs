@@ -35,13 +35,13 @@ internal sealed class AlertWatch : IAsyncDisposable
 
     private readonly AlertTracker _tracker = new(TimeSpan.Zero, TimeProvider.System);
     private readonly Dictionary<string, Type> _raised = [];
-    private readonly HashSet<Type> _unproven;
+    private readonly HashSet<Type> _checksNotYetCleared;
     private readonly MilenaClient _client;
     private readonly ClusterMonitor _monitor;
 
     public AlertWatch(string servers, [CallerMemberName] string test = "")
     {
-        _unproven = [.. FollowsAdviceAttribute.All[test]];
+        _checksNotYetCleared = [.. FollowsAdviceAttribute.All[test]];
         _client = MilenaClient.Connect(servers, new ClientOptions { CallTimeout = RequestTimeout });
         var reader = new FactsReader(_client, security: null) { Health = new(_client.Admin, timeout: RequestTimeout) };
         _monitor = new ClusterMonitor(
@@ -52,7 +52,7 @@ internal sealed class AlertWatch : IAsyncDisposable
     }
 
     /// <param name="advice">The part of the alert's text that the test carries out next.</param>
-    public async Task<Finding> RaisedAsync<TCheck>(string advice)
+    public async Task<Finding> WaitForAlertAsync<TCheck>(string advice)
         where TCheck : ICheck
     {
         var alert = (await UntilAsync(alerts => alerts.Any(IsWanted), $"{typeof(TCheck).Name}: {advice}"))
@@ -66,22 +66,22 @@ internal sealed class AlertWatch : IAsyncDisposable
     }
 
     /// <summary>Waits until all alerts that were raised have ended.</summary>
-    public async Task ClearedAsync()
+    public async Task WaitUntilClearedAsync()
     {
         await UntilAsync(
             alerts => !alerts.Any(alert => _raised.ContainsKey(alert.Id)),
             $"the end of {string.Join(", ", _raised.Keys)}");
-        _unproven.ExceptWith(_raised.Values);
+        _checksNotYetCleared.ExceptWith(_raised.Values);
         _raised.Clear();
     }
 
     /// <summary>
-    /// As <see cref="ClearedAsync"/>, and fails unless each check of the test's attribute has been raised.
+    /// As <see cref="WaitUntilClearedAsync"/>, and fails unless each check of the test's attribute has been raised.
     /// </summary>
     public async Task AllClearedAsync()
     {
-        await ClearedAsync();
-        Assert.Empty(_unproven);
+        await WaitUntilClearedAsync();
+        Assert.Empty(_checksNotYetCleared);
     }
 
     public async ValueTask DisposeAsync()

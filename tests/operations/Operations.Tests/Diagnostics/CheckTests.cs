@@ -10,7 +10,7 @@ namespace Milena.Operations.Tests.Diagnostics;
 public sealed class CheckTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
-    private static readonly BrokerFacts[] Three = [new(1), new(2), new(3)];
+    private static readonly BrokerFacts[] ThreeBrokers = [new(1), new(2), new(3)];
 
     [Fact]
     public void Alerts_keep_their_released_ids()
@@ -42,14 +42,14 @@ public sealed class CheckTests
             Topics(Topic(inSync: [1], settings: ("min.insync.replicas", "2"))),
             Topics(Topic(leader: null, inSync: [])));
         AssertFinding<SilentBrokers>(
-            Danger.Serious, "Broker 2", Brokers(new(1), new(2, IsFenced: true)), Brokers(Three));
+            Danger.Serious, "Broker 2", Brokers(new(1), new(2, IsFenced: true)), Brokers(ThreeBrokers));
         AssertFinding<SilentBrokers>(
             Danger.Warning,
             "1 does not respond to clients",
             Brokers(new BrokerFacts(1) { IsSilent = true }),
-            Brokers(Three));
+            Brokers(ThreeBrokers));
         AssertFinding<MissingReports>(
-            Danger.Notice, "not looked at", Brokers(Three), Brokers(new(1) { Report = new() }, new(2)));
+            Danger.Notice, "not looked at", Brokers(ThreeBrokers), Brokers(new(1) { Report = new() }, new(2)));
         AssertFinding<SilentCluster>(
             Danger.Serious,
             "out of date: silence",
@@ -64,7 +64,7 @@ public sealed class CheckTests
             Danger.Serious, "no leader", new Facts { QuorumLeader = -1 }, new Facts { QuorumLeader = 1 });
         AssertFinding<SilentTier>(Danger.Warning, "used: t.", new Facts { WithoutTier = ["t"] }, Topics(Topic()));
         AssertFinding<LeftRecords>(
-            Danger.Warning, "file:///old", Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)), Brokers(Three));
+            Danger.Warning, "file:///old", Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)), Brokers(ThreeBrokers));
         AssertFinding<AbandonedGroups>(
             Danger.Notice, "g (lag 5)", Group(members: 0, read: 5), Group(members: 1, read: 5));
         AssertFinding<AbandonedGroups>(
@@ -125,7 +125,7 @@ public sealed class CheckTests
     [InlineData("PAUSED", "retrying", Condition.Paused)]
     [InlineData("STOPPED", "", Condition.Stopped)]
     [InlineData("RUNNING", "RUNNING RUNNING", Condition.Running)]
-    public void A_connector_is_as_well_as_its_worst_task(string connector, string tasks, Condition expected)
+    public void A_connector_has_the_condition_of_its_worst_task(string connector, string tasks, Condition expected)
     {
         var status = new ConnectorStatus(
             "shop",
@@ -141,7 +141,7 @@ public sealed class CheckTests
     }
 
     [Fact]
-    public void A_task_that_restarts_after_a_failure_keeps_its_result()
+    public void A_task_restarting_after_a_failure_is_still_reported_as_failed()
     {
         const string trace = "Milena.ConnectException: Tolerance exceeded in error handler: stage 'TASK_PUT' with class 'a.B': No table.";
         var runs = new JobState("RUNNING", "", null, new Dictionary<string, string>());
@@ -156,7 +156,7 @@ public sealed class CheckTests
     }
 
     [Fact]
-    public void No_advice_deletes_the_group_of_a_connector_or_query_and_other_advice_says_what_deleting_costs()
+    public void Advice_to_delete_a_group_states_the_cost_and_is_never_given_for_connectors_or_queries()
     {
         var abandoned = Group(members: 0, read: 5);
         foreach (var facts in new[]
@@ -186,7 +186,7 @@ public sealed class CheckTests
     [InlineData("to-shop", "to-shop")]
     [InlineData("it's $(c); d", @"'it'\''s $(c); d'")]
     [InlineData("--yes", "-- --yes")]
-    public void A_name_stays_one_word_in_a_remedy(string name, string word) =>
+    public void Names_in_suggested_commands_are_quoted_for_the_shell(string name, string word) =>
         Assert.EndsWith($"restart {word}", FailedConnectors.Of(new ConnectorFacts(name, Condition.Failed))!.Remedy);
 
     /// <summary>Covers the checks for risky topic and broker settings.</summary>
@@ -195,7 +195,7 @@ public sealed class CheckTests
     {
         var single = Topics(Topic(replicas: [1]));
         AssertFinding<SingleCopies>(
-            Danger.Warning, "t.", single with { Brokers = Three }, single with { Brokers = Three[..2] });
+            Danger.Warning, "t.", single with { Brokers = ThreeBrokers }, single with { Brokers = ThreeBrokers[..2] });
         AssertFinding<NoBrokerToSpare>(
             Danger.Warning,
             "t.",
@@ -300,7 +300,7 @@ public sealed class CheckTests
     }
 
     [Fact]
-    public void The_greatest_danger_comes_first() => Assert.Equal(
+    public void Findings_are_sorted_by_severity() => Assert.Equal(
         [Danger.Serious, Danger.Warning, Danger.Notice],
         Checks.Check(Machine(new(HugePages: "always", OpenFiles: 65536)) with { QuorumLeader = -1 })
             .Select(finding => finding.Danger));

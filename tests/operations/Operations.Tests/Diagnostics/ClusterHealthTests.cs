@@ -15,30 +15,30 @@ public sealed class ClusterHealthTests
         Replicas = [new(new("my-topic", 0), 1, 0, IsFuture: false)],
     };
     private static readonly NodeReport Report = new() { QuorumLeader = 2 };
-    private static readonly BrokerFacts First = new(1) { Directories = [Disk], Report = Report };
-    private static readonly BrokerFacts Silent = new(1) { IsSilent = true };
+    private static readonly BrokerFacts HealthyBroker = new(1) { Directories = [Disk], Report = Report };
+    private static readonly BrokerFacts SilentBroker = new(1) { IsSilent = true };
 
     /// <summary>Each fault with the expected states of broker 1, its directory, broker 2 and the topic.</summary>
     private static readonly (Facts Facts, string States)[] Faults =
     [
-        (CreateFacts(First) with { QuorumLeader = -1 }, "no quorum; ok; no quorum; unknown"),
-        (CreateFacts(First with { Report = new() { QuorumLeader = -1 } }), "no quorum; ok; unknown; unknown"),
-        (CreateFacts(Silent), "silent; unknown; ok; unknown"),
-        (CreateFacts(Silent) with { QuorumLeader = null }, "silent; unknown; unknown; unknown"),
+        (CreateFacts(HealthyBroker) with { QuorumLeader = -1 }, "no quorum; ok; no quorum; unknown"),
+        (CreateFacts(HealthyBroker with { Report = new() { QuorumLeader = -1 } }), "no quorum; ok; unknown; unknown"),
+        (CreateFacts(SilentBroker), "silent; unknown; ok; unknown"),
+        (CreateFacts(SilentBroker) with { QuorumLeader = null }, "silent; unknown; unknown; unknown"),
         (CreateFacts(new(1, IsFenced: true), leader: 2, inSync: [2]), "silent; unknown; ok; 1 lack replicas"),
-        (CreateFacts(First, inSync: [1]), "ok; ok; out of sync; 1 lack replicas"),
-        (CreateFacts(First with { Directories = [new("/a", HasFailed: true)] }, leader: null),
+        (CreateFacts(HealthyBroker, inSync: [1]), "ok; ok; out of sync; 1 lack replicas"),
+        (CreateFacts(HealthyBroker with { Directories = [new("/a", HasFailed: true)] }, leader: null),
             "failed directories; KafkaStorageError; ok; 1 without leader"),
-        (CreateFacts(First with { Report = Report with { FullDirectories = ["/a"] } }),
+        (CreateFacts(HealthyBroker with { Report = Report with { FullDirectories = ["/a"] } }),
             "disk full; disk full; ok; 1 disk full"),
-        (CreateFacts(First with { Report = Report with { FullDirectories = ["/a"] } }, leader: 2),
+        (CreateFacts(HealthyBroker with { Report = Report with { FullDirectories = ["/a"] } }, leader: 2),
             "disk full; disk full; ok; ok"),
-        (CreateFacts(First with { Report = Report with { Damage = [new("my-topic-0", 0, 1, "", false, true)] } }),
+        (CreateFacts(HealthyBroker with { Report = Report with { Damage = [new("my-topic-0", 0, 1, "", false, true)] } }),
             "damaged; damaged; ok; 1 damaged"),
     ];
 
     [Fact]
-    public void Each_fault_has_an_alert_and_shows_in_the_states_of_what_it_affects() => Assert.All(Faults, fault =>
+    public void Each_fault_raises_an_alert_and_changes_the_state_of_the_affected_resources() => Assert.All(Faults, fault =>
     {
         Assert.Equal(fault.States, DescribeStates(fault.Facts));
         Assert.False(new ClusterHealth(fault.Facts).IsHealthy);
@@ -46,7 +46,7 @@ public sealed class ClusterHealthTests
     });
 
     [Fact]
-    public void Every_check_behind_the_states_names_what_it_affects() => Assert.All(Checks.States, check =>
+    public void Every_state_check_reports_symptoms() => Assert.All(Checks.States, check =>
     {
         var findings = Faults.SelectMany(fault => check.Check(fault.Facts)).ToList();
         Assert.NotEmpty(findings);
@@ -54,21 +54,21 @@ public sealed class ClusterHealthTests
     });
 
     [Fact]
-    public void What_was_not_read_is_unknown()
+    public void Missing_facts_give_the_state_unknown()
     {
         Assert.Equal("unknown; unknown; unknown; unknown", DescribeStates(new Facts()));
         Assert.False(new ClusterHealth(new Facts()).IsHealthy);
         Assert.Equal(
-            "ok; unknown; ok; ok", DescribeStates(CreateFacts(First with { Report = null, AreDisksHidden = true })));
+            "ok; unknown; ok; ok", DescribeStates(CreateFacts(HealthyBroker with { Report = null, AreDisksHidden = true })));
         Assert.Null(new GroupLag("g", [new(new("my-topic", 0), Committed: 5, End: null)]).KnownRecords);
     }
 
     [Fact]
-    public void Brokers_that_respond_without_reports_or_a_quorum_to_show_are_healthy() =>
+    public void Responding_brokers_without_node_reports_or_quorum_information_are_healthy() =>
         Assert.Equal(
             "ok; ok; ok; ok",
             DescribeStates(
-                CreateFacts(First) with { Brokers = [First with { Report = null }, new(2)], QuorumLeader = null }));
+                CreateFacts(HealthyBroker) with { Brokers = [HealthyBroker with { Report = null }, new(2)], QuorumLeader = null }));
 
     [SkippableFact]
     public async Task Kafka_is_healthy_in_every_command()

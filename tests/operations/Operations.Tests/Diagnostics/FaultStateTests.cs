@@ -22,7 +22,7 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
     private readonly DirectoryInfo _disk = Directory.CreateTempSubdirectory("milena-disk-");
 
     [SkippableFact]
-    public async Task Two_of_three_nodes_are_killed_and_later_one_with_the_only_input_of_a_query()
+    public async Task Views_show_quorum_loss_and_a_leaderless_query_input()
     {
         using NodeProcess first = new(), second = new(), third = new();
         using var views = new StateViews(browser, first);
@@ -50,18 +50,18 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
             [Scope.Broker] = "no quorum",
             [Scope.Topic] = "unknown",
         };
-        await views.ShowAsync(fault, withPages: TestProfile.IsNightly);
+        await views.WaitForFaultAsync(fault, withPages: TestProfile.IsNightly);
         await StartAsync(2, 3);
-        await views.ShowRecoveryAsync(fault);
+        await views.WaitForRecoveryAsync(fault);
         await client.SendAsync<string, string>("orders", "a", "taken again");
 
         // Kill the node that has the only replica of a query's input, then remove it as the alert advises.
         await StartQueriesAsync(client, new Uri($"http://{sql}"));
         third.Kill();
         await views.UntilPrintedAsync("topic list single", "1 without leader");
-        await views.AlertAsync("The query CSAS_FAILS_. has failed");
+        await views.WaitForAlertAsync("The query CSAS_FAILS_. has failed");
         (await views.RunAsync(
-            $"{ExtractCommand(await views.AlertAsync("Broker 3 does not respond to the controller"))} --yes")).Succeeded();
+            $"{ExtractCommand(await views.WaitForAlertAsync("Broker 3 does not respond to the controller"))} --yes")).Succeeded();
         await views.UntilPrintedAsync("status", @"brokers +2\nsilent brokers +-");
 
         Task StartAsync(params int[] ids) => Task.WhenAll(ids.Select(id => Task.Run(() => nodes[id - 1].Start(
@@ -99,18 +99,18 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
 
         await client.Admin.AlterConfigAsync(ConfigResource.Broker(1), DiskReserve.Setting, $"{16 << 20}");
         var fault = CreatePatternsForAllScopes("Broker 1 refuses records", "full directories +1:", "disk full");
-        await views.ShowAsync(fault);
+        await views.WaitForFaultAsync(fault);
         Assert.Equal(ExitCodes.Failure, (await views.RunAsync("status")).ExitCode);
 
         await using var alerts = new AlertWatch(node.Address);
-        await alerts.RaisedAsync<RefusedRecords>("milena topic empty");
-        await alerts.RaisedAsync<FullDisks>("milena topic empty");
-        var alert = await views.AlertAsync(fault[Scope.Alerts]);
+        await alerts.WaitForAlertAsync<RefusedRecords>("milena topic empty");
+        await alerts.WaitForAlertAsync<FullDisks>("milena topic empty");
+        var alert = await views.WaitForAlertAsync(fault[Scope.Alerts]);
         var largest = (await views.RunAsync(ExtractCommand(alert))).Lines[1];
         Assert.Matches("^orders .* 20 MiB$", largest);
         (await views.RunAsync($"{Regex.Match(alert, "'milena (.*) TOPIC'").Groups[1]} {largest.Split(' ')[0]} --yes"))
             .Succeeded();
-        await views.ShowRecoveryAsync(fault);
+        await views.WaitForRecoveryAsync(fault);
         await alerts.AllClearedAsync();
         await producer.SendAsync("orders", "a"u8.ToArray(), value);
     }
@@ -138,13 +138,13 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
 
         var fault = CreatePatternsForAllScopes(
             "Broker 1 cannot read the records of orders-0", "damaged partitions +1", "damaged");
-        await views.ShowAsync(fault);
+        await views.WaitForFaultAsync(fault);
         await using var alerts = new AlertWatch(node.Address);
-        await alerts.RaisedAsync<DamagedRecords>("Stop the broker and put the segment's file back");
+        await alerts.WaitForAlertAsync<DamagedRecords>("Stop the broker and put the segment's file back");
         node.Stop();
         await File.WriteAllBytesAsync(segment, copy);
         node.Start(Settings);
-        await views.ShowRecoveryAsync(fault);
+        await views.WaitForRecoveryAsync(fault);
         await alerts.AllClearedAsync();
         (await views.RunAsync("consume orders --from earliest")).Succeeded();
     }

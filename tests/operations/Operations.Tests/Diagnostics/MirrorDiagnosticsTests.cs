@@ -14,16 +14,16 @@ namespace Milena.Operations.Tests.Diagnostics;
 public sealed class MirrorDiagnosticsTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
-    private static readonly MirrorPartition InStep = new(0, 10, 10, false, TimeSpan.Zero, TimeSpan.Zero, null, false);
-    private static readonly MirrorPartition Away =
-        InStep with { Error = "No broker responds", CaughtUpAgo = TimeSpan.FromHours(1) };
-    private static readonly MirrorRound Good = new("topics", TimeSpan.Zero, null, []);
-    private static readonly MirrorRound Failed = new("groups", null, "It refuses.", []);
+    private static readonly MirrorPartition InSync = new(0, 10, 10, false, TimeSpan.Zero, TimeSpan.Zero, null, false);
+    private static readonly MirrorPartition SourceUnreachable =
+        InSync with { Error = "No broker responds", CaughtUpAgo = TimeSpan.FromHours(1) };
+    private static readonly MirrorRound SuccessfulRound = new("topics", TimeSpan.Zero, null, []);
+    private static readonly MirrorRound FailedRound = new("groups", null, "It refuses.", []);
 
     [Fact]
-    public void A_source_that_is_away_is_one_finding_and_the_time_behind_grows()
+    public void An_unreachable_source_gives_one_finding_and_the_time_since_the_last_sync()
     {
-        var facts = CreateFacts(Mirror([Topic("a", Away), Topic("b", Away)], Failed));
+        var facts = CreateFacts(Mirror([Topic("a", SourceUnreachable), Topic("b", SourceUnreachable)], FailedRound));
         var finding = Assert.Single(Checks.Check(facts));
         Assert.Equal((Danger.Serious, new Subject(SubjectKind.Mirror, "old")), (finding.Danger, finding.Subject));
         Assert.Equal("The mirror old gets no records from its source kafka:9092: No broker responds.", finding.Problem);
@@ -35,12 +35,12 @@ public sealed class MirrorDiagnosticsTests
         "These partitions of the mirror old get no records: b-1. b-1: No broker responds.",
         Assert.Single(
             Checks.Check(
-                CreateFacts(Mirror([Topic("a", InStep), Topic("b", InStep, Away with { Partition = 1 })])))).Problem);
+                CreateFacts(Mirror([Topic("a", InSync), Topic("b", InSync, SourceUnreachable with { Partition = 1 })])))).Problem);
 
     [Fact]
-    public void A_topic_is_late_by_the_limits_of_groups()
+    public void Mirror_lag_is_checked_against_the_consumer_group_lag_limits()
     {
-        var behind = InStep with { EndOffset = 4, CaughtUpAgo = TimeSpan.FromMinutes(14) };
+        var behind = InSync with { EndOffset = 4, CaughtUpAgo = TimeSpan.FromMinutes(14) };
         var facts = CreateFacts(Mirror([Topic("a", behind)]));
         Assert.Empty(Checks.Check(facts with { Limits = LagLimits.Default with { Records = 6 } }));
         var firstCopy = CreateFacts(Mirror([Topic("a", behind with { CaughtUpAgo = null })]));
@@ -56,47 +56,47 @@ public sealed class MirrorDiagnosticsTests
     }
 
     [Fact]
-    public void Writers_that_are_left_on_the_source_are_serious_and_plain_notes_are_no_alert()
+    public void A_warning_about_producers_on_the_source_is_serious_and_a_plain_note_raises_no_alert()
     {
-        MirrorTopic[] switched = [Topic("a", InStep) with { State = MirrorState.Switched }];
+        MirrorTopic[] switched = [Topic("a", InSync) with { State = MirrorState.Switched }];
         var note = new MirrorNote("a", "The source has writers.");
-        Assert.Empty(Checks.Check(CreateFacts(Mirror(switched, Good with { Kind = "back", Notes = [note] }))));
+        Assert.Empty(Checks.Check(CreateFacts(Mirror(switched, SuccessfulRound with { Kind = "back", Notes = [note] }))));
         var finding = Assert.Single(
             Checks.Check(
-                CreateFacts(Mirror(switched, Good with { Kind = "back", Notes = [note with { IsWarning = true }] }))));
+                CreateFacts(Mirror(switched, SuccessfulRound with { Kind = "back", Notes = [note with { IsWarning = true }] }))));
         Assert.Equal(
             (Danger.Serious, "The mirror old warns of a: The source has writers."), (finding.Danger, finding.Problem));
     }
 
     [Fact]
-    public void A_round_that_fails_is_a_warning_until_all_topics_are_switched()
+    public void A_failed_synchronization_is_reported_until_all_topics_are_switched()
     {
         Assert.EndsWith(
             "on groups: It refuses.",
-            Assert.Single(Checks.Check(CreateFacts(Mirror([Topic("a", InStep)], Failed)))).Problem);
+            Assert.Single(Checks.Check(CreateFacts(Mirror([Topic("a", InSync)], FailedRound)))).Problem);
         Assert.Empty(
-            Checks.Check(CreateFacts(Mirror([Topic("a", InStep) with { State = MirrorState.Switched }], Failed))));
+            Checks.Check(CreateFacts(Mirror([Topic("a", InSync) with { State = MirrorState.Switched }], FailedRound))));
     }
 
     [Fact]
-    public void What_is_paused_raises_no_alert() =>
-        Assert.Empty(Checks.Check(CreateFacts(Mirror([Topic("a", Away) with { IsPaused = true }]))));
+    public void A_paused_topic_raises_no_alert() =>
+        Assert.Empty(Checks.Check(CreateFacts(Mirror([Topic("a", SourceUnreachable) with { IsPaused = true }]))));
 
     [Fact]
-    public void Brokers_that_do_not_report_resolve_nothing_and_matter_only_where_there_are_mirrors()
+    public void Missing_mirror_status_keeps_existing_alerts_and_is_ignored_without_mirrors()
     {
         var silent = new Facts { Mirrors = new([], "silence") };
         Assert.Empty(Checks.Check(silent.Following(new Facts())));
         Assert.Equal(
             ["old stopped", "Mirrors"],
-            Checks.Check(silent.Following(CreateFacts(Mirror([Topic("a", Away)])))).Select(finding => finding.About));
+            Checks.Check(silent.Following(CreateFacts(Mirror([Topic("a", SourceUnreachable)])))).Select(finding => finding.About));
     }
 
     [Fact]
     public void A_group_that_still_reads_at_the_source_is_neither_late_nor_abandoned()
     {
         Facts CreateFactsWithGroup(MirrorState state, int members) =>
-            CreateFacts(Mirror([Topic("a", InStep) with { State = state }])) with
+            CreateFacts(Mirror([Topic("a", InSync) with { State = state }])) with
             {
                 At = Start.AddHours(1),
                 Groups =
@@ -114,8 +114,8 @@ public sealed class MirrorDiagnosticsTests
     {
         var mirror = Mirror(
         [
-            Topic("in", Away), Topic("ours", InStep) with { State = MirrorState.Switched },
-            Topic("out", InStep) with { State = MirrorState.Returning },
+            Topic("in", SourceUnreachable), Topic("ours", InSync) with { State = MirrorState.Switched },
+            Topic("out", InSync) with { State = MirrorState.Returning },
         ]);
         var map = new FlowSnapshot([], new Dictionary<string, GroupLag>(), [], [], SqlCatalog.Empty)
         {
@@ -136,7 +136,7 @@ public sealed class MirrorDiagnosticsTests
             "id",
             false,
             topics,
-            [round ?? Good]));
+            [round ?? SuccessfulRound]));
 
     private static MirrorTopic Topic(string name, params MirrorPartition[] partitions) => new(
         name, Guid.Empty, Guid.Empty, partitions.Length, MirrorState.Following, 0, Start, false, false, null, [],

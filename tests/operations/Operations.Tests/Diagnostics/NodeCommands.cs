@@ -15,7 +15,7 @@ internal sealed class NodeCommands(NodeProcess node)
     private const string SqlListen = "MILENA_SQL_LISTEN";
 
     /// <summary>Returns the command at the end of a finding's advice, without the program name.</summary>
-    public static string In(Finding finding) => finding.Remedy.Split(": milena ")[1];
+    public static string ExtractCommand(Finding finding) => finding.Remedy.Split(": milena ")[1];
 
     /// <summary>Enables Connect and SQL on the node, effective from its next start.</summary>
     public void AddServices()

@@ -14,7 +14,7 @@ public sealed class OverdueScheduleTests
     private const string Paused = "milena.schedule.paused";
 
     [Fact]
-    public void A_topic_has_one_finding_and_a_brief_delay_has_none()
+    public void Stalled_partitions_give_one_finding_per_topic_unless_the_stall_is_brief()
     {
         var late = new ScheduleFacts("later", 0, Pending: 9, Overdue: 3, TimeSpan.FromDays(1), Problem: null)
         {
@@ -60,13 +60,13 @@ public sealed class OverdueScheduleTests
 
         await client.Admin.AlterConfigAsync(ConfigResource.Topic("later"), Paused, "false");
         const string problem = "The schedule topic later has 1 overdue record. The target topic orders does not exist.";
-        var finding = await alerts.RaisedAsync<OverdueSchedules>($"{problem} Remove that cause");
+        var finding = await alerts.WaitForAlertAsync<OverdueSchedules>($"{problem} Remove that cause");
         await Wait.UntilAsync(
             () => commands.RunAsync("status"),
             run => run.ExitCode == ExitCodes.Success && run.Errors.Contains(problem, StringComparison.Ordinal));
         await Wait.UntilAsync(
             () => commands.RunAsync("doctor"), run => run.Output.Contains(problem, StringComparison.Ordinal));
-        Assert.Matches("Z +0 +0 +order-7", await commands.SucceedAsync(NodeCommands.In(finding)));
+        Assert.Matches("Z +0 +0 +order-7", await commands.SucceedAsync(NodeCommands.ExtractCommand(finding)));
 
         await client.Admin.CreateTopicAsync("orders", 1);
         await alerts.AllClearedAsync();
@@ -82,7 +82,7 @@ public sealed class OverdueScheduleTests
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task The_list_has_the_earliest_pending_records_however_few_fit_into_memory_seed_1()
+    public async Task The_earliest_pending_schedules_are_listed_regardless_of_the_memory_limit()
     {
         using var node = new NodeProcess().Start([.. NodeProcess.SmallCoordinators]);
         await using var client = MilenaClient.Connect(node.Address);

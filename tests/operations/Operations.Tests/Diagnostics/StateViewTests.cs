@@ -38,7 +38,7 @@ public sealed class StateViewTests
             "mirror start", "mirror stop",
             "mirror switch", "sql migrations", "sql test",
         ];
-        var all = new CommandList(NodeModules.All, "").Tree.Helps.Select(command => command.Name);
+        var all = new CommandList(NodeModules.All, "").Tree.HelpTexts.Select(command => command.Name);
         var read = StateViews.Commands.Select(view => view.Name)
             .Concat(WorkStateTests.Commands.Select(view => view.Name));
         AssertCovered(all.Where(name => !exemptCommandGroups.Contains(name.Split(' ')[0])), read, exemptCommands);

@@ -78,14 +78,14 @@ internal sealed partial class StateViews : IDisposable
     }
 
     /// <summary>Waits until <c>milena doctor</c> prints a matching alert, and returns that line with its advice.</summary>
-    public async Task<string> AlertAsync(string pattern) =>
+    public async Task<string> WaitForAlertAsync(string pattern) =>
         (await UntilPrintedAsync("doctor", pattern)).Lines.First(line => Regex.IsMatch(line, pattern));
 
     /// <summary>
     /// Waits until each view matches the pattern for its scope and reports nothing as healthy. Views whose scope has no
     /// pattern must report a healthy state.
     /// </summary>
-    public Task ShowAsync(Dictionary<Scope, string> fault, bool withPages = true) => WaitForAllViewsAsync(
+    public Task WaitForFaultAsync(Dictionary<Scope, string> fault, bool withPages = true) => WaitForAllViewsAsync(
         (scope, text) => fault.TryGetValue(scope, out var pattern)
             ? Regex.IsMatch(text, pattern) && !Healthy().IsMatch(text)
             : Healthy().IsMatch(text),
@@ -95,7 +95,7 @@ internal sealed partial class StateViews : IDisposable
     /// Waits until the cluster is healthy and no view shows the fault. Console pages are slow to update, so they are
     /// checked only in nightly runs.
     /// </summary>
-    public async Task ShowRecoveryAsync(Dictionary<Scope, string> fault)
+    public async Task WaitForRecoveryAsync(Dictionary<Scope, string> fault)
     {
         (await UntilPrintedAsync("status", "healthy +yes")).Succeeded();
         await WaitForAllViewsAsync(

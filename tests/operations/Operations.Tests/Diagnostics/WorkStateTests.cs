@@ -67,16 +67,16 @@ public sealed class WorkStateTests(ConsoleFixture browser)
 
         // Lose the only replica of the query's input, and then the quorum.
         third.Stop();
-        await alerts.RaisedAsync<SilentBrokers>("Start it");
-        await alerts.RaisedAsync<MissingReplicas>("Start the brokers that are away");
-        await alerts.RaisedAsync<LeaderlessPartitions>("Start the brokers that hold their replicas");
+        await alerts.WaitForAlertAsync<SilentBrokers>("Start it");
+        await alerts.WaitForAlertAsync<MissingReplicas>("Start the brokers that are away");
+        await alerts.WaitForAlertAsync<LeaderlessPartitions>("Start the brokers that hold their replicas");
         await WaitForStateInAllViewsAsync("retrying", SubjectKind.Query);
         second.Kill();
-        await alerts.RaisedAsync<QuorumWithoutLeader>("Start nodes until a majority");
-        await alerts.RaisedAsync<SilentCoordinators>("Start the brokers that are away");
+        await alerts.WaitForAlertAsync<QuorumWithoutLeader>("Start nodes until a majority");
+        await alerts.WaitForAlertAsync<SilentCoordinators>("Start the brokers that are away");
         await WaitForStateInAllViewsAsync("unknown", SubjectKind.Connector, SubjectKind.Query, SubjectKind.Group, SubjectKind.Mirror);
         await StartAsync(2, 3);
-        await alerts.ClearedAsync();
+        await alerts.WaitUntilClearedAsync();
         await UntilAsync("sql -e 'SHOW QUERIES;'", "RUNNING");
         await UntilAsync("connect status", "sink +running");
 
@@ -89,7 +89,7 @@ public sealed class WorkStateTests(ConsoleFixture browser)
 
         // Lose the node that runs Connect and SQL.
         first.Stop();
-        await alerts.RaisedAsync<SilentServices>("Start the node that serves them");
+        await alerts.WaitForAlertAsync<SilentServices>("Start the node that serves them");
         await StartAsync(1);
         await alerts.AllClearedAsync();
 

@@ -36,7 +36,7 @@ public sealed class RecordFlowTests
             [new CatalogQuery("CSAS_1", "", "RUNNING", ["WIDGETS"], ["REDS"], "q-group", null)])).ToMap();
 
     [Fact]
-    public void Lead_from_connectors_through_topics_and_queries_to_their_readers()
+    public void Lines_lead_from_connectors_through_topics_and_queries_to_consumers()
     {
         Assert.Equal(
             [
@@ -53,7 +53,7 @@ public sealed class RecordFlowTests
     }
 
     [Fact]
-    public void Can_be_cut_down_to_what_is_connected_to_one_box()
+    public void The_map_can_be_filtered_to_connected_or_matching_boxes()
     {
         Assert.Equal(["archive", "factory", "CSAS_1", "RED", "widgets"], NamesOf(Shop.Around("query:CSAS_1")));
         Assert.Equal(["shop", "billing", "orders"], NamesOf(Shop.Around("topic:orders")));
@@ -67,7 +67,7 @@ public sealed class RecordFlowTests
     [InlineData(2, 5, 5)]
     [InlineData(3, 60, 90)]
     [InlineData(4, 300, 500)]
-    public void Are_drawn_without_boxes_on_top_of_each_other(int seed, int boxes, int lines)
+    public void The_layout_has_no_overlapping_boxes(int seed, int boxes, int lines)
     {
         var random = new Random(seed);
         FlowBox[] all = [.. Enumerable.Range(0, boxes).Select(number => new FlowBox(FlowKind.Topic, $"{number}"))];
@@ -93,7 +93,7 @@ public sealed class RecordFlowTests
     }
 
     [Fact]
-    public void Go_from_left_to_right()
+    public void Lines_run_from_left_to_right()
     {
         var layout = FlowLayout.Of(Shop, WidthOf);
         var places = layout.Boxes.ToDictionary(box => box.Box.Id);
@@ -107,7 +107,7 @@ public sealed class RecordFlowTests
     }
 
     [Fact]
-    public void Begin_at_the_applications_that_write()
+    public void Producers_are_shown_and_unnamed_ones_are_grouped_by_topic()
     {
         var survey = new FlowSnapshot([], new Dictionary<string, GroupLag>(), [], [], SqlCatalog.Empty)
         {
@@ -134,7 +134,7 @@ public sealed class RecordFlowTests
     }
 
     [Fact]
-    public void Fold_sources_and_sinks_apart()
+    public void Fold_does_not_merge_sources_with_sinks()
     {
         var topic = new FlowBox(FlowKind.Topic, "orders");
         var source = new FlowBox(FlowKind.Connector, "pg-in");
@@ -148,7 +148,7 @@ public sealed class RecordFlowTests
     }
 
     [Fact]
-    public void Are_folded_by_prefixes_and_keep_what_has_failed_apart_and_on_top()
+    public void Fold_groups_boxes_by_prefix_and_keeps_failed_boxes_separate_and_on_top()
     {
         var pairs = (from team in new[] { "ads.eu", "ads.us", "shop" }
                      from number in Enumerable.Range(0, 50)

@@ -12,7 +12,7 @@ public sealed class GroupLagTests(MilenaFixture milena) : IClassFixture<MilenaFi
     private MilenaClient Client => milena.Broker.Client;
 
     [Fact]
-    public async Task Lag_is_reported_in_records_and_since_when_they_wait()
+    public async Task Lag_includes_the_record_count_and_the_oldest_unread_timestamp()
     {
         await Client.Admin.CreateTopicAsync("waiting", partitions: 3);
         for (var minute = 0; minute < 10; minute++)
@@ -35,7 +35,7 @@ public sealed class GroupLagTests(MilenaFixture milena) : IClassFixture<MilenaFi
     }
 
     [Fact]
-    public async Task The_greatest_lags_come_first_and_groups_without_lag_not_at_all()
+    public async Task GreatestLags_sorts_by_lag_and_omits_groups_without_lag()
     {
         await Client.Admin.CreateTopicAsync("greatest", partitions: 1);
         for (var i = 0; i < 5_000; i++)

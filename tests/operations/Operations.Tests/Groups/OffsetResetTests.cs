@@ -12,7 +12,7 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
     private MilenaClient Client => milena.Broker.Client;
 
     [Fact]
-    public async Task A_plan_tells_what_is_read_again_and_passed_over_and_then_does_so()
+    public async Task A_plan_counts_reread_and_skipped_records_and_takes_effect_only_when_applied()
     {
         await FillAsync("replayed", partitions: 2, records: 10);
         await CommitOffsetsAsync("replayers", ("replayed", 0, 9), ("replayed", 1, 2));
@@ -56,7 +56,7 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task What_cannot_be_reset_is_refused_with_its_reason()
+    public async Task An_impossible_reset_is_rejected_with_the_reason()
     {
         await FillAsync("small", partitions: 1, records: 1);
         await AssertRejectedAsync("has committed no offsets", "strangers", ResetTarget.Earliest);
@@ -77,7 +77,7 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
         Assert.Equal(expected, ResetTarget.By(records).ResolveOffset(committed: 20, start: 10, end: 30, result: null));
 
     [Fact]
-    public void Offsets_out_of_the_log_become_its_ends()
+    public void Out_of_range_targets_are_clamped_to_the_log()
     {
         Assert.Equal(30, ResetTarget.To(99).ResolveOffset(committed: 20, start: 10, end: 30, result: null));
         Assert.Equal(10, ResetTarget.To(0).ResolveOffset(committed: 20, start: 10, end: 30, result: null));

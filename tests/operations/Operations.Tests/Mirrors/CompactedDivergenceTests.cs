@@ -16,7 +16,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
 
     private MilenaClient Source => clusters.Source.Client;
 
-    private AdminClient Own => clusters.Own.Client.Admin;
+    private AdminClient TargetAdmin => clusters.Target.Client.Admin;
 
     [Fact]
     public async Task A_missed_tombstone_is_noticed_if_the_source_began_to_compact_during_a_pause()
@@ -34,14 +34,14 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
             ConfigResource.Topic(Name),
             [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("delete.retention.ms", "0")]);
         WaitUntilCompactedAway(sourceLog, offset: 2);
-        await Own.ResumeMirrorAsync(Name);
+        await TargetAdmin.ResumeMirrorAsync(Name);
 
         await clusters.WhenStoppedAsync(Name, "lacks keys that have a value here");
-        await Own.StopMirrorAsync(Name, deleteTopics: true);
+        await TargetAdmin.StopMirrorAsync(Name, deleteTopics: true);
     }
 
     [Fact]
-    public async Task The_time_for_which_tombstones_stay_is_the_sources_even_where_it_is_its_default()
+    public async Task The_tombstone_retention_of_the_source_is_copied_even_if_it_is_a_default()
     {
         const string Name = "hides-default";
         await CreateAsync(Name, "compact");
@@ -49,12 +49,12 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
 
         Assert.Equal(
             ConfigSource.Topic,
-            (await Own.DescribeConfigsAsync(ConfigResource.Topic(Name)))["delete.retention.ms"].Source);
-        await Own.StopMirrorAsync(Name, deleteTopics: true);
+            (await TargetAdmin.DescribeConfigsAsync(ConfigResource.Topic(Name)))["delete.retention.ms"].Source);
+        await TargetAdmin.StopMirrorAsync(Name, deleteTopics: true);
     }
 
     [Fact]
-    public async Task A_transaction_that_a_forced_switch_aborted_and_the_source_committed_closes_failback()
+    public async Task A_transaction_aborted_by_a_forced_cutover_but_committed_on_the_source_blocks_failback()
     {
         const string Name = "hides-forced";
         var sourceLog = await CreateAsync(Name, "compact");
@@ -64,7 +64,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await producer.SendAsync(Name, "committed there", "1", Serdes.For<string>(), Serdes.For<string>());
         await clusters.StartAsync(Name, Name);
         await clusters.WhenCaughtUpAsync(Name);
-        await Own.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
+        await TargetAdmin.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
 
         sourceLog.Append(BuildKeyedBatch("z", "1"));
         await open.CommitAsync();
@@ -76,14 +76,14 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     }
 
     [Fact]
-    public async Task What_is_left_of_another_writers_batch_is_not_taken_for_ours()
+    public async Task A_foreign_batch_emptied_by_compaction_still_blocks_failback()
     {
         const string Name = "hides-foreign";
         var sourceLog = await CreateAsync(Name, "compact");
         sourceLog.Append(BuildKeyedBatch("a", "1"));
         await clusters.StartAsync(Name, Name);
         await clusters.SwitchAsync(Name, Name);
-        new WireLog(clusters.Own.BootstrapServers, Name).Append(BuildKeyedBatch("only here", "1"));
+        new WireLog(clusters.Target.BootstrapServers, Name).Append(BuildKeyedBatch("only here", "1"));
 
         // Compaction keeps the header of an idempotent producer's last batch, even if it removes all its records.
         await Source.SendAsync(Name, "z", "1");
@@ -94,7 +94,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     }
 
     [Fact]
-    public async Task A_position_waits_for_the_record_by_which_compaction_has_replaced_its_result()
+    public async Task A_group_offset_is_not_copied_before_the_record_that_replaced_its_compacted_output()
     {
         const string Name = "hides-result";
         var sourceLog = await CreateAsync(Name, "compact");
@@ -105,7 +105,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await clusters.StartAsync(
             Name, $"{Name}.*", ("groups", Name), ("groups.writers", Name), ("max.bytes.per.second", "20000"));
         await clusters.WhenCaughtUpAsync(Name);
-        await Own.PauseMirrorAsync(Name, [Name]);
+        await TargetAdmin.PauseMirrorAsync(Name, [Name]);
         sourceLog.Append(BuildKeyedBatch("apples", "1"));
         (await Source.Admin.AlterGroupOffsetsAsync(Name, new Dictionary<TopicPartition, long> { [input] = 1 }))
             .ThrowIfFailed();
@@ -119,32 +119,32 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
 
         sourceLog.Append(BuildKeyedBatch("apples", "2"));
         WaitUntilCompactedAway(sourceLog, offset: 1);
-        await Own.ResumeMirrorAsync(Name, [Name]);
-        await clusters.Own.WhenCopiedAsync(Name, end: 3);
+        await TargetAdmin.ResumeMirrorAsync(Name, [Name]);
+        await clusters.Target.WhenCopiedAsync(Name, end: 3);
 
         Assert.Equal(0, await OffsetAfterRoundAsync());
         Assert.Equal(MirrorNotices.Compacted, await NoticeAsync());
 
-        await Own.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
+        await TargetAdmin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await clusters.WhenCaughtUpAsync(Name);
         Assert.Equal((1, null), (await OffsetAfterRoundAsync(), await NoticeAsync()));
-        await Own.StopMirrorAsync(Name, deleteTopics: true);
+        await TargetAdmin.StopMirrorAsync(Name, deleteTopics: true);
 
         async Task<long> OffsetAfterRoundAsync()
         {
-            await clusters.Own.RunRoundAsync(Name, MirrorEvents.Groups);
-            return (await Own.ListGroupOffsetsAsync(Name))[input].Offset;
+            await clusters.Target.RunRoundAsync(Name, MirrorEvents.Groups);
+            return (await TargetAdmin.ListGroupOffsetsAsync(Name))[input].Offset;
         }
 
         async Task<string?> NoticeAsync() =>
-            (await Own.DescribeMirrorsAsync(Name))[0].Topics.Single(topic => topic.Name == Name).Partitions[0].Notice;
+            (await TargetAdmin.DescribeMirrorsAsync(Name))[0].Topics.Single(topic => topic.Name == Name).Partitions[0].Notice;
     }
 
     [Theory]
     [InlineData("compact", 0)]
     [InlineData("delete", 1)]
     [Trait("Set", "Full")]
-    public async Task A_position_waits_until_a_new_leader_of_compacted_results_has_caught_up(
+    public async Task A_group_offset_is_not_copied_until_a_new_leader_of_its_compacted_output_has_caught_up(
         string policy, long offsetMeanwhile)
     {
         var name = $"successor-{policy}";
@@ -226,9 +226,9 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     private async Task<string> GetFailbackErrorAsync(string name)
     {
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(
-            () => Own.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout));
-        await Own.BeginMirrorSwitchAsync(name, [name], now: true, Wait.Timeout);
-        await Own.StopMirrorAsync(name);
+            () => TargetAdmin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout));
+        await TargetAdmin.BeginMirrorSwitchAsync(name, [name], now: true, Wait.Timeout);
+        await TargetAdmin.StopMirrorAsync(name);
         return error.Message;
     }
 }

@@ -18,7 +18,7 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
 
     private MilenaClient Source => clusters.Source.Client;
 
-    private MilenaClient Own => clusters.Own.Client;
+    private MilenaClient Target => clusters.Target.Client;
 
     [Theory]
     [InlineData(1, false)]
@@ -35,16 +35,16 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
         await clusters.WhenCaughtUpAsync(name);
 
         var refused = await Assert.ThrowsAsync<ClientException>(
-            () => Own.Keys.AppendAsync(name, "key-0", KeyVersion.Any, "too early"));
+            () => Target.Keys.AppendAsync(name, "key-0", KeyVersion.Any, "too early"));
         Assert.Equal(ErrorCode.PolicyViolation, refused.Code);
-        await model.CheckReadsAsync(Own);
+        await model.CheckReadsAsync(Target);
 
         await model.WriteAsync(Source);
         await clusters.SwitchAsync(name, name);
-        await model.CheckAsync(Own);
-        await model.WriteAsync(Own);
-        await model.CheckAsync(Own);
-        await Own.Admin.StopMirrorAsync(name);
+        await model.CheckAsync(Target);
+        await model.WriteAsync(Target);
+        await model.CheckAsync(Target);
+        await Target.Admin.StopMirrorAsync(name);
     }
 
     [Theory]
@@ -58,12 +58,12 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
         await model.WriteAsync(Source);
         await clusters.StartAsync(name, name);
         await clusters.SwitchAsync(name, name);
-        await model.WriteAsync(Own);
+        await model.WriteAsync(Target);
 
-        await Own.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
+        await Target.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
 
         await model.CheckAsync(Source);
-        await Own.Admin.StopMirrorAsync(name, deleteTopics: true);
+        await Target.Admin.StopMirrorAsync(name, deleteTopics: true);
     }
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
         var folder = Directory.CreateTempSubdirectory("milena-key-backup-");
         try
         {
-            foreach (var (command, cluster) in new[] { ("backup", clusters.Source), ("restore", clusters.Own) })
+            foreach (var (command, cluster) in new[] { ("backup", clusters.Source), ("restore", clusters.Target) })
             {
                 var run = await Run.OfAsync(
                     [command, folder.FullName, "--topics", name, "--server", cluster.BootstrapServers]);
@@ -91,11 +91,11 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
             folder.Delete(recursive: true);
         }
 
-        await clusters.Own.WaitForMetadataAsync(Wait.Token());
-        var settings = await Own.Admin.DescribeConfigsAsync(ConfigResource.Topic(name));
+        await clusters.Target.WaitForMetadataAsync(Wait.Token());
+        var settings = await Target.Admin.DescribeConfigsAsync(ConfigResource.Topic(name));
         Assert.All(model.Settings, setting => Assert.Equal(setting.Value, settings[setting.Key].Value));
-        await model.CheckAsync(Own);
-        await model.WriteAsync(Own);
-        await model.CheckAsync(Own);
+        await model.CheckAsync(Target);
+        await model.WriteAsync(Target);
+        await model.CheckAsync(Target);
     }
 }

@@ -11,10 +11,10 @@ public sealed class CutoverTests(TwoClusters clusters)
 {
     private MilenaClient Source => clusters.Source.Client;
 
-    private MilenaClient Own => clusters.Own.Client;
+    private MilenaClient Target => clusters.Target.Client;
 
     [Fact]
-    public async Task Topics_are_switched_together_after_the_last_transaction_even_if_the_supervisor_is_replaced()
+    public async Task Topics_cut_over_together_after_open_transactions_end_even_if_the_supervisor_restarts()
     {
         string[] topics = ["together-a", "together-b"];
         await Source.Admin.EnsureTopicsAsync(topics.Select(name => new NewTopic(name, 1)));
@@ -26,25 +26,25 @@ public sealed class CutoverTests(TwoClusters clusters)
         await clusters.StartAsync("together", "together-.*");
 
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(
-            () => Own.Admin.SwitchMirrorAsync("together", topics, now: false, TimeSpan.Zero));
+            () => Target.Admin.SwitchMirrorAsync("together", topics, now: false, TimeSpan.Zero));
         Assert.Contains("A transaction is open in together-b:0", error.Message, StringComparison.Ordinal);
         Assert.Matches(@"^The cutover failed at \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ\. ", error.Message);
         Assert.All(
-            (await Own.Admin.DescribeMirrorsAsync("together"))[0].Topics,
+            (await Target.Admin.DescribeMirrorsAsync("together"))[0].Topics,
             topic => Assert.Equal(MirrorState.Following, topic.State));
 
         // Start the cutover without waiting for it, then change a setting, which restarts the mirror's supervisor.
-        await Own.Admin.BeginMirrorSwitchAsync("together", topics, now: false, Wait.Timeout);
-        await Own.Admin.ChangeMirrorAsync("together", new Dictionary<string, string?> { ["topics.exclude"] = "none" });
+        await Target.Admin.BeginMirrorSwitchAsync("together", topics, now: false, Wait.Timeout);
+        await Target.Admin.ChangeMirrorAsync("together", new Dictionary<string, string?> { ["topics.exclude"] = "none" });
         await transaction.CommitAsync();
-        var status = await clusters.Own.WhenStoredAsync("together",
+        var status = await clusters.Target.WhenStoredAsync("together",
             mirrorStatus => mirrorStatus.Topics.All(topic => topic.State == MirrorState.Switched));
         Assert.Equal([1, 2], status.Topics.Select(topic => topic.Description.SwitchOffsets.Single()));
-        Assert.Equal(2, (await Own.SendAsync(topics[1], "key", "here")).Offset);
+        Assert.Equal(2, (await Target.SendAsync(topics[1], "key", "here")).Offset);
 
         await clusters.SwitchAsync("together", topics);
-        await Own.Admin.StopMirrorAsync("together");
-        Assert.Equal(1, (await Own.SendAsync(topics[0], "key", "still here")).Offset);
+        await Target.Admin.StopMirrorAsync("together");
+        Assert.Equal(1, (await Target.SendAsync(topics[0], "key", "still here")).Offset);
     }
 
     [Fact]
@@ -68,27 +68,27 @@ public sealed class CutoverTests(TwoClusters clusters)
 
         await transaction.CommitAsync();
         await clusters.WhenCaughtUpAsync("written");
-        await Own.Admin.StopMirrorAsync("written", deleteTopics: true);
+        await Target.Admin.StopMirrorAsync("written", deleteTopics: true);
     }
 
     [Fact]
-    public async Task A_forced_cutover_ends_the_pause_of_its_topics_alone()
+    public async Task A_forced_cutover_unpauses_only_its_own_topics()
     {
         string[] topics = ["paused-a", "paused-b"];
         await Source.Admin.EnsureTopicsAsync(topics.Select(name => new NewTopic(name, 1)));
         await clusters.StartAsync("paused", "paused-.*");
-        await Own.Admin.PauseMirrorAsync("paused", topics);
+        await Target.Admin.PauseMirrorAsync("paused", topics);
 
-        var switched = Assert.Single(await Own.Admin.SwitchMirrorAsync("paused", [topics[0]], now: true, Wait.Timeout));
+        var switched = Assert.Single(await Target.Admin.SwitchMirrorAsync("paused", [topics[0]], now: true, Wait.Timeout));
 
         Assert.Contains("--now", switched.Note, StringComparison.Ordinal);
         Assert.Equal(
-            [false, true], (await Own.Admin.DescribeMirrorsAsync("paused"))[0].Topics.Select(topic => topic.IsPaused));
-        await Own.Admin.StopMirrorAsync("paused", deleteTopics: true);
+            [false, true], (await Target.Admin.DescribeMirrorsAsync("paused"))[0].Topics.Select(topic => topic.IsPaused));
+        await Target.Admin.StopMirrorAsync("paused", deleteTopics: true);
     }
 
     [Fact]
-    public async Task Without_its_source_a_topic_is_switched_by_force_after_a_kill_and_says_since_when_records_may_be_missing()
+    public async Task A_forced_cutover_without_the_source_works_after_a_restart_and_reports_possible_loss()
     {
         var noon = new DateTimeOffset(DateTime.UtcNow.Date.AddHours(-12));
         await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["lost"] });

@@ -11,10 +11,10 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
 {
     private const string Topic = "of-kafka";
 
-    private AdminClient Own => clusters.Own.Client.Admin;
+    private AdminClient TargetAdmin => clusters.Target.Client.Admin;
 
     [SkippableFact]
-    public async Task Batches_of_Kafka_arrive_unchanged_also_after_it_has_compacted_them_and_its_producer_is_notified_of_what_to_do()
+    public async Task Kafka_batches_are_mirrored_unchanged_even_after_compaction_and_its_producer_is_told_to_cut_over()
     {
         Skip.IfNot(
             TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
@@ -26,7 +26,7 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
         var servers = $"127.0.0.1:{kafka.Port}";
         await using var source = MilenaClient.Connect(servers);
         var sourceLog = new WireLog(servers, Topic);
-        var targetLog = new WireLog(clusters.Own.BootstrapServers, Topic);
+        var targetLog = new WireLog(clusters.Target.BootstrapServers, Topic);
         var time = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
         await source.Admin.CreateTopicAsync(Topic, 1);
         foreach (var codec in Enum.GetValues<CompressionCodec>())
@@ -35,7 +35,7 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
         }
 
         await source.Admin.DeleteRecordsAsync(new TopicPartition(Topic, 0), 5);
-        await Own.StartMirrorAsync(
+        await TargetAdmin.StartMirrorAsync(
             Topic, TwoClusters.SettingsOf(clusters.Source, Topic, ("bootstrap.servers", servers)));
         await using var producer = source.CreateProducer(new ProducerOptions { TransactionalId = Topic });
         foreach (var commits in new[] { false, true })
@@ -46,16 +46,16 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
         }
 
         // The last marker is written after the commit has returned.
-        await clusters.Own.WhenCopiedAsync(Topic, 104);
+        await clusters.Target.WhenCopiedAsync(Topic, 104);
         var last = sourceLog.Append(Batches.Plain(records: 20, valueBytes: 100, time));
-        await clusters.Own.WhenCopiedAsync(Topic, 124);
+        await clusters.Target.WhenCopiedAsync(Topic, 124);
         Assert.Equal(sourceLog.Digest(5), targetLog.Digest(5));
         Assert.Equal(sourceLog.Transactions(5), targetLog.Transactions(5));
         Assert.Contains(
             $"milena mirror switch {Topic} {Topic}",
             KafkaProcess.RunTool(
                 "org.apache.kafka.tools.VerifiableProducer",
-                "--bootstrap-server", clusters.Own.BootstrapServers, "--topic", Topic, "--max-messages", "1"),
+                "--bootstrap-server", clusters.Target.BootstrapServers, "--topic", Topic, "--max-messages", "1"),
             StringComparison.Ordinal);
 
         // Kafka compacts away the batch that ends the target's log, and leaves gaps after it.
@@ -78,10 +78,10 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
                     && header.BaseOffset > 124;
             },
             () => "Kafka has compacted the topic");
-        await Own.ResumeMirrorAsync(Topic);
-        await clusters.Own.WhenCopiedAsync(Topic, end);
-        await Own.SwitchMirrorAsync(Topic, [Topic], now: false, Wait.Timeout);
+        await TargetAdmin.ResumeMirrorAsync(Topic);
+        await clusters.Target.WhenCopiedAsync(Topic, end);
+        await TargetAdmin.SwitchMirrorAsync(Topic, [Topic], now: false, Wait.Timeout);
         Assert.Equal(end, targetLog.Append(Batches.Plain(timestampMs: time)));
-        await Own.StopMirrorAsync(Topic);
+        await TargetAdmin.StopMirrorAsync(Topic);
     }
 }

@@ -10,58 +10,58 @@ public sealed class MirrorForkTests(TwoClusters clusters)
 {
     private const string Setting = "milena.forks";
 
-    private MilenaClient Own => clusters.Own.Client;
+    private MilenaClient Target => clusters.Target.Client;
 
     private MilenaClient Source => clusters.Source.Client;
 
     [Fact]
-    public async Task Forks_come_with_a_topic_follow_it_and_outlive_the_mirror()
+    public async Task A_topics_forks_are_copied_kept_up_to_date_and_retained_after_the_mirror_stops()
     {
         const string Name = "forks-kept";
         await Source.Admin.CreateTopicAsync(Name, 1);
         await Source.Admin.AlterConfigAsync(ConfigResource.Topic(Name), Setting, "1500000000:0");
         await Source.SendAsync(Name, "a", "1");
         await clusters.StartAsync(Name, Name);
-        Assert.Equal("1500000000:0", await GetForksAsync(Own, Name));
+        Assert.Equal("1500000000:0", await GetForksAsync(Target, Name));
 
         // The source's clock is far ahead.
         await Source.Admin.AlterConfigAsync(ConfigResource.Topic(Name), Setting, "8000000000:0");
         await clusters.Source.WaitForMetadataAsync();
-        await clusters.Own.RunRoundAsync(Name, RoundKinds.Topics);
+        await clusters.Target.RunRoundAsync(Name, RoundKinds.Topics);
         await clusters.WhenCaughtUpAsync(Name);
-        await Own.Admin.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
-        await Own.Admin.StopMirrorAsync(Name);
+        await Target.Admin.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
+        await Target.Admin.StopMirrorAsync(Name);
 
-        Assert.Equal("1500000000:0;8000000000:0;8000000001:1", await GetForksAsync(Own, Name));
-        Assert.DoesNotContain(Setting, await Own.Admin.DescribeConfigsAsync(ConfigResource.Topic(Name)));
+        Assert.Equal("1500000000:0;8000000000:0;8000000001:1", await GetForksAsync(Target, Name));
+        Assert.DoesNotContain(Setting, await Target.Admin.DescribeConfigsAsync(ConfigResource.Topic(Name)));
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Only_a_forced_switch_makes_a_fork_and_failback_takes_it_to_the_source(bool isForced)
+    public async Task Only_a_forced_cutover_creates_a_fork_and_failback_copies_it_to_the_source(bool isForced)
     {
         var name = $"forks-back-{isForced}";
         await Source.Admin.CreateTopicAsync(name, 1);
         await Source.SendAsync(name, "a", "1");
         await clusters.StartAsync(name, name);
         await clusters.WhenCaughtUpAsync(name);
-        await Own.Admin.SwitchMirrorAsync(name, [name], isForced, Wait.Timeout);
-        await Own.SendAsync(name, "b", "2");
+        await Target.Admin.SwitchMirrorAsync(name, [name], isForced, Wait.Timeout);
+        await Target.SendAsync(name, "b", "2");
 
-        await Own.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
+        await Target.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
 
-        var forks = await GetForksAsync(Own, name);
+        var forks = await GetForksAsync(Target, name);
         Assert.Matches(isForced ? "^[0-9]{10}:1$" : "^$", forks);
         Assert.Equal(forks, await GetForksAsync(Source, name));
         await Source.Admin.AlterConfigsAsync(ConfigResource.Topic(name), [ConfigChange.Reset(Setting)]);
         await clusters.Source.WaitForMetadataAsync();
-        await clusters.Own.RunRoundAsync(name, RoundKinds.Topics);
+        await clusters.Target.RunRoundAsync(name, RoundKinds.Topics);
         Assert.Equal(
             isForced,
-            MirrorEvents.Describe(await clusters.Own.StatusAsync(name)).Contains(Setting, StringComparison.Ordinal));
-        Assert.Equal(forks, await GetForksAsync(Own, name));
-        await Own.Admin.StopMirrorAsync(name, deleteTopics: true);
+            MirrorEvents.Describe(await clusters.Target.StatusAsync(name)).Contains(Setting, StringComparison.Ordinal));
+        Assert.Equal(forks, await GetForksAsync(Target, name));
+        await Target.Admin.StopMirrorAsync(name, deleteTopics: true);
     }
 
     [Theory]
@@ -72,7 +72,7 @@ public sealed class MirrorForkTests(TwoClusters clusters)
     public async Task A_wrong_list_of_forks_is_refused(string value)
     {
         var error = await Assert.ThrowsAsync<ClientException>(
-            () => Own.Admin.AlterConfigAsync(ConfigResource.Topic("forks-wrong"), Setting, value));
+            () => Target.Admin.AlterConfigAsync(ConfigResource.Topic("forks-wrong"), Setting, value));
 
         Assert.Equal(ErrorCode.InvalidConfig, error.Code);
     }

@@ -7,25 +7,25 @@ namespace Milena.Operations.Tests.Mirrors;
 public sealed class MirrorHealthTests
 {
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
-    private static readonly MirrorPartition Level = new(0, 10, 10, false, Moment, Moment, null, false);
-    private static readonly MirrorRound Fine = new("topics", Moment, null, []);
+    private static readonly MirrorPartition CaughtUpPartition = new(0, 10, 10, false, Moment, Moment, null, false);
+    private static readonly MirrorRound HealthyRound = new("topics", Moment, null, []);
 
     [Fact]
-    public void Only_fresh_responses_for_all_partitions_give_numbers()
+    public void Lag_is_reported_only_if_all_partitions_have_recent_responses()
     {
         var minute = TimeSpan.FromMinutes(1);
-        Assert.Equal((MirrorHealth.InStep, 0, TimeSpan.Zero), Judge(Level));
+        Assert.Equal((MirrorHealth.InStep, 0, TimeSpan.Zero), Judge(CaughtUpPartition));
         Assert.Equal(
-            (MirrorHealth.Behind, 5, minute), Judge(Level with { SourceEndOffset = 15, CaughtUpAgo = minute }));
-        Assert.Equal((MirrorHealth.Behind, 5, null), Judge(Level with { SourceEndOffset = 15, CaughtUpAgo = null }));
-        Assert.Equal((MirrorHealth.Unknown, null, null), Judge(Level with { HeardAgo = minute }));
-        Assert.Equal((MirrorHealth.Unknown, null, null), Judge(Level with { HeardAgo = null, SourceEndOffset = null }));
+            (MirrorHealth.Behind, 5, minute), Judge(CaughtUpPartition with { SourceEndOffset = 15, CaughtUpAgo = minute }));
+        Assert.Equal((MirrorHealth.Behind, 5, null), Judge(CaughtUpPartition with { SourceEndOffset = 15, CaughtUpAgo = null }));
+        Assert.Equal((MirrorHealth.Unknown, null, null), Judge(CaughtUpPartition with { HeardAgo = minute }));
+        Assert.Equal((MirrorHealth.Unknown, null, null), Judge(CaughtUpPartition with { HeardAgo = null, SourceEndOffset = null }));
         Assert.Equal((MirrorHealth.Unknown, null, null), Judge());
-        Assert.Equal((MirrorHealth.Failing, null, null), Judge(Level with { Error = "No right to read." }));
+        Assert.Equal((MirrorHealth.Failing, null, null), Judge(CaughtUpPartition with { Error = "No right to read." }));
 
         static (MirrorHealth, long?, TimeSpan?) Judge(params MirrorPartition[] reported)
         {
-            var status = CreateStatus([Topic(MirrorState.Following, reported)], Fine);
+            var status = CreateStatus([Topic(MirrorState.Following, reported)], HealthyRound);
             return (status.Health, status.Topics[0].RecordsBehind, status.Topics[0].TimeBehind);
         }
     }
@@ -33,29 +33,29 @@ public sealed class MirrorHealthTests
     [Fact]
     public void A_mirror_is_not_in_sync_while_its_supervisor_is_silent_stuck_or_failing()
     {
-        MirrorTopic[] topics = [Topic(MirrorState.Following, Level)];
+        MirrorTopic[] topics = [Topic(MirrorState.Following, CaughtUpPartition)];
         Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics).Health);
-        Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics, Fine with { Age = null }).Health);
-        Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics, Fine with { Age = TimeSpan.FromHours(1) }).Health);
-        Assert.Equal(MirrorHealth.Failing, CreateStatus(topics, Fine with { Error = "No response." }).Health);
+        Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics, HealthyRound with { Age = null }).Health);
+        Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics, HealthyRound with { Age = TimeSpan.FromHours(1) }).Health);
+        Assert.Equal(MirrorHealth.Failing, CreateStatus(topics, HealthyRound with { Error = "No response." }).Health);
         Assert.Equal(
             MirrorHealth.Failing,
-            CreateStatus(topics, Fine with { Notes = [new("other", "It is not mirrored.", IsWarning: true)] }).Health);
+            CreateStatus(topics, HealthyRound with { Notes = [new("other", "It is not mirrored.", IsWarning: true)] }).Health);
     }
 
     [Fact]
     public void A_mirror_whose_patterns_match_nothing_is_not_in_sync() =>
-        Assert.Equal(MirrorHealth.Unknown, CreateStatus([], Fine).Health);
+        Assert.Equal(MirrorHealth.Unknown, CreateStatus([], HealthyRound).Health);
 
     [Fact]
-    public void After_the_switch_a_lost_source_is_no_failure_and_writers_left_on_it_are()
+    public void After_cutover_a_lost_source_is_not_a_failure_but_a_failback_warning_is()
     {
         MirrorTopic[] topics = [Topic(MirrorState.Switched)];
         MirrorNote[] warning = [new("orders", "Something is wrong.", IsWarning: true)];
         Assert.Equal(
-            MirrorHealth.Switched, CreateStatus(topics, Fine with { Error = "No response.", Notes = warning }).Health);
+            MirrorHealth.Switched, CreateStatus(topics, HealthyRound with { Error = "No response.", Notes = warning }).Health);
         Assert.Equal(
-            MirrorHealth.Failing, CreateStatus(topics, Fine, Fine with { Kind = "back", Notes = warning }).Health);
+            MirrorHealth.Failing, CreateStatus(topics, HealthyRound, HealthyRound with { Kind = "back", Notes = warning }).Health);
     }
 
     [Theory]
@@ -66,7 +66,7 @@ public sealed class MirrorHealthTests
     [InlineData("a,_confluent-metrics", "_confluent-metrics", true)]
     [InlineData("orders", "orders-eu", false)]
     [InlineData("payments, eu-[0-9]{1,2}", "eu-12", true)]
-    public void Patterns_choose_whole_names_and_leave_internal_topics_out(
+    public void Patterns_match_whole_names_and_exclude_internal_topics(
         string patterns, string topic, bool isTaken) =>
         Assert.Equal(
             isTaken, new MirrorSettings(new Dictionary<string, string> { ["topics"] = patterns }).TakesTopic(topic));

@@ -14,10 +14,10 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
 {
     private MilenaClient Source => clusters.Source.Client;
 
-    private MilenaClient Own => clusters.Own.Client;
+    private MilenaClient Target => clusters.Target.Client;
 
     [Fact]
-    public async Task A_consumer_with_a_leader_epoch_of_the_source_continues_where_it_was_or_at_the_switch()
+    public async Task A_consumer_with_a_source_leader_epoch_resumes_at_its_offset_or_at_the_cutover_offset()
     {
         var partition = new TopicPartition("epochs", 0);
         await Source.Admin.CreateTopicAsync("epochs", 1);
@@ -32,9 +32,9 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
         Assert.Equal("4", await ahead);
 
         await clusters.PauseAsync("epochs");
-        await Own.Admin.SwitchMirrorAsync("epochs", ["epochs"], now: true, Wait.Timeout);
-        await Own.Admin.StopMirrorAsync("epochs");
-        await SendAsync(Own, "new 5", "new 6", "new 7", "new 8");
+        await Target.Admin.SwitchMirrorAsync("epochs", ["epochs"], now: true, Wait.Timeout);
+        await Target.Admin.StopMirrorAsync("epochs");
+        await SendAsync(Target, "new 5", "new 6", "new 7", "new 8");
         foreach (var leaderEpoch in new[] { 0, 1, 7 })
         {
             Assert.Equal("2", await ReadAsync(offset: 2, leaderEpoch));
@@ -44,7 +44,7 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
         Assert.Equal(
             "new 8",
             await ReadAsync(
-                offset: 8, (await Own.Admin.DescribeTopicsAsync(["epochs"]))["epochs"].Partitions[0].LeaderEpoch));
+                offset: 8, (await Target.Admin.DescribeTopicsAsync(["epochs"]))["epochs"].Partitions[0].LeaderEpoch));
 
         static async Task SendAsync(MilenaClient client, params string[] values)
         {
@@ -56,7 +56,7 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
 
         async Task<string?> ReadAsync(long offset, int leaderEpoch)
         {
-            await using var client = clusters.Own.CreateClient();
+            await using var client = clusters.Target.CreateClient();
             await using var consumer = client.CreateConsumer<string, string>();
             consumer.Assign(partition);
             consumer.Seek(partition, offset, leaderEpoch);
@@ -65,7 +65,7 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
     }
 
     [Fact]
-    public async Task Other_records_under_a_known_producer_id_are_no_duplicates_in_topics_that_were_never_mirrored()
+    public async Task A_different_batch_with_a_known_producer_id_is_not_deduplicated_even_in_unmirrored_topics()
     {
         await using var target = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["before"] });
         Assert.Equal(0, new WireLog(target.BootstrapServers, "before").Append(BatchOf("local")));
@@ -95,7 +95,7 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
     }
 
     [Fact]
-    public async Task Producer_ids_and_schema_ids_are_none_of_a_cluster_that_counts_even_after_the_mirror_is_stopped()
+    public async Task New_producer_and_schema_ids_avoid_the_sources_range_even_after_the_mirror_stops()
     {
         await using var target =
             await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["local"], SchemaRegistry = true });

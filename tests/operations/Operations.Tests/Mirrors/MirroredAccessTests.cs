@@ -14,11 +14,11 @@ public sealed class MirroredAccessTests
     private const string Cluster = "kafka-cluster";
 
     private static readonly AclRule Reads = new(AclResourceType.Topic, "orders", "User:ann", AclOperation.Read);
-    private static readonly AclRule Fence =
+    private static readonly AclRule DenyAllWrites =
         new(AclResourceType.Topic, "orders", "User:*", AclOperation.Write, AclPermission.Deny);
 
     [Fact]
-    public async Task What_was_copied_follows_the_source_and_what_was_made_here_stays_also_after_a_restart()
+    public async Task Copied_ACLs_users_and_quotas_follow_the_source_and_local_changes_survive_a_restart()
     {
         await using var sourceBroker = await StartAsync("source-secret", "orders");
         await using var targetBroker = await StartAsync("own-secret", "private");
@@ -90,7 +90,7 @@ public sealed class MirroredAccessTests
         // The source denies writers before the cutover and readers after it. Neither change is copied to the target,
         // even during failback.
         var last = new AclRule(AclResourceType.Group, "last", "User:ann", AclOperation.Read);
-        (await source.CreateAclsAsync([Fence])).ThrowIfFailed();
+        (await source.CreateAclsAsync([DenyAllWrites])).ThrowIfFailed();
         await target.SwitchMirrorAsync("old", ["orders"], now: false, Wait.Timeout);
         await source.DeleteRuleAsync(added);
         await target.ReturnMirrorTopicsAsync("old", ["orders"], finish: false);
@@ -126,49 +126,49 @@ public sealed class MirroredAccessTests
     {
         var creates = new AclRule(AclResourceType.Cluster, Cluster, "User:*", AclOperation.Create);
         var denial = new AclRule(AclResourceType.Cluster, Cluster, "User:eve", AclOperation.All, AclPermission.Deny);
-        Assert.Null(Guard([creates]).WhyNotToAdd(creates));
-        Assert.NotNull(Guard([creates], isOpen: true).WhyNotToAdd(creates));
-        Assert.True(Guard([creates, denial]).WhyNotToAdd(denial)!.IsWarning);
-        Assert.NotNull(Guard([creates, denial]).WhyNotToAdd(creates));
-        Assert.Null(Guard([creates, denial], [denial]).WhyNotToAdd(creates));
+        Assert.Null(Guard([creates]).FindObjectionToAdding(creates));
+        Assert.NotNull(Guard([creates], isOpen: true).FindObjectionToAdding(creates));
+        Assert.True(Guard([creates, denial]).FindObjectionToAdding(denial)!.IsWarning);
+        Assert.NotNull(Guard([creates, denial]).FindObjectionToAdding(creates));
+        Assert.Null(Guard([creates, denial], [denial]).FindObjectionToAdding(creates));
     }
 
     [Fact]
-    public void A_rule_stays_where_deleting_it_would_give_more_than_the_source_does()
+    public void A_rule_is_kept_if_deleting_it_would_grant_more_access_than_the_source_does()
     {
         var denial = Reads with { Permission = AclPermission.Deny };
         var wide = new AclRule(AclResourceType.Topic, "ord", "User:*", AclOperation.All, Pattern: AclPattern.Prefixed);
-        Assert.Null(Guard([]).WhyToKeep(denial));
-        Assert.Null(Guard([], [wide with { Principal = "User:bob" }]).WhyToKeep(denial));
-        Assert.True(Guard([], [wide]).WhyToKeep(denial)!.IsWarning);
-        Assert.True(Guard([], isOpen: true).WhyToKeep(Reads)!.IsWarning);
-        Assert.Null(Guard([], [wide], isOpen: true).WhyToKeep(Reads));
+        Assert.Null(Guard([]).FindObjectionToDeleting(denial));
+        Assert.Null(Guard([], [wide with { Principal = "User:bob" }]).FindObjectionToDeleting(denial));
+        Assert.True(Guard([], [wide]).FindObjectionToDeleting(denial)!.IsWarning);
+        Assert.True(Guard([], isOpen: true).FindObjectionToDeleting(Reads)!.IsWarning);
+        Assert.Null(Guard([], [wide], isOpen: true).FindObjectionToDeleting(Reads));
     }
 
     [Fact]
-    public void Shutting_clients_out_of_a_switched_topic_on_the_source_changes_nothing_here()
+    public void Revoking_access_on_the_source_after_cutover_does_not_affect_the_target()
     {
         var guard = new RuleGuard([], [Reads], new HashSet<AclRule>(), isOpen: false) { SwitchedTopics = ["orders"] };
-        Assert.NotNull(guard.WhyToKeep(Reads));
+        Assert.NotNull(guard.FindObjectionToDeleting(Reads));
         Assert.NotNull(
-            guard.WhyNotToAdd(Reads with { Operation = AclOperation.Write, Permission = AclPermission.Deny }));
+            guard.FindObjectionToAdding(Reads with { Operation = AclOperation.Write, Permission = AclPermission.Deny }));
     }
 
     [Fact]
-    public void A_denial_of_writing_to_all_stays_on_the_source_and_one_to_somebody_comes_along()
+    public void A_write_denial_for_everyone_is_not_copied_but_other_denials_are()
     {
-        Assert.False(Guard([]).WhyNotToAdd(Fence)?.IsWarning);
-        Assert.NotNull(Guard([]).WhyNotToAdd(Fence with { Pattern = AclPattern.Prefixed }));
-        Assert.Null(Guard([]).WhyNotToAdd(Fence with { Principal = "User:eve" }));
-        Assert.Null(Guard([]).WhyNotToAdd(Fence with { Host = "10.0.0.7" }));
-        Assert.Null(Guard([]).WhyNotToAdd(Fence with { Operation = AclOperation.All }));
+        Assert.False(Guard([]).FindObjectionToAdding(DenyAllWrites)?.IsWarning);
+        Assert.NotNull(Guard([]).FindObjectionToAdding(DenyAllWrites with { Pattern = AclPattern.Prefixed }));
+        Assert.Null(Guard([]).FindObjectionToAdding(DenyAllWrites with { Principal = "User:eve" }));
+        Assert.Null(Guard([]).FindObjectionToAdding(DenyAllWrites with { Host = "10.0.0.7" }));
+        Assert.Null(Guard([]).FindObjectionToAdding(DenyAllWrites with { Operation = AclOperation.All }));
     }
 
     [Theory]
     [InlineData("connect-configs")]
     [InlineData("_schemas")]
     public void A_permission_for_the_topic_of_a_service_is_not_added_even_before_the_topic_exists(string topic) =>
-        Assert.NotNull(Guard([]).WhyNotToAdd(Reads with { ResourceName = topic }));
+        Assert.NotNull(Guard([]).FindObjectionToAdding(Reads with { ResourceName = topic }));
 
     private static RuleGuard Guard(AclRule[] source, AclRule[]? madeHere = null, bool isOpen = false) =>
         new(source, madeHere ?? [], (madeHere ?? []).ToHashSet(), isOpen);

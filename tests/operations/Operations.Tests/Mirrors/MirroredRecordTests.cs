@@ -15,7 +15,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
 
     private AdminClient Source => clusters.Source.Client.Admin;
 
-    private AdminClient Own => clusters.Own.Client.Admin;
+    private AdminClient TargetAdmin => clusters.Target.Client.Admin;
 
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
@@ -43,14 +43,14 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
 
         Assert.Equal(sourceLog.Digest(15), targetLog.Digest(15));
         Assert.Equal("stable to 125, aborted from 121", targetLog.Transactions(120));
-        await clusters.Own.WhenLeaderHasAsync("bytes", leader => leader.StartOffset == 15);
+        await clusters.Target.WhenLeaderHasAsync("bytes", leader => leader.StartOffset == 15);
         await Source.DeleteRecordsAsync(new TopicPartition("bytes", 0), 100);
-        await clusters.Own.WhenLeaderHasAsync("bytes", leader => leader.StartOffset == 100);
-        await Own.StopMirrorAsync("bytes", deleteTopics: true);
+        await clusters.Target.WhenLeaderHasAsync("bytes", leader => leader.StartOffset == 100);
+        await TargetAdmin.StopMirrorAsync("bytes", deleteTopics: true);
     }
 
     [Fact]
-    public async Task Writers_are_notified_of_what_to_do_and_a_reader_that_is_ahead_waits()
+    public async Task Writes_are_rejected_with_the_cutover_command_and_a_fetch_beyond_the_end_waits()
     {
         var (sourceLog, targetLog) = await CreateAsync("closed");
         sourceLog.Append(Batches.Plain(timestampMs: Now));
@@ -58,13 +58,13 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await clusters.WhenCaughtUpAsync("closed");
 
         var error =
-            await Assert.ThrowsAsync<ClientException>(() => clusters.Own.Client.SendAsync("closed", "k", "v").AsTask());
+            await Assert.ThrowsAsync<ClientException>(() => clusters.Target.Client.SendAsync("closed", "k", "v").AsTask());
         Assert.Equal(ErrorCode.PolicyViolation, error.Code);
         Assert.Contains("milena mirror switch closed closed", error.Message, StringComparison.Ordinal);
         error = await Assert.ThrowsAsync<ClientException>(
-            () => Own.DeleteRecordsAsync(new TopicPartition("closed", 0), 1));
+            () => TargetAdmin.DeleteRecordsAsync(new TopicPartition("closed", 0), 1));
         Assert.Equal(ErrorCode.PolicyViolation, error.Code);
-        using var wire = new WireClient("127.0.0.1", System.Net.IPEndPoint.Parse(clusters.Own.BootstrapServers).Port);
+        using var wire = new WireClient("127.0.0.1", System.Net.IPEndPoint.Parse(clusters.Target.BootstrapServers).Port);
         var adding = new AddPartitionsToTxnRequest { V3AndBelowTopics = [new() { Name = "closed", Partitions = [0] }] };
         var added = (AddPartitionsToTxnResponse)wire.Ask(ApiKey.AddPartitionsToTxn, 3, adding)!;
         Assert.Equal(
@@ -74,7 +74,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await clusters.SwitchAsync("closed", "closed");
         Assert.Equal(1, targetLog.Append(Batches.Plain(timestampMs: Now)));
         Assert.Equal(ErrorCode.OffsetOutOfRange, targetLog.Fetch(50).ErrorCode);
-        await Own.StopMirrorAsync("closed");
+        await TargetAdmin.StopMirrorAsync("closed");
     }
 
     [Fact]
@@ -87,18 +87,18 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await clusters.WhenCaughtUpAsync("forced");
 
         var partition = new TopicPartition("forced", 0);
-        var foreign = Assert.Single((await Own.DescribeProducersAsync([partition]))[partition]);
-        await Assert.ThrowsAsync<ClientException>(() => Own.AbortTransactionAsync(partition, foreign));
+        var foreign = Assert.Single((await TargetAdmin.DescribeProducersAsync([partition]))[partition]);
+        await Assert.ThrowsAsync<ClientException>(() => TargetAdmin.AbortTransactionAsync(partition, foreign));
         Assert.Equal("stable to 0, aborted from ", targetLog.Transactions());
 
-        await Own.SwitchMirrorAsync("forced", ["forced"], now: true, Wait.Timeout);
+        await TargetAdmin.SwitchMirrorAsync("forced", ["forced"], now: true, Wait.Timeout);
         Assert.Equal("stable to 2, aborted from 0", targetLog.Transactions());
         Assert.Equal(2, targetLog.Append(Batches.Idempotent(foreign.ProducerId, epoch: 0, sequence: 0, timestampMs: Now)));
-        await Own.StopMirrorAsync("forced");
+        await TargetAdmin.StopMirrorAsync("forced");
     }
 
     [Fact]
-    public async Task A_partition_whose_records_the_source_deleted_too_early_goes_on_at_its_start_and_says_so()
+    public async Task Records_deleted_before_they_were_copied_are_skipped_with_a_notice()
     {
         var (passed, passedHere) = await CreateAsync("passed-a");
         var (other, otherHere) = await CreateAsync("passed-b");
@@ -116,15 +116,15 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await Source.DeleteRecordsAsync(new TopicPartition("passed-a", 0), 4);
         // Within the next batch, which the source still sends whole.
         await Source.DeleteRecordsAsync(new TopicPartition("passed-b", 0), 2);
-        await Own.ResumeMirrorAsync("passed");
+        await TargetAdmin.ResumeMirrorAsync("passed");
 
         await clusters.WhenCaughtUpAsync("passed");
         Assert.Equal(passed.Digest(4), passedHere.Digest(4));
         Assert.Equal(other.Digest(2), otherHere.Digest(2));
-        var notices = (await Own.DescribeMirrorsAsync("passed"))[0].Topics.OrderBy(topic => topic.Name)
+        var notices = (await TargetAdmin.DescribeMirrorsAsync("passed"))[0].Topics.OrderBy(topic => topic.Name)
             .Select(topic => topic.Partitions[0].Notice);
         Assert.Equal(["The source has deleted the offsets 1 to 3 before they were copied.", null], notices);
-        await Own.StopMirrorAsync("passed", deleteTopics: true);
+        await TargetAdmin.StopMirrorAsync("passed", deleteTopics: true);
     }
 
     [Fact]
@@ -159,7 +159,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     [Theory]
     [InlineData("shorter", 0, "its log ends before offset 2")]
     [InlineData("longer", 4, "it has others up to offset 1")]
-    public async Task An_old_source_is_followed_until_it_has_another_history(string name, int records, string error)
+    public async Task A_source_without_topic_ids_is_mirrored_until_its_log_diverges(string name, int records, string error)
     {
         using var old = new OldBroker(clusters.Source.BootstrapServers);
         var (sourceLog, targetLog) = await CreateAsync(name);
@@ -167,7 +167,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         sourceLog.Append(BuildKeyedBatch(("a", "2")));
         await clusters.StartAsync(name, name, ("bootstrap.servers", old.Address));
         await clusters.WhenCaughtUpAsync(name);
-        Assert.Equal(Guid.Empty, (await Own.DescribeMirrorsAsync(name))[0].Topics[0].SourceTopicId);
+        Assert.Equal(Guid.Empty, (await TargetAdmin.DescribeMirrorsAsync(name))[0].Topics[0].SourceTopicId);
         var first = sourceLog.Digest();
 
         await clusters.PauseAsync(name);
@@ -178,16 +178,16 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
             sourceLog.Append(BuildKeyedBatch(("b", "other")));
         }
 
-        await Own.ResumeMirrorAsync(name);
+        await TargetAdmin.ResumeMirrorAsync(name);
         await clusters.WhenStoppedAsync(name, error);
         Assert.Equal(first, targetLog.Digest());
 
         await clusters.PauseAsync(name);
-        old.StandBefore(clusters.Own.BootstrapServers);
-        await Own.ResumeMirrorAsync(name);
-        await clusters.Own.UntilAsync(
+        old.RedirectTo(clusters.Target.BootstrapServers);
+        await TargetAdmin.ResumeMirrorAsync(name);
+        await clusters.Target.UntilAsync(
             name, status => TwoClusters.HasError(status, "The cluster at the source's address has the id"));
-        await Own.StopMirrorAsync(name, deleteTopics: true);
+        await TargetAdmin.StopMirrorAsync(name, deleteTopics: true);
     }
 
     [Fact]
@@ -200,11 +200,11 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         }
 
         await clusters.StartAsync("slow", "slow", ("max.bytes.per.second", "10"));
-        await clusters.Own.WhenCopiedAsync("slow", end: 1);
+        await clusters.Target.WhenCopiedAsync("slow", end: 1);
         Assert.InRange(targetLog.Read().Count, 1, 50);
-        await Own.ChangeMirrorAsync("slow", new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
+        await TargetAdmin.ChangeMirrorAsync("slow", new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await clusters.WhenCaughtUpAsync("slow");
-        await Own.StopMirrorAsync("slow", deleteTopics: true);
+        await TargetAdmin.StopMirrorAsync("slow", deleteTopics: true);
     }
 
     [Fact]
@@ -221,7 +221,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await clusters.WhenCaughtUpAsync("far");
         Assert.Equal(sourceLog.Digest(), targetLog.Digest());
         Assert.InRange(link.SentBytes, 0, 8_000_000);
-        await Own.StopMirrorAsync("far", deleteTopics: true);
+        await TargetAdmin.StopMirrorAsync("far", deleteTopics: true);
     }
 
     [Fact]
@@ -258,12 +258,12 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
                         && header.RecordCount == 1);
             },
             () => "the source has compacted both topics");
-        await Own.ResumeMirrorAsync("keys");
+        await TargetAdmin.ResumeMirrorAsync("keys");
 
         await clusters.WhenStoppedAsync("keys", "lacks keys that have a value here, such as that of offset 0");
-        await clusters.Own.WhenCopiedAsync("keys-kept", end);
-        Assert.Equal(kept.Digest(2)[0], new WireLog(clusters.Own.BootstrapServers, "keys-kept").Digest(2)[0]);
-        await Own.StopMirrorAsync("keys", deleteTopics: true);
+        await clusters.Target.WhenCopiedAsync("keys-kept", end);
+        Assert.Equal(kept.Digest(2)[0], new WireLog(clusters.Target.BootstrapServers, "keys-kept").Digest(2)[0]);
+        await TargetAdmin.StopMirrorAsync("keys", deleteTopics: true);
     }
 
     [Theory]
@@ -294,15 +294,15 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
                     && header.BaseOffset > 1;
             },
             () => "the source has removed the batch at offset 1");
-        await Own.ResumeMirrorAsync(name);
+        await TargetAdmin.ResumeMirrorAsync(name);
 
         await (error is null ? clusters.WhenCaughtUpAsync(name) : clusters.WhenStoppedAsync(name, error));
         Assert.Equal(error is null, targetLog.Fetch(0).HighWatermark > 2);
-        await Own.StopMirrorAsync(name, deleteTopics: true);
+        await TargetAdmin.StopMirrorAsync(name, deleteTopics: true);
     }
 
     [Fact]
-    public async Task Each_new_leader_goes_on_and_none_takes_our_producers_for_those_of_the_source()
+    public async Task New_leaders_continue_mirroring_and_do_not_confuse_local_producers_with_source_producers()
     {
         const long Producer = 5;
         await using var target = await MilenaTestBroker.StartAsync(
@@ -367,7 +367,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     {
         await Source.CreateTopicAsync(topic, 1, configs: Settings(settings));
         return (new WireLog(clusters.Source.BootstrapServers, topic),
-            new WireLog(clusters.Own.BootstrapServers, topic));
+            new WireLog(clusters.Target.BootstrapServers, topic));
     }
 
     private Producer CreateProducer(string transactionalId) =>

@@ -13,7 +13,7 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
 
     private MilenaClient Source => clusters.Source.Client;
 
-    private MilenaClient Own => clusters.Own.Client;
+    private MilenaClient Target => clusters.Target.Client;
 
     [Fact]
     public async Task A_mirror_delivers_after_its_cutover_what_the_source_has_not()
@@ -25,7 +25,7 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
 
         await clusters.SwitchAsync("alarms", "alarms", "alarms-later");
         await AssertContinuesAsync("alarms");
-        await Own.Admin.StopMirrorAsync("alarms");
+        await Target.Admin.StopMirrorAsync("alarms");
     }
 
     [Fact]
@@ -49,12 +49,12 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
 
         await Wait.UntilAsync(
             () => ReadSchedulesAsync("bells-later"), schedules => schedules.Partitions is [{ Pending: 2 }]);
-        await Own.Admin.CreateTopicAsync("bells", 1);
-        Assert.Equal(["due"], await ReadKeysAsync(Own, "bells", 1));
+        await Target.Admin.CreateTopicAsync("bells", 1);
+        Assert.Equal(["due"], await ReadKeysAsync(Target, "bells", 1));
     }
 
     [Fact]
-    public async Task Records_that_are_older_than_the_settings_which_refuse_them_are_restored()
+    public async Task Records_are_restored_even_if_later_topic_settings_would_reject_them()
     {
         await FillAsync("chimes");
         await Source.SendAsync("chimes", new string('k', 5000), "value");
@@ -71,11 +71,11 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
 
         await BackUpAndRestoreAsync("chimes", []);
 
-        Assert.Equal(5000, (await ReadKeysAsync(Own, "chimes", 2))[1].Length);
+        Assert.Equal(5000, (await ReadKeysAsync(Target, "chimes", 2))[1].Length);
         await Wait.UntilAsync(
             () => ReadSchedulesAsync("chimes-later"), schedules => schedules.Partitions is [{ Pending: 3 }]);
         await Wait.UntilAsync(
-            () => Own.Admin.DescribeConfigsAsync(ConfigResource.Topic("chimes")),
+            () => Target.Admin.DescribeConfigsAsync(ConfigResource.Topic("chimes")),
             settings => settings["milena.key.index"].Value == "true");
     }
 
@@ -88,7 +88,7 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
             var store = new FolderStore(folder.FullName);
             await new ClusterBackup(Source, store)
                 .RunAsync(topic => topic.StartsWith(prefix, StringComparison.Ordinal));
-            await new ClusterRestore(Own, store).RunAsync(new RestoreOptions(_ => true, settings, TopicsOnly: true));
+            await new ClusterRestore(Target, store).RunAsync(new RestoreOptions(_ => true, settings, TopicsOnly: true));
         }
         finally
         {
@@ -123,13 +123,13 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
 
     private async Task AssertContinuesAsync(string target)
     {
-        await Own.Admin.AlterConfigAsync(ConfigResource.Topic($"{target}-later"), Paused, "false");
-        await Own.ScheduleAsync($"{target}-later", "new", "value", DateTimeOffset.UtcNow);
-        Assert.Equal(["delivered", "due", "new"], await ReadKeysAsync(Own, target, 3));
+        await Target.Admin.AlterConfigAsync(ConfigResource.Topic($"{target}-later"), Paused, "false");
+        await Target.ScheduleAsync($"{target}-later", "new", "value", DateTimeOffset.UtcNow);
+        Assert.Equal(["delivered", "due", "new"], await ReadKeysAsync(Target, target, 3));
     }
 
     private async Task<TopicSchedules> ReadSchedulesAsync(string topic) =>
-        (await TopicSchedules.ReadAsync(Own.Admin, await TopicDetails.LoadAsync(Own.Admin, topic)))!;
+        (await TopicSchedules.ReadAsync(Target.Admin, await TopicDetails.LoadAsync(Target.Admin, topic)))!;
 
     private static async Task<List<string>> ReadKeysAsync(MilenaClient client, string topic, int count)
     {

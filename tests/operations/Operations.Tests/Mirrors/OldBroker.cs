@@ -29,7 +29,7 @@ internal sealed class OldBroker : IDisposable
     public string Address => _listener.LocalEndpoint.ToString()!;
 
     /// <summary>Closes all connections. New ones go to another cluster.</summary>
-    public void StandBefore(string target)
+    public void RedirectTo(string target)
     {
         _target = IPEndPoint.Parse(target);
         Interlocked.Exchange(ref _moved, new TaskCompletionSource()).SetResult();

@@ -45,7 +45,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
 
     private MilenaClient Source => clusters.Source.Client;
 
-    private MilenaClient Own => clusters.Own.Client;
+    private MilenaClient Target => clusters.Target.Client;
 
     public void Dispose() => _folder.Delete(recursive: true);
 
@@ -85,15 +85,15 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         await clusters.Source.WaitForMetadataAsync(Wait.Token());
         await BackUpAsync(topic);
 
-        await RestoreAsync(Own, All);
+        await RestoreAsync(Target, All);
 
-        Assert.Equal(await DescribeAsync(Source, topic, isCompacted), await DescribeAsync(Own, topic, isCompacted));
-        var restored = (await Own.Admin.ListGroupOffsetsAsync([topic]))[topic];
+        Assert.Equal(await DescribeAsync(Source, topic, isCompacted), await DescribeAsync(Target, topic, isCompacted));
+        var restored = (await Target.Admin.ListGroupOffsetsAsync([topic]))[topic];
         Assert.All(groupOffsets, place => Assert.Equal(place.Value.Offset, restored[place.Key].Offset));
         foreach (var key in Keys)
         {
             var version = (await Source.Keys.ReadLatestAsync<string, string>(topic, key)).Version;
-            Assert.True(await Own.Keys.AppendAsync(topic, key, version, "after the restore") > version);
+            Assert.True(await Target.Keys.AppendAsync(topic, key, version, "after the restore") > version);
         }
     }
 
@@ -168,19 +168,19 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         {
             Responded = (key, _) => key == ApiKey.RestoreRecords ? InterruptAtTheEndAsync() : Task.CompletedTask,
         };
-        await using var client = MilenaClient.Connect(transport, clusters.Own.BootstrapServers);
+        await using var client = MilenaClient.Connect(transport, clusters.Target.BootstrapServers);
         await Assert.ThrowsAsync<InvalidOperationException>(() => RestoreAsync(client, All));
 
-        var refused = await Assert.ThrowsAsync<BackupException>(() => RestoreAsync(Own, All with { Append = true }));
+        var refused = await Assert.ThrowsAsync<BackupException>(() => RestoreAsync(Target, All with { Append = true }));
         Assert.Contains("partition 0 already ends at offset 3", refused.Message, StringComparison.Ordinal);
 
         await DeleteAsync(Topic);
-        await RestoreAsync(Own, All);
-        Assert.Equal(await DescribeAsync(Source, Topic), await DescribeAsync(Own, Topic));
+        await RestoreAsync(Target, All);
+        Assert.Equal(await DescribeAsync(Source, Topic), await DescribeAsync(Target, Topic));
 
         async Task InterruptAtTheEndAsync()
         {
-            if ((await Own.Admin.ListOffsetsAsync(Topic, OffsetSpec.Latest))[0].Offset == 3)
+            if ((await Target.Admin.ListOffsetsAsync(Topic, OffsetSpec.Latest))[0].Offset == 3)
             {
                 throw new InvalidOperationException("The restore is interrupted.");
             }
@@ -199,17 +199,17 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
             Responded = (key, _) =>
                 key == ApiKey.InitProducerId ? Task.FromException(new InvalidOperationException()) : Task.CompletedTask,
         };
-        await using var client = MilenaClient.Connect(transport, clusters.Own.BootstrapServers);
+        await using var client = MilenaClient.Connect(transport, clusters.Target.BootstrapServers);
         await Assert.ThrowsAsync<InvalidOperationException>(() => RestoreAsync(client, All));
-        await clusters.Own.WaitForMetadataAsync(Wait.Token());
+        await clusters.Target.WaitForMetadataAsync(Wait.Token());
 
-        var result = await RestoreAsync(Own, All);
+        var result = await RestoreAsync(Target, All);
 
         Assert.Contains("interrupted", Assert.Single(result.Notes), StringComparison.Ordinal);
-        await clusters.Own.WaitForMetadataAsync(Wait.Token());
+        await clusters.Target.WaitForMetadataAsync(Wait.Token());
         Assert.Equal(
-            "20000", (await Own.Admin.DescribeConfigsAsync(ConfigResource.Topic(Topic)))["max.message.bytes"].Value);
-        Assert.Equal(await DescribeAsync(Source, Topic), await DescribeAsync(Own, Topic));
+            "20000", (await Target.Admin.DescribeConfigsAsync(ConfigResource.Topic(Topic)))["max.message.bytes"].Value);
+        Assert.Equal(await DescribeAsync(Source, Topic), await DescribeAsync(Target, Topic));
     }
 
     [Fact]
@@ -218,12 +218,12 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         const string Topic = "deleted-restored";
         await FillAndDeleteAsync(Topic);
 
-        var result = await RestoreAsync(Own, All);
+        var result = await RestoreAsync(Target, All);
         Assert.Equal((1, 1), (result.Records, await VersionAsync()));
         Assert.Contains("--include-deleted", Assert.Single(result.Notes), StringComparison.Ordinal);
 
         await DeleteAsync(Topic);
-        result = await RestoreAsync(Own, All with { IncludeDeleted = true });
+        result = await RestoreAsync(Target, All with { IncludeDeleted = true });
         Assert.Equal((3, 0, 0), (result.Records, await VersionAsync(), result.Notes.Count));
 
         await DeleteAsync(Topic);
@@ -235,24 +235,24 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
             await (manifest with { Topics = [topic] }).WriteAsync(store, Wait.Token());
         }
 
-        Assert.Equal((3, 0), ((await RestoreAsync(Own, All)).Records, await VersionAsync()));
+        Assert.Equal((3, 0), ((await RestoreAsync(Target, All)).Records, await VersionAsync()));
 
-        async Task<long> VersionAsync() => (await Own.Keys.ReadLatestAsync<string, string>(Topic, Keys[0])).Version;
+        async Task<long> VersionAsync() => (await Target.Keys.ReadLatestAsync<string, string>(Topic, Keys[0])).Version;
     }
 
     [Fact]
-    public async Task A_topic_without_an_index_takes_the_records_at_new_offsets_and_none_at_their_own()
+    public async Task A_topic_without_a_key_index_is_restored_at_new_offsets_and_rejects_offset_keeping_writes()
     {
         const string Topic = "plain-restored";
         await FillAndDeleteAsync(Topic);
-        await Own.Admin.CreateTopicAsync(Topic, 1);
-        await Own.SendAsync(Topic, "first", "here");
+        await Target.Admin.CreateTopicAsync(Topic, 1);
+        await Target.SendAsync(Topic, "first", "here");
 
-        var result = await RestoreAsync(Own, All with { Append = true });
+        var result = await RestoreAsync(Target, All with { Append = true });
 
         Assert.Contains("new offsets", Assert.Single(result.Notes), StringComparison.Ordinal);
-        Assert.Equal(4, (await Own.Admin.ListOffsetsAsync(Topic, OffsetSpec.Latest))[0].Offset);
-        Assert.Equal(ErrorCode.InvalidConfig, await SkipFromAsync(Own, Topic, 4));
+        Assert.Equal(4, (await Target.Admin.ListOffsetsAsync(Topic, OffsetSpec.Latest))[0].Offset);
+        Assert.Equal(ErrorCode.InvalidConfig, await SkipFromAsync(Target, Topic, 4));
     }
 
     [Theory]
@@ -262,14 +262,14 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     {
         var topic = $"existing-restored-{partitions}";
         await FillAndDeleteAsync(topic);
-        await Own.Admin.CreateTopicAsync(topic, partitions, configs: CreateKeyIndexSettings());
-        await Own.Keys.AppendAsync(topic, Keys[0], KeyVersion.None, "here");
-        var before = await DescribeAsync(Own, topic);
+        await Target.Admin.CreateTopicAsync(topic, partitions, configs: CreateKeyIndexSettings());
+        await Target.Keys.AppendAsync(topic, Keys[0], KeyVersion.None, "here");
+        var before = await DescribeAsync(Target, topic);
 
-        var refused = await Assert.ThrowsAsync<BackupException>(() => RestoreAsync(Own, All with { Append = true }));
+        var refused = await Assert.ThrowsAsync<BackupException>(() => RestoreAsync(Target, All with { Append = true }));
 
         Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
-        Assert.Equal(before, await DescribeAsync(Own, topic));
+        Assert.Equal(before, await DescribeAsync(Target, topic));
     }
 
     [Fact]
@@ -381,8 +381,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
 
     private async Task DeleteAsync(string topic)
     {
-        await Own.Admin.DeleteTopicAsync(topic);
-        await clusters.Own.WaitForMetadataAsync(Wait.Token());
+        await Target.Admin.DeleteTopicAsync(topic);
+        await clusters.Target.WaitForMetadataAsync(Wait.Token());
     }
 
     private async Task BackUpAsync(string topic)

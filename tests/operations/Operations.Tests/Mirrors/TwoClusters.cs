@@ -16,7 +16,7 @@ public sealed class TwoClusters : IAsyncLifetime
 
     public MilenaTestBroker Source { get; private set; } = null!;
 
-    public MilenaTestBroker Own { get; private set; } = null!;
+    public MilenaTestBroker Target { get; private set; } = null!;
 
     /// <summary>The settings of a mirror of <paramref name="source"/>, with a short wait for writers.</summary>
     public static Dictionary<string, string> SettingsOf(
@@ -46,20 +46,20 @@ public sealed class TwoClusters : IAsyncLifetime
             },
         };
         Source = await MilenaTestBroker.StartAsync(options);
-        Own = await MilenaTestBroker.StartAsync(options with { Log = _errors.Add, LogLevel = LogLevel.Error });
+        Target = await MilenaTestBroker.StartAsync(options with { Log = _errors.Add, LogLevel = LogLevel.Error });
     }
 
     public async Task DisposeAsync()
     {
-        await Own.DisposeAsync();
+        await Target.DisposeAsync();
         await Source.DisposeAsync();
     }
 
     /// <summary>Starts a mirror, and waits until the topics that match now exist.</summary>
     public async Task StartAsync(string mirror, string topics, params (string Name, string Value)[] settings)
     {
-        var chosen = await Own.Client.Admin.StartMirrorAsync(mirror, SettingsOf(Source, topics, settings));
-        await Own.WhenReportedAsync(
+        var chosen = await Target.Client.Admin.StartMirrorAsync(mirror, SettingsOf(Source, topics, settings));
+        await Target.WhenReportedAsync(
             mirror, RoundKinds.Topics, status => !chosen.Except(status.Topics.Select(topic => topic.Name)).Any());
     }
 
@@ -69,19 +69,19 @@ public sealed class TwoClusters : IAsyncLifetime
     /// </summary>
     public async Task PauseAsync(string mirror)
     {
-        await Own.Client.Admin.PauseMirrorAsync(mirror);
-        await Own.RunRoundAsync(mirror);
+        await Target.Client.Admin.PauseMirrorAsync(mirror);
+        await Target.RunRoundAsync(mirror);
     }
 
     /// <summary>Waits until the topics that follow have all that the source has now.</summary>
     public async Task WhenCaughtUpAsync(string mirror)
     {
-        foreach (var topic in (await Own.StatusAsync(mirror)).Topics.Where(
+        foreach (var topic in (await Target.StatusAsync(mirror)).Topics.Where(
             topic => topic.State == MirrorState.Following))
         {
             foreach (var (partition, end) in await Source.Client.Admin.ListOffsetsAsync(topic.Name, OffsetSpec.Latest))
             {
-                await Own.WhenCopiedAsync(topic.Name, end.Offset!.Value, partition);
+                await Target.WhenCopiedAsync(topic.Name, end.Offset!.Value, partition);
             }
         }
     }
@@ -90,7 +90,7 @@ public sealed class TwoClusters : IAsyncLifetime
     public Task WhenStoppedAsync(string mirror, string reason) =>
         Wait.WhenAsync(
             _errors.NextChange,
-            () => Own.StatusAsync(mirror),
+            () => Target.StatusAsync(mirror),
             status => HasError(status, reason),
             MirrorEvents.Describe,
             reason);
@@ -100,7 +100,7 @@ public sealed class TwoClusters : IAsyncLifetime
             .Any(partition => partition.Error?.Contains(text, StringComparison.Ordinal) == true);
 
     public Task SwitchAsync(string mirror, params string[] topics) =>
-        Own.Client.Admin.SwitchMirrorAsync(mirror, topics, now: false, Wait.Timeout);
+        Target.Client.Admin.SwitchMirrorAsync(mirror, topics, now: false, Wait.Timeout);
 }
 
 [CollectionDefinition(TwoClusters.Name)]

@@ -90,7 +90,7 @@ public sealed class ConditionTests
     [InlineData("total in 5", "'('")]
     [InlineData("soundex(key) = 'a'", "no function soundex")]
     [InlineData("lower(key, 5) = 'a'", "LOWER has 1 argument, and not 2")]
-    public void Mistakes_are_named_with_their_place(string condition, string problem) =>
+    public void Syntax_errors_report_what_was_expected_and_where(string condition, string problem) =>
         Assert.Contains(
             problem,
             Assert.Throws<FormatException>(() => RecordCondition.Parse(condition)).Message,

@@ -23,7 +23,7 @@ public sealed class DecodingTests
     [InlineData("843bfffffffffffffffff6f7f97e00", PartFormat.Cbor, """[-18446744073709551616,null,null,"NaN"]""")]
     [InlineData("1b5b33326d4f4b1b5b306d", PartFormat.Text, "\u001b[32mOK\u001b[0m")]
     [InlineData("ff00ff", PartFormat.Hex, "ff00ff")]
-    public async Task Bytes_without_a_schema_are_what_they_look_like(string hex, PartFormat format, string text)
+    public async Task The_format_of_bytes_without_a_schema_is_detected(string hex, PartFormat format, string text)
     {
         var value = (await DecodeAsync(null, Convert.FromHexString(hex))).Value!;
         Assert.Equal((format, text), (value.Format, value.Text));
@@ -34,7 +34,7 @@ public sealed class DecodingTests
     [InlineData("9fffffffff9f")]
     [InlineData("bbffffffffffffffff")]
     [InlineData("dbffffffff61")]
-    public async Task Counts_and_lengths_that_the_bytes_cannot_hold_are_not_believed(string hex)
+    public async Task Counts_and_lengths_that_exceed_the_data_are_rejected(string hex)
     {
         foreach (var format in new[] { PartFormat.MessagePack, PartFormat.Cbor })
         {
@@ -166,7 +166,7 @@ public sealed class DecodingTests
         """files has read up to {"line":7} of {"file":"a.txt"}""")]
     [InlineData("_schemas", "[1]", "no json", null)]
     [InlineData("orders", """["files",{}]""", "1", null)]
-    public async Task Records_of_services_are_reported_in_words(
+    public async Task Records_of_internal_service_topics_get_a_readable_description(
         string topic, string key, string? value, string? meaning)
     {
         var record = await new RecordDecoder(null).DecodeAsync(

@@ -39,7 +39,7 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
     [InlineData("t:value", """{"a":1}""", "•••")]
     [InlineData("t:key", "plain", "plain")]
     [InlineData("other:email", """{"email":"x"}""", """{"email":"x"}""")]
-    public async Task A_rule_of_a_topic_masks_its_field_or_all_that_may_hold_it(
+    public async Task A_topic_rule_masks_its_field_or_any_value_that_may_contain_it(
         string rule, string value, string shown) =>
         Assert.Equal(
             shown, (await ShowAsync(new MaskRules([], [rule]), null, Encoding.UTF8.GetBytes(value))).Value!.Text);
@@ -134,7 +134,7 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
     }
 
     [Fact]
-    public async Task No_way_of_a_reader_shows_a_masked_value_or_finds_by_it()
+    public async Task No_TopicReader_method_reveals_a_masked_value_or_filters_by_it()
     {
         await Client.Admin.CreateTopicAsync("people", partitions: 1);
         var reader = new TopicReader(Client, null, new MaskRules([], ["people:email", "people:key"]));

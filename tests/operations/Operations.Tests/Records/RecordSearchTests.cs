@@ -14,7 +14,7 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     private TopicReader Reader => new(Client, registry: null);
 
     [Fact]
-    public async Task The_newest_of_all_partitions_come_first_and_the_next_page_goes_on_behind_them()
+    public async Task Pages_return_the_records_of_all_partitions_newest_first()
     {
         await FillAsync("newest", partitions: 3, count: 100);
         var query = Query("newest") with { MaxRecords = 30 };
@@ -85,7 +85,7 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     [Theory]
     [InlineData(RecordStart.Newest)]
     [InlineData(RecordStart.Oldest)]
-    public async Task A_search_that_is_stopped_goes_on_from_there_and_finds_each_record_once(RecordStart start)
+    public async Task A_stopped_search_can_be_resumed_and_finds_each_record_once(RecordStart start)
     {
         await FillAsync($"stopped-{start}", partitions: 3, count: 5000);
         var query = Where($"stopped-{start}", "n % 500 = 7") with { Start = start };
@@ -113,7 +113,7 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task A_bound_in_bytes_gives_the_newest_records_that_reach_it()
+    public async Task MaxBytes_limits_a_page_to_the_newest_records()
     {
         await FillAsync("bytes", partitions: 1, count: 100);
         var page = await Reader.SearchAsync(Query("bytes") with { MaxRecords = 1000, MaxBytes = 40 });
@@ -128,7 +128,7 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     [InlineData("number", "rowtime > 1777636800000 + 398000", "399", 2)]
     [InlineData("either", "partition = 9 or n = 3", "3", 400)]
     [InlineData("negated", "not offset > 0", "0 1 2 3", 400)]
-    public async Task Partitions_offsets_and_times_of_a_condition_spare_reading(
+    public async Task Partition_offset_and_time_conditions_reduce_the_records_read(
         string topic, string condition, string found, int read)
     {
         await FillAsync(topic, partitions: 4, count: 400);
@@ -138,7 +138,7 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task A_key_is_looked_for_where_producers_put_it_and_the_page_says_so()
+    public async Task A_key_search_tries_the_default_partitions_first_and_reports_the_guess()
     {
         await FillAsync("keys", partitions: 8, count: 80);
         var usual = (await Client.SendAsync("keys", "ada", "{\"n\":100}")).Partition;
@@ -156,7 +156,7 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task The_end_of_a_span_of_time_is_a_guess_because_records_come_late()
+    public async Task Stopping_at_the_end_of_a_time_range_is_reported_as_a_guess_because_records_can_be_late()
     {
         await FillAsync("late", partitions: 1, count: 100);
         await Client.SendAsync("late", "key", "{\"n\":100}", timestamp: Noon.AddSeconds(10));
@@ -178,7 +178,7 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task Long_texts_are_cut_and_the_whole_record_is_read_again()
+    public async Task Search_truncates_long_values_and_Find_returns_the_whole_record()
     {
         await Client.Admin.CreateTopicAsync("long", partitions: 1);
         await Client.SendAsync("long", "key", new string('x', 100_000));
@@ -190,7 +190,7 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task A_live_view_gets_what_comes_and_only_the_newest_where_too_much_comes()
+    public async Task A_live_tail_returns_new_records_and_only_the_newest_if_there_are_too_many()
     {
         await FillAsync("live", partitions: 1, count: 10);
         await using var tail = await Reader.FollowAsync(Query("live") with { MaxRecords = 20 });
@@ -230,7 +230,7 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task Offsets_of_groups_are_reported_in_words()
+    public async Task Offset_commit_records_get_a_readable_description()
     {
         await FillAsync("read", partitions: 1, count: 3);
         await Client.Admin.AlterGroupOffsetsAsync(

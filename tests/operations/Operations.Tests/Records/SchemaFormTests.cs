@@ -17,7 +17,7 @@ public sealed class SchemaFormTests
         """;
 
     [Fact]
-    public async Task What_is_typed_becomes_data_of_the_schema()
+    public async Task Form_input_is_encoded_with_the_schema()
     {
         var registry = new OneSchema(SchemaFormat.Avro, Order);
         var form = new FormValue(SchemaField.Of(registry.Schema.Schema));
@@ -41,7 +41,7 @@ public sealed class SchemaFormTests
     }
 
     [Fact]
-    public void Problems_stand_at_their_fields()
+    public void Errors_are_attached_to_their_fields()
     {
         var registry = new OneSchema(SchemaFormat.Avro, Order);
         var form = new FormValue(SchemaField.Of(registry.Schema.Schema));
@@ -93,7 +93,7 @@ public sealed class SchemaFormTests
     [InlineData(
         SchemaFormat.Json,
         """{"type":"object","required":["a","b"],"properties":{"a":{"$ref":"#"},"b":{"$ref":"#"}}}""")]
-    public void A_type_that_holds_itself_makes_a_form_of_bounded_size(SchemaFormat format, string text)
+    public void A_recursive_type_produces_a_form_of_bounded_size(SchemaFormat format, string text)
     {
         var form = new FormValue(SchemaField.Of(ParsedSchema.Parse(format, text)));
         Assert.InRange(Count(form), 3, 5000);

@@ -5,7 +5,7 @@ namespace Milena.Operations.Tests.Records;
 public sealed class TopicStatisticsTests
 {
     [Fact]
-    public void Tell_sizes_keys_formats_and_partitions()
+    public void Statistics_report_sizes_keys_formats_and_partitions()
     {
         var statistics = TopicStatistics.Of(
             [Record(0, "a", 10), Record(0, "b", 30), Record(1, "a", 20), Record(1, null, null)], isAll: true);

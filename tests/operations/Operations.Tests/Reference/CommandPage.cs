@@ -9,7 +9,7 @@ internal static class CommandPage
 {
     public static ReferencePage Create()
     {
-        var commands = new CommandList(NodeModules.All, "").Tree.Helps.ToList();
+        var commands = new CommandList(NodeModules.All, "").Tree.HelpTexts.ToList();
         var page = new ReferencePage("Commands")
             .Text("Each command prints its section with `--help`. Without a command, the program runs a node.")
             .Table(

@@ -9,7 +9,7 @@ namespace Milena.Operations.Tests.Reference;
 public sealed class NodeSettingTests
 {
     [Fact]
-    public void Each_setting_of_a_node_has_a_line_and_no_other()
+    public void The_table_lists_exactly_the_settings_of_a_node()
     {
         var modules = NodeModules.All;
         var keys = NodeKeys.All.Concat(

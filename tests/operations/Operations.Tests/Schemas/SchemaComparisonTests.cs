@@ -25,7 +25,7 @@ public sealed class SchemaComparisonTests
     [InlineData("/fields/1/type/fields/0", "\"name\": \"zip\",")]
     [InlineData("/name", "\"name\": \"User\",")]
     [InlineData("/fields/1/type/fields/0/type/symbols", "\"type\": \"string\"")]
-    public void A_path_leads_to_its_line_in_an_Avro_schema(string path, string line) =>
+    public void FindLine_resolves_a_path_in_an_Avro_schema(string path, string line) =>
         Assert.Equal(line, LineAt("AVRO", Record, path));
 
     [Theory]
@@ -33,11 +33,11 @@ public sealed class SchemaComparisonTests
     [InlineData("#/User/Address/1", "string zip = 1;")]
     [InlineData("#/User/contact/5", "string phone = 5;")]
     [InlineData("#/User/Address", "message Address {")]
-    public void A_path_leads_to_its_line_in_a_proto_file(string path, string line) =>
+    public void FindLine_resolves_a_path_in_a_proto_file(string path, string line) =>
         Assert.Equal(line, LineAt("PROTOBUF", Proto, path));
 
     [Fact]
-    public void A_path_that_is_not_there_has_no_line()
+    public void FindLine_returns_null_for_an_unknown_path()
     {
         Assert.Null(SchemaLayout.FindLine("AVRO", SchemaLayout.Format("AVRO", Record), "/symbols"));
         Assert.Null(SchemaLayout.FindLine("PROTOBUF", Proto, "#/Order/1"));
@@ -45,7 +45,7 @@ public sealed class SchemaComparisonTests
     }
 
     [Fact]
-    public void What_registries_write_about_problems_is_read()
+    public void Registry_compatibility_messages_are_parsed()
     {
         var problems = SchemaProblems.Read(
         [
@@ -70,7 +70,7 @@ public sealed class SchemaComparisonTests
     [InlineData("a c", "a b c", "a=a |b c=c")]
     [InlineData("a b c d", "b d e", "a| b=b c| d=d |e")]
     [InlineData("", "a", "|a")]
-    public void Lines_that_both_texts_have_stand_side_by_side(string old, string now, string expected)
+    public void Compare_aligns_the_lines_common_to_both_texts(string old, string now, string expected)
     {
         var left = old.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var right = now.Split(' ', StringSplitOptions.RemoveEmptyEntries);

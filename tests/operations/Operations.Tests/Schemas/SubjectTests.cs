@@ -8,9 +8,9 @@ namespace Milena.Operations.Tests.Schemas;
 
 public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<SubjectTests.Cluster>, IDisposable
 {
-    private const string First = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""";
-    private const string Wider = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string","default":""}]}""";
-    private const string Broken =
+    private const string InitialSchema = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""";
+    private const string CompatibleSchema = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string","default":""}]}""";
+    private const string IncompatibleSchema =
         """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string"}]}""";
 
     private readonly HttpClient _http = new();
@@ -22,12 +22,12 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
     [Fact]
     public async Task A_schema_is_checked_registered_and_found()
     {
-        Assert.Empty(await Registry.CheckAsync("users-value", "AVRO", First, []));
-        var id = await Registry.RegisterAsync("users-value", "AVRO", First, []);
-        var problem = Assert.Single(await Registry.CheckAsync("users-value", "AVRO", Broken, []));
+        Assert.Empty(await Registry.CheckAsync("users-value", "AVRO", InitialSchema, []));
+        var id = await Registry.RegisterAsync("users-value", "AVRO", InitialSchema, []);
+        var problem = Assert.Single(await Registry.CheckAsync("users-value", "AVRO", IncompatibleSchema, []));
         Assert.Equal(("/fields/1", true), (problem.Path, problem.IsInNew));
-        Assert.Empty(await Registry.CheckAsync("users-value", "AVRO", Wider, [], against: 1));
-        await Registry.RegisterAsync("users-value", "AVRO", Wider, []);
+        Assert.Empty(await Registry.CheckAsync("users-value", "AVRO", CompatibleSchema, [], against: 1));
+        await Registry.RegisterAsync("users-value", "AVRO", CompatibleSchema, []);
 
         var found = Assert.Single((await Registry.FindSubjectsAsync("USERS", 0, 10)).Subjects);
         Assert.Equal(
@@ -40,14 +40,14 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
     }
 
     [Fact]
-    public async Task What_is_no_schema_is_a_problem_and_not_an_error() =>
+    public async Task Checking_an_invalid_schema_returns_a_problem_instead_of_throwing() =>
         Assert.NotEqual(
             "", Assert.Single(await Registry.CheckAsync("new-value", "AVRO", """{"type":"recor"}""", [])).Reason);
 
     [Fact]
-    public async Task Compatibility_is_a_subjects_own_or_that_of_all()
+    public async Task Subject_compatibility_can_be_overridden_and_reset()
     {
-        await Registry.RegisterAsync("strict-value", "AVRO", First, []);
+        await Registry.RegisterAsync("strict-value", "AVRO", InitialSchema, []);
         await Registry.SetAsync(RegistrySetting.Compatibility, "strict-value", "FULL");
         Assert.Equal(
             new SettingValue("FULL", "FULL"), await Registry.GetAsync(RegistrySetting.Compatibility, "strict-value"));
@@ -56,7 +56,7 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
     }
 
     [Fact]
-    public async Task A_subject_that_gives_up_its_compatibility_keeps_its_other_settings()
+    public async Task Resetting_subject_compatibility_keeps_the_other_settings()
     {
         var settings = new Uri($"{milena.Broker.SchemaRegistryUrl}/config/normal-value");
         (await _http.PutAsJsonAsync(settings, new { compatibility = "FULL", normalize = true }))
@@ -68,27 +68,27 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
     }
 
     [Fact]
-    public async Task A_context_has_its_own_subjects_and_a_mode_that_they_follow()
+    public async Task Subjects_are_scoped_to_a_context_and_inherit_its_mode()
     {
         var level = SchemaContexts.LevelOf("staging");
-        await Registry.RegisterAsync($"{level}cars-value", "AVRO", First, []);
-        await Registry.RegisterAsync("cars-value", "AVRO", First, []);
+        await Registry.RegisterAsync($"{level}cars-value", "AVRO", InitialSchema, []);
+        await Registry.RegisterAsync("cars-value", "AVRO", InitialSchema, []);
         await Registry.SetAsync(RegistrySetting.Mode, level, "READONLY");
         Assert.Contains(".staging", await Registry.ListContextsAsync());
         var staged = Assert.Single((await Registry.FindSubjectsAsync("cars", 0, 10, ".staging")).Subjects);
         Assert.Equal((":.staging:cars-value", new SettingValue("READONLY", null)), (staged.Subject, staged.Mode));
         Assert.Equal(
             "READWRITE", Assert.Single((await Registry.FindSubjectsAsync("cars", 0, 10, ".")).Subjects).Mode.InForce);
-        await Assert.ThrowsAsync<ServiceException>(() => Registry.RegisterAsync(staged.Subject, "AVRO", Wider, []));
+        await Assert.ThrowsAsync<ServiceException>(() => Registry.RegisterAsync(staged.Subject, "AVRO", CompatibleSchema, []));
         await Registry.SetAsync(RegistrySetting.Mode, level, null);
-        await Registry.RegisterAsync(staged.Subject, "AVRO", Wider, []);
+        await Registry.RegisterAsync(staged.Subject, "AVRO", CompatibleSchema, []);
     }
 
     [Fact]
-    public async Task The_users_of_a_schema_are_found_in_its_own_context()
+    public async Task Referrers_are_resolved_in_the_context_of_the_schema()
     {
-        await Registry.RegisterAsync("first-value", "AVRO", First, []);
-        await Registry.RegisterAsync("second-value", "AVRO", Wider, []);
+        await Registry.RegisterAsync("first-value", "AVRO", InitialSchema, []);
+        await Registry.RegisterAsync("second-value", "AVRO", CompatibleSchema, []);
         await Registry.RegisterAsync(":.shop:part", "AVRO", """{"type":"record","name":"Part","fields":[]}""", []);
         await Registry.RegisterAsync(
             ":.shop:kit",
@@ -99,7 +99,7 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
     }
 
     [Fact]
-    public async Task The_mode_for_imports_erases_no_schema_that_records_may_need()
+    public async Task Switching_to_import_mode_keeps_soft_deleted_schemas()
     {
         var id =
             await Registry.RegisterAsync("gone-value", "AVRO", """{"type":"record","name":"Gone","fields":[]}""", []);

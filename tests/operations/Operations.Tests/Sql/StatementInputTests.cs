@@ -14,7 +14,7 @@ public sealed class StatementInputTests
         "SELECT `b;c` FROM a;")]
     [InlineData(" ;; \n -- nothing")]
     [InlineData("SHOW TABLES; /* no end\nSHOW STREAMS;", "SHOW TABLES;", "/* no end\nSHOW STREAMS;")]
-    public void Are_distinguished_and_keep_their_places(string text, params string[] statements)
+    public void Split_returns_each_statement_with_its_start_position(string text, params string[] statements)
     {
         var found = SqlScript.Split(text);
         Assert.Equal(statements, found.Select(statement => statement.Text));
@@ -28,7 +28,7 @@ public sealed class StatementInputTests
     [InlineData("SELECT colr FROM widgets;", "Column 'COLR' cannot be resolved. Did you mean COLOUR?", "colr", 7)]
     [InlineData("SELECT * FROM widgts_red;", "WIDGTS_RED does not exist.", "widgts_red", 14)]
     [InlineData("SELECT a", "line 1, column 9: expected FROM, and found the end.", "a", 7)]
-    public void Are_marked_where_the_message_of_the_server_points_to(
+    public void FindError_locates_the_text_that_the_server_message_refers_to(
         string statement, string message, string marked, int start)
     {
         var place = SqlScript.FindError(statement, message);
@@ -39,10 +39,10 @@ public sealed class StatementInputTests
     [InlineData("line 3, column 9: expected a value, and found '='.", "Expected a value, and found '='.")]
     [InlineData("line 1:1: mismatched input 'SELEC'", "Mismatched input 'SELEC'")]
     [InlineData("WIDGTS does not exist.", "WIDGTS does not exist.")]
-    public void Are_notified_about_without_counting_lines(string message, string reported) =>
+    public void WithoutPosition_removes_the_line_and_column_prefix(string message, string reported) =>
         Assert.Equal(reported, SqlScript.WithoutPosition(message));
 
     [Fact]
-    public void Are_not_marked_by_a_message_that_names_nothing_in_them() =>
+    public void FindError_returns_null_if_the_message_refers_to_no_part_of_the_statement() =>
         Assert.Null(SqlScript.FindError("SELECT a FROM b;", "The server has too many queries."));
 }

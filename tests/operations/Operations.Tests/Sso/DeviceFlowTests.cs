@@ -11,19 +11,19 @@ namespace Milena.Operations.Tests.Sso;
 /// </summary>
 public sealed class DeviceFlowTests
 {
-    private readonly List<double> _pauses = [];
+    private readonly List<double> _pollDelaysInSeconds = [];
 
     [Fact]
     public async Task Polling_slows_down_on_demand_and_outlasts_an_outage()
     {
         Assert.Equal("granted", (await RunAsync("authorization_pending", "slow_down", "outage"))["access_token"]);
-        Assert.Equal([5, 5, 10, 15], _pauses);
+        Assert.Equal([5, 5, 10, 15], _pollDelaysInSeconds);
     }
 
     [Theory]
     [InlineData("access_denied", "access_denied: You sent [hidden] [hidden].")]
     [InlineData("authorization_pending", "The code has expired")]
-    public async Task A_code_that_is_not_confirmed_ends_the_login_without_a_secret(string error, string expected)
+    public async Task A_denied_or_expired_code_fails_the_login_without_leaking_secrets(string error, string expected)
     {
         var failure = await Assert.ThrowsAsync<OidcException>(() => RunAsync([.. Enumerable.Repeat(error, 100)]));
         Assert.Contains(expected, failure.Message, StringComparison.Ordinal);
@@ -71,7 +71,7 @@ public sealed class DeviceFlowTests
         var flow = new DeviceFlow(
             new OidcClient(provider.Address.AbsoluteUri, "cli", "PLANTED-secret"), TextWriter.Null, (pause, _) =>
             {
-                _pauses.Add(pause.TotalSeconds);
+                _pollDelaysInSeconds.Add(pause.TotalSeconds);
                 return Task.CompletedTask;
             });
         return await flow.RunAsync(scopes: null, Wait.Token());

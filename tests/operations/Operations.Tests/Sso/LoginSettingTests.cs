@@ -27,7 +27,7 @@ public sealed class LoginSettingTests : IDisposable
     [InlineData("a:9092", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER", false)]
     [InlineData("a:9092", "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=ada", false)]
     [InlineData("a:9092", "security.protocol=SSL", false)]
-    public async Task A_login_is_for_its_brokers_with_TLS_and_yields_to_other_credentials(
+    public async Task A_saved_login_is_used_only_for_its_brokers_over_TLS_when_no_other_credentials_are_set(
         string server, string file, bool isUsed)
     {
         var store = new LoginStore(Path.Combine(_folder.FullName, "logins.json"), TimeProvider.System);
@@ -50,7 +50,7 @@ public sealed class LoginSettingTests : IDisposable
     [InlineData("https://a:8081/registry/subjects", false)]
     [InlineData("https://a/registry-2/subjects", false)]
     [InlineData("https://a/registry/../subjects", false)]
-    public void A_login_is_for_the_URLs_below_its_services(string url, bool isUsed) =>
+    public void A_saved_login_applies_only_to_URLs_under_its_service_URLs(string url, bool isUsed) =>
         Assert.Equal(isUsed, Login.IsFor(new Uri(url)));
 
     [Theory]
@@ -59,7 +59,7 @@ public sealed class LoginSettingTests : IDisposable
     [InlineData("milena.console.oidc.client-id", "")]
     [InlineData("milena.console.url", "https://milena.example/console")]
     [InlineData("milena.http.authentication", "none")]
-    public void A_wrong_setting_of_the_console_stops_the_start_and_is_named(string key, string value)
+    public void An_invalid_console_setting_fails_startup_with_its_key_in_the_message(string key, string value)
     {
         string[] settings =
         [
@@ -81,7 +81,7 @@ public sealed class LoginSettingTests : IDisposable
     [InlineData("a:9092", "", true)]
     [InlineData("localhost:9092", "", false)]
     [InlineData("localhost:9092", "ssl.truststore.location=ca.pem", true)]
-    public async Task A_file_with_an_issuer_asks_for_the_login_and_a_truststore_implies_TLS(
+    public async Task A_config_file_with_an_issuer_requires_login_and_a_truststore_implies_TLS(
         string server, string file, bool hasTls)
     {
         var store = new LoginStore(Path.Combine(_folder.FullName, "logins.json"), TimeProvider.System);

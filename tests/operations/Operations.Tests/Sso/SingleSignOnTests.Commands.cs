@@ -47,7 +47,7 @@ public sealed partial class SingleSignOnTests
     }
 
     [SkippableFact]
-    public async Task A_token_for_another_audience_is_not_saved_and_a_login_outlasts_an_outage_but_no_revocation()
+    public async Task Login_rejects_a_wrong_audience_survives_a_provider_outage_and_ends_on_revocation()
     {
         Skip.IfNot(TestProfile.IsNightly, "Runs with PROFILE=nightly.");
         var (_, text) = await RunLoginAsync("dora", "--client-id other");

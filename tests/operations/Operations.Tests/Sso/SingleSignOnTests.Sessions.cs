@@ -28,7 +28,7 @@ public sealed partial class SingleSignOnTests
     }
 
     [Fact]
-    public async Task Behind_a_proxy_a_login_stays_on_the_site_and_in_the_browser_that_began_it()
+    public async Task Login_behind_a_proxy_requires_the_initiating_browser_and_never_redirects_off_site()
     {
         await using var console = new ProxiedConsole(sso);
         await console.StartAsync();
@@ -57,7 +57,7 @@ public sealed partial class SingleSignOnTests
     [Theory]
     [InlineData("with-refresh-token", null, 1)]
     [InlineData("without-refresh-token", "openid", 0)]
-    public async Task Requests_share_a_renewal_and_without_one_a_session_ends_with_its_token(
+    public async Task Concurrent_requests_share_one_renewal_and_an_unrenewed_session_expires_with_its_token(
         string user, string? scopes, int renewals)
     {
         Provider.Groups[user] = ["sales"];

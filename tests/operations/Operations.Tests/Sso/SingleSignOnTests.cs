@@ -10,7 +10,7 @@ namespace Milena.Operations.Tests.Sso;
 public sealed partial class SingleSignOnTests(ConsoleFixture browser, SsoFixture sso)
     : IClassFixture<SsoFixture>, IDisposable
 {
-    private const string Offer = "Log in with single sign-on";
+    private const string SsoLoginText = "Log in with single sign-on";
 
     private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("milena-login-");
 
@@ -23,7 +23,7 @@ public sealed partial class SingleSignOnTests(ConsoleFixture browser, SsoFixture
     }
 
     [SkippableFact]
-    public async Task An_open_page_is_renewed_follows_its_groups_and_ends_when_the_provider_revokes()
+    public async Task An_open_page_renews_its_token_applies_group_changes_and_logs_out_on_revocation()
     {
         var page = await LogInAsync("ada");
         await Expect(page.GetByText("stock-events")).ToHaveCountAsync(0);
@@ -38,11 +38,11 @@ public sealed partial class SingleSignOnTests(ConsoleFixture browser, SsoFixture
         await Expect(page.GetByText("sales-events")).ToHaveCountAsync(0);
 
         await Provider.RevokeAsync("ada");
-        await Expect(page.GetByText(Offer)).ToBeVisibleAsync();
+        await Expect(page.GetByText(SsoLoginText)).ToBeVisibleAsync();
     }
 
     [SkippableFact]
-    public async Task A_page_that_reconnects_unasked_does_not_keep_its_old_groups()
+    public async Task A_page_that_reconnects_automatically_does_not_keep_stale_groups()
     {
         Skip.IfNot(TestProfile.IsNightly, "Runs with PROFILE=nightly.");
         var page = await LogInAsync("bea");
@@ -77,7 +77,7 @@ public sealed partial class SingleSignOnTests(ConsoleFixture browser, SsoFixture
     {
         Provider.Groups[user] = ["sales", "staff"];
         var page = await browser.OpenAsync($"{sso.Node.Console}topics");
-        await page.GetByText(Offer).ClickAsync();
+        await page.GetByText(SsoLoginText).ClickAsync();
         await SsoFixture.ConfirmAsync(page, user);
         await Expect(page.GetByText("sales-events")).ToBeVisibleAsync();
         return page;

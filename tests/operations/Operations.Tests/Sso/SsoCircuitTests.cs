@@ -13,7 +13,7 @@ namespace Milena.Operations.Tests.Sso;
 public sealed class SsoCircuitTests
 {
     [Fact]
-    public async Task A_page_ends_with_its_session_although_no_request_uses_that_session()
+    public async Task A_circuit_rejects_activity_after_its_session_expires_even_without_HTTP_requests()
     {
         var time = new FakeTimeProvider();
         var user = Principal.User("ada");

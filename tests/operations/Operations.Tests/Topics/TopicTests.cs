@@ -13,7 +13,7 @@ public sealed class TopicTests(MilenaFixture milena) : IClassFixture<MilenaFixtu
     private AdminClient Admin => Client.Admin;
 
     [Fact]
-    public async Task Lists_are_searched_sorted_and_cut()
+    public async Task Topic_lists_are_filtered_sorted_and_paged()
     {
         await Admin.CreateTopicAsync(
             "listed-small", partitions: 1, configs: new Dictionary<string, string> { ["retention.ms"] = "1000000" });
@@ -38,7 +38,7 @@ public sealed class TopicTests(MilenaFixture milena) : IClassFixture<MilenaFixtu
     }
 
     [Fact]
-    public async Task A_long_list_is_divided_by_the_prefixes_behind_what_all_names_share()
+    public async Task A_long_list_is_grouped_by_the_name_segment_after_the_common_prefix()
     {
         string[] names =
         [
@@ -56,7 +56,7 @@ public sealed class TopicTests(MilenaFixture milena) : IClassFixture<MilenaFixtu
     }
 
     [Fact]
-    public async Task A_copy_has_the_shape_and_the_settings_and_no_records()
+    public async Task CopyTopic_copies_the_partition_count_and_settings_but_no_records()
     {
         await Admin.CreateTopicAsync(
             "copied", partitions: 2, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
@@ -70,7 +70,7 @@ public sealed class TopicTests(MilenaFixture milena) : IClassFixture<MilenaFixtu
     }
 
     [Fact]
-    public async Task An_emptied_topic_goes_on_at_its_offsets()
+    public async Task EmptyTopic_deletes_records_without_resetting_offsets()
     {
         await Admin.CreateTopicAsync("emptied", partitions: 1);
         await Client.SendAsync("emptied", "key", "value");

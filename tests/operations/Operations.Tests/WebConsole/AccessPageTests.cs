@@ -11,7 +11,7 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
     : IClassFixture<AccessPageTests.OwnNode>
 {
     [SkippableFact]
-    public async Task A_rule_with_a_star_is_doubted_named_as_the_reason_and_fixed()
+    public async Task An_ACL_with_a_literal_asterisk_is_flagged_shown_as_the_denial_cause_and_replaced()
     {
         (await own.Closed.Client.Admin.CreateAclsAsync(
             [new(AclResourceType.Cluster, "kafka-cluster", "User:olga", AclOperation.All)]))
@@ -44,7 +44,7 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
     }
 
     [SkippableFact]
-    public async Task A_user_that_may_only_look_gets_the_fix_as_a_command_and_no_buttons()
+    public async Task A_read_only_user_sees_the_fix_as_a_command_and_no_edit_buttons()
     {
         await own.Closed.AllowAsync("nora");
         var page = await own.Closed.OpenAsync(console, "nora", "access?tab=why&user=nora&topic=orders");

@@ -9,25 +9,25 @@ internal sealed class BrokenServers : IDisposable
 {
     private const int LengthOfTlsRequest = 8;
 
-    private readonly Socket _away = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    private readonly Socket _unreachable = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     private readonly TcpListener _rejecting = new(IPAddress.Loopback, 0);
 
     public BrokenServers()
     {
-        _away.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        _unreachable.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         _rejecting.Start();
         _ = AcceptAsync();
     }
 
     /// <summary>Bound and not listening: connections are refused, and no other process gets the port.</summary>
-    public EndPoint Away => _away.LocalEndPoint!;
+    public EndPoint Unreachable => _unreachable.LocalEndPoint!;
 
     /// <summary>Answers every login with PostgreSQL's wrong-password error.</summary>
     public EndPoint Rejecting => _rejecting.LocalEndpoint;
 
     public void Dispose()
     {
-        _away.Dispose();
+        _unreachable.Dispose();
         _rejecting.Dispose();
     }
 

@@ -14,7 +14,7 @@ internal sealed class ClosesWindowsAttribute : BeforeAfterTestAttribute
 {
     private static readonly ConcurrentQueue<IBrowserContext> Windows = new();
 
-    public static void Opened(IBrowserContext window) => Windows.Enqueue(window);
+    public static void Register(IBrowserContext window) => Windows.Enqueue(window);
 
     // Runs on the thread pool, because xunit has few threads and this method blocks one of them.
     public override void After(MethodInfo methodUnderTest) => Task.Run(async () =>

@@ -79,7 +79,7 @@ public sealed class ConnectorFormTests(ConsoleFixture console) : IDisposable
     }
 
     [Fact]
-    public async Task Every_built_in_connector_has_its_own_description_and_others_describe_themselves()
+    public async Task Built_in_connectors_have_console_descriptions_and_plugins_supply_their_own()
     {
         using var http = new HttpClient();
         var plugins = await new ConnectorAdministration(http, console.Connect).ListPluginsAsync();

@@ -24,7 +24,7 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
     }
 
     [SkippableFact]
-    public async Task A_source_is_stopped_and_moved_after_a_warning()
+    public async Task Offsets_of_a_stopped_source_can_be_moved_and_deleted_after_a_warning()
     {
         await File.WriteAllTextAsync(_file, "one\ntwo\n");
         await console.Client.Admin.CreateTopicAsync("moved-lines", 1);
@@ -57,7 +57,7 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
     }
 
     [SkippableFact]
-    public async Task A_sink_is_known_at_its_group_and_writes_again_what_the_preview_says()
+    public async Task A_group_page_links_to_its_sink_and_an_offset_reset_replays_the_previewed_records()
     {
         await console.Client.Admin.CreateTopicAsync("moved-rows", 1);
         await console.Client.SendAsync("moved-rows", "key", "one");
@@ -91,7 +91,7 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
     }
 
     [SkippableFact]
-    public async Task A_sink_with_offsets_of_its_own_is_not_promised_to_restart()
+    public async Task Offset_reset_warns_when_the_sink_stores_its_own_offsets()
     {
         await console.Client.Admin.CreateTopicAsync("once-rows", 1);
         await CreateAsync(

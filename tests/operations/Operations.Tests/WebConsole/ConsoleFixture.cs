@@ -62,7 +62,7 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
             new() { ExecutablePath = BrowserPath, Args = ["--no-sandbox", "--disable-gpu"] });
         var window = await _browser.NewContextAsync(
             new() { ViewportSize = new() { Width = width, Height = height }, Locale = "en-GB", TimezoneId = zone });
-        ClosesWindowsAttribute.Opened(window);
+        ClosesWindowsAttribute.Register(window);
         window.SetDefaultTimeout((float)Wait.Timeout.TotalMilliseconds);
         Assertions.SetDefaultExpectTimeout((float)Wait.Timeout.TotalMilliseconds);
         await window.AddInitScriptAsync(PageActions.SetupScript);
@@ -80,14 +80,14 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
     /// Returns the SQL editor of a new window after the editor's script has initialized. Key presses before that point
     /// would not run a statement.
     /// </summary>
-    public static async Task<ILocator> SqlEditorAsync(IPage page)
+    public static async Task<ILocator> WaitForSqlEditorAsync(IPage page)
     {
         await Assertions.Expect(page.Locator(".sql-editor pre")).ToHaveJSPropertyAsync("textContent", "\n");
         return page.GetByRole(AriaRole.Combobox, new() { Name = "SQL statements" });
     }
 
     /// <summary>A second node, started for the first test that needs logins.</summary>
-    public async Task<ClosedNode> ClosedAsync() => _closed ??= await ClosedNode.StartAsync(open: Address);
+    public async Task<ClosedNode> GetOrStartClosedNodeAsync() => _closed ??= await ClosedNode.StartAsync(open: Address);
 
     public async Task InitializeAsync() => _node = await ServiceNode.StartAsync(
         [RegistryModule.Port, ConnectModule.Port, SqlModule.Port, ConsoleModule.Port],

@@ -24,7 +24,7 @@ public sealed class CrossSiteRequestTests : IAsyncLifetime
     [InlineData("127.0.0.1", HttpStatusCode.OK)]
     [InlineData("[::1]", HttpStatusCode.OK)]
     [InlineData("shop.example", HttpStatusCode.Forbidden)]
-    public async Task A_name_that_others_let_lead_here_is_refused(string host, HttpStatusCode status) =>
+    public async Task Requests_with_a_foreign_Host_header_are_refused(string host, HttpStatusCode status) =>
         Assert.Equal(status, await RequestAsync(host, null));
 
     [Theory]

@@ -18,7 +18,7 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class DeadLetterTests(ConsoleFixture console)
 {
     [SkippableFact]
-    public async Task A_user_that_may_write_the_topic_sends_the_same_bytes_again()
+    public async Task A_user_with_write_permission_can_resend_a_dead_letter_unchanged()
     {
         await using var service = await MockHttpServer.StartAsync(_ => Task.CompletedTask);
         await using var node = await ServiceNode.StartAsync(
@@ -98,7 +98,7 @@ public sealed class DeadLetterTests(ConsoleFixture console)
     [InlineData("topics.regex=.*", "used", "export", "used")]
     [InlineData("topics.regex=.*", "payments", "export", null)]
     [InlineData("topics.regex=use", "used", "export", null)]
-    public async Task A_header_chooses_only_among_the_topics_of_the_connector(
+    public async Task The_resend_target_must_be_a_topic_of_the_connector(
         string topics, string? origin, string connector, string? target)
     {
         var sink = await WriteDeadLetterAsync(
@@ -113,7 +113,7 @@ public sealed class DeadLetterTests(ConsoleFixture console)
     }
 
     [Fact]
-    public async Task Secrets_masks_and_read_only_mode_hold()
+    public async Task Dead_letters_respect_secret_hiding_masking_and_read_only_mode()
     {
         await console.Client.Admin.CreateTopicAsync("dead-cards");
         var sink = await WriteDeadLetterAsync(

@@ -16,7 +16,7 @@ public sealed class DiagnosticsPageTests(ConsoleFixture console)
         Assert.All(Checks.Health, check => Assert.NotNull(AlertTitles.ResourceManager.GetString(check.GetType().Name)));
 
     [SkippableFact]
-    public async Task The_page_of_alerts_says_since_when_and_what_to_do()
+    public async Task The_alerts_page_shows_the_age_and_remedy_of_each_alert()
     {
         var finding = new Finding(Danger.Serious, "It has <i>failed</i>.", "Restart it.")
         {

@@ -20,7 +20,7 @@ namespace Milena.Operations.Tests.WebConsole;
 [Trait("Set", "Full")]
 public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposable
 {
-    private const string OfQuery = "has dropped 200 of 202 records within 15 min. "
+    private const string QueryDropMessage = "has dropped 200 of 202 records within 15 min. "
         + "The last: topic parcels, partition 0, offset 201, field WEIGHT_G: its value cannot be read as INTEGER.";
 
     private readonly string _file = Path.GetTempFileName();
@@ -28,7 +28,7 @@ public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposabl
     private readonly Recorded<string> _alerts = [];
 
     [SkippableFact]
-    public async Task Every_place_shows_the_drops_and_the_alert_ends_when_their_share_is_small()
+    public async Task All_views_report_dropped_records_and_the_alert_resolves_when_the_drop_ratio_falls()
     {
         await using var webhook = await MockHttpServer.StartAsync(async context =>
         {
@@ -51,7 +51,7 @@ public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposabl
             {
                 doctor = (await RunAsync("doctor", "--server", node.Address)).Output;
                 return doctor.Contains(
-                    $"serious: The query {query} {OfQuery} Correct the producer", StringComparison.Ordinal)
+                    $"serious: The query {query} {QueryDropMessage} Correct the producer", StringComparison.Ordinal)
                     && doctor.Contains(
                         "serious: The connector export has dropped 200 of 202 records", StringComparison.Ordinal);
             },
@@ -119,7 +119,7 @@ public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposabl
     {
         foreach (var (path, text) in new[]
         {
-            ("", OfQuery),
+            ("", QueryDropMessage),
             ("connector?name=export", "200 records were"),
             ("sql", "200 records were"),
         })
@@ -128,7 +128,7 @@ public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposabl
             await Expect(page.GetByText(text).First).ToBeVisibleAsync();
         }
 
-        var editor = await ConsoleFixture.SqlEditorAsync(page);
+        var editor = await ConsoleFixture.WaitForSqlEditorAsync(page);
         await editor.FillAsync("SELECT * FROM parcels;");
         await editor.PressAsync("Control+Enter");
         await Expect(page.Locator(".sql-result").GetByText("200 records were dropped.")).ToBeVisibleAsync();

@@ -10,7 +10,7 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class FlowPageTests(ConsoleFixture console)
 {
     [SkippableFact]
-    public async Task The_picture_leads_to_what_it_shows()
+    public async Task The_flow_diagram_links_to_its_nodes_zooms_and_filters()
     {
         using var sql = new SqlClient(console.Sql.AbsoluteUri);
         await sql.ExecuteAsync(

@@ -19,8 +19,8 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class ForeignHostTests
 {
     private const string Setting = "milena.http.allowed-hosts";
-    private const string Foreign = "page.test";
-    private const string Browser = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
+    private const string ForeignHost = "page.test";
+    private const string BrowserUserAgent = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 
     private static readonly HttpClient Client = new(new SocketsHttpHandler { UseProxy = false })
     {
@@ -32,7 +32,7 @@ public sealed class ForeignHostTests
     /// <summary>Requests that a web page could send. Each entry lists one request's headers.</summary>
     private static readonly string[] PageRequests =
     [
-        Browser,
+        BrowserUserAgent,
         "Origin: http://page.test",
         "Origin: http://page.test | Connection: Upgrade | Upgrade: websocket | Sec-WebSocket-Version: 13",
         "Sec-Fetch-Site: same-origin | Sec-Fetch-Mode: cors",
@@ -43,60 +43,60 @@ public sealed class ForeignHostTests
         "Origin: https://page.test",
     ];
 
-    private static readonly string[] OtherRequests =
+    private static readonly string[] AllowedRequests =
     [
         "",
         "User-Agent: Prometheus/3.0.0 | Accept-Encoding: gzip",
         "User-Agent: python-requests/2.32.0 | Accept-Encoding: gzip, deflate",
         "User-Agent: Mozilla/5.0 (Windows NT; Windows NT 10.0; en-US) WindowsPowerShell/5.1",
         "User-Agent: node | Accept-Language: * | Accept-Encoding: gzip, deflate | Sec-Fetch-Mode: cors",
-        $"{Browser} | X-Forwarded-Proto: https | Sec-Fetch-Site: none",
-        $"{Browser} | X-Forwarded-Proto: https | Origin: https://page.test",
+        $"{BrowserUserAgent} | X-Forwarded-Proto: https | Sec-Fetch-Site: none",
+        $"{BrowserUserAgent} | X-Forwarded-Proto: https | Origin: https://page.test",
     ];
 
     [Fact]
-    public async Task Every_service_of_a_default_node_refuses_pages_under_a_foreign_name_and_the_apis_serve_programs()
+    public async Task By_default_a_foreign_host_name_is_refused_for_browsers_but_accepted_for_API_clients()
     {
         await using var node = await ServiceNode.StartAsync(Ports);
         foreach (var url in ListUrls(node))
         {
             foreach (var headers in PageRequests)
             {
-                await ExpectAsync(HttpStatusCode.Forbidden, url, Foreign, headers);
+                await ExpectAsync(HttpStatusCode.Forbidden, url, ForeignHost, headers);
             }
 
             foreach (var host in new[] { "localhost:1", "LOCALHOST.", "shop.localhost", "127.0.0.1", "[::1]:1" })
             {
-                await ExpectAsync(HttpStatusCode.OK, url, host, Browser);
+                await ExpectAsync(HttpStatusCode.OK, url, host, BrowserUserAgent);
             }
 
-            await ExpectAsync(HttpStatusCode.Forbidden, url, "localhost.page.test", Browser);
-            await ExpectAsync(HttpStatusCode.Forbidden, url, "127.0.0.1.page.test", Browser);
+            await ExpectAsync(HttpStatusCode.Forbidden, url, "localhost.page.test", BrowserUserAgent);
+            await ExpectAsync(HttpStatusCode.Forbidden, url, "127.0.0.1.page.test", BrowserUserAgent);
         }
 
         foreach (var url in ListUrls(node).Where(url => url != node.Console))
         {
-            foreach (var headers in OtherRequests)
+            foreach (var headers in AllowedRequests)
             {
-                await ExpectAsync(HttpStatusCode.OK, url, Foreign, headers);
+                await ExpectAsync(HttpStatusCode.OK, url, ForeignHost, headers);
             }
         }
 
         await ExpectAsync(
-            HttpStatusCode.Forbidden, new Uri(node.Sql, "/info"), Foreign, Browser, HttpVersion.Version20);
-        await ExpectAsync(HttpStatusCode.OK, new Uri(node.Sql, "/info"), Foreign, "", HttpVersion.Version20);
+            HttpStatusCode.Forbidden, new Uri(node.Sql, "/info"), ForeignHost, BrowserUserAgent, HttpVersion.Version20);
+        await ExpectAsync(HttpStatusCode.OK, new Uri(node.Sql, "/info"), ForeignHost, "", HttpVersion.Version20);
     }
 
     [Fact]
-    public async Task The_setting_allows_names_on_every_service()
+    public async Task Allowed_hosts_apply_to_every_service()
     {
         await using var node = await ServiceNode.StartAsync(Ports, $"{Setting}=Milena.test, *.shop.test");
         foreach (var url in ListUrls(node))
         {
-            await ExpectAsync(HttpStatusCode.OK, url, "milena.test:80", Browser);
+            await ExpectAsync(HttpStatusCode.OK, url, "milena.test:80", BrowserUserAgent);
             await ExpectAsync(HttpStatusCode.OK, url, "data.shop.test", "Origin: http://data.shop.test");
             await ExpectAsync(HttpStatusCode.OK, url, "milena.test:443", "Origin: https://milena.test");
-            await ExpectAsync(HttpStatusCode.Forbidden, url, "workshop.test", Browser);
+            await ExpectAsync(HttpStatusCode.Forbidden, url, "workshop.test", BrowserUserAgent);
         }
     }
 
@@ -105,21 +105,21 @@ public sealed class ForeignHostTests
     {
         await using var node = await ServiceNode.StartAsync([RegistryModule.Port], "milena.http.authentication=basic");
 
-        await ExpectAsync(HttpStatusCode.Unauthorized, node.Registry, Foreign, Browser);
+        await ExpectAsync(HttpStatusCode.Unauthorized, node.Registry, ForeignHost, BrowserUserAgent);
     }
 
     [Theory]
     [InlineData(null)]
     [InlineData(null, "*")]
     [InlineData(typeof(RejectedException), "localhost")]
-    public async Task A_port_on_all_addresses_checks_names_only_with_the_setting(
+    public async Task A_wildcard_listener_checks_host_names_only_if_allowed_hosts_is_set(
         Type? expectedError, params string[] allowed)
     {
         var guard = new SiteGuard(
             IPAddress.Any, new HttpApi("test", [], _ => { }), new HttpSecurity { AllowedHosts = allowed });
         var context = new DefaultHttpContext();
-        context.Request.Headers.Host = Foreign;
-        context.Request.Headers.Origin = $"http://{Foreign}";
+        context.Request.Headers.Host = ForeignHost;
+        context.Request.Headers.Origin = $"http://{ForeignHost}";
 
         var error = await Xunit.Record.ExceptionAsync(() => guard.CheckRequestAsync(context, _ => Task.CompletedTask));
 
@@ -131,7 +131,7 @@ public sealed class ForeignHostTests
     [InlineData("milena.test:8081")]
     [InlineData("*shop.test")]
     [InlineData("*.")]
-    public void A_value_that_is_no_host_name_stops_the_start(string value)
+    public void An_invalid_allowed_host_fails_startup(string value)
     {
         var error = Assert.Throws<StartupException>(
             () => HttpSettings.Read(new Dictionary<string, string> { [Setting] = value }));

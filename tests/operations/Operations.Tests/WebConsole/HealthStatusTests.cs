@@ -29,7 +29,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
     private ServiceNode _node = null!;
 
     [SkippableFact]
-    public async Task Commands_pages_probes_metrics_and_the_webhook_say_the_same_of_each_thing_that_breaks()
+    public async Task Commands_pages_probes_metrics_and_the_webhook_report_each_failure_identically()
     {
         await using var webhook = await MockHttpServer.StartAsync(ReceiveAlertAsync);
         await using var node = await StartAsync(webhook.Address);
@@ -59,7 +59,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                 .. sink,
                 "connector.class=S3SinkConnector",
                 "s3.bucket.name=orders",
-                $"store.url=http://{_servers.Away}",
+                $"store.url=http://{_servers.Unreachable}",
                 "flush.size=1",
                 "aws.access.key.id=key",
                 "aws.secret.access.key=secret",
@@ -67,7 +67,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             ]);
         await CreateConnectorAsync(
             "database",
-            ["connector.class=JdbcSourceConnector", $"connection.url=jdbc:postgresql://{_servers.Away}/shop?user=u"]);
+            ["connector.class=JdbcSourceConnector", $"connection.url=jdbc:postgresql://{_servers.Unreachable}/shop?user=u"]);
         await CreateConnectorAsync(
             "password",
             [

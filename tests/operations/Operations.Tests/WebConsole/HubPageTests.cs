@@ -30,11 +30,11 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
     }
 
     [SkippableFact]
-    public async Task One_click_installs_on_three_nodes_and_a_fourth_gets_it_later_without_the_feed()
+    public async Task A_plugin_is_installed_on_all_nodes_including_one_that_joins_later_without_the_feed()
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts four nodes: set PROFILE=nightly.");
         PluginBuild.Pack(
-            _feed.FullName, "Acme.Words", "1.0.0", [], "", ("lib/net8.0/Acme.Words.dll", PluginBuild.Words("1.0.0")));
+            _feed.FullName, "Acme.Words", "1.0.0", [], "", ("lib/net8.0/Acme.Words.dll", PluginBuild.CompileWordsLibrary("1.0.0")));
         PluginBuild.Pack(_feed.FullName, "Acme.Empty", "1.0.0", [], "milena-connect sink");
         PackSay("1.0.0");
         await Task.WhenAll(_members[..3].Select(member => StartAsync(member, hasFeed: member.Id == 1)));
@@ -81,7 +81,7 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
 
         // The last version cannot be removed while a connector uses it.
         var connector = new Uri(_members[3].Connect, "connectors/says/config");
-        (await _http.PutAsJsonAsync(connector, SettingsOfSource())).EnsureSuccessStatusCode();
+        (await _http.PutAsJsonAsync(connector, CreateSourceSettings())).EnsureSuccessStatusCode();
         await using var client = MilenaClient.Connect(_members[0].Process.Address);
         await using var consumer = client.CreateConsumer<string, string>(["said"], group: null);
         var timeout = Wait.Token();
@@ -138,9 +138,9 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
 
     private void PackSay(string version) => PluginBuild.Pack(
         _feed.FullName, "Acme.Say", version, [("Acme.Words", "1.0")], "milena-connect transform",
-        ("lib/net8.0/Acme.Say.dll", PluginBuild.Transform(version)));
+        ("lib/net8.0/Acme.Say.dll", PluginBuild.CompileTransform(version)));
 
-    private Dictionary<string, string> SettingsOfSource()
+    private Dictionary<string, string> CreateSourceSettings()
     {
         var file = Path.Combine(_members[0].Process.Data, "lines.txt");
         File.WriteAllText(file, "a line\n");
@@ -158,7 +158,7 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
     private Task PreviewAsync(Member member, string expected)
     {
         var lastResponse = "";
-        var settings = SettingsOfSource();
+        var settings = CreateSourceSettings();
         return Wait.UntilAsync(
             async () =>
             {

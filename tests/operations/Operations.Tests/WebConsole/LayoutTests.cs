@@ -51,7 +51,7 @@ public sealed class LayoutTests(ConsoleFixture console)
 
     /// <remarks>A search starts after a short delay, during which the user may navigate to another page.</remarks>
     [SkippableFact]
-    public async Task A_late_search_does_not_lead_back_to_its_list()
+    public async Task A_delayed_search_does_not_navigate_back_to_the_page_that_the_user_left()
     {
         var page = await console.OpenAsync("group");
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Groups", Level = 1 })).ToBeVisibleAsync();
@@ -63,7 +63,7 @@ public sealed class LayoutTests(ConsoleFixture console)
     }
 
     [SkippableFact]
-    public async Task A_page_that_has_lost_its_node_says_so_and_comes_back()
+    public async Task A_disconnected_page_shows_an_alert_and_reconnects()
     {
         var listen = new IPEndPoint(IPAddress.Loopback, FreePorts.One());
         var clients = new ClusterClients(console.Client, null, null, null);
@@ -91,7 +91,7 @@ public sealed class LayoutTests(ConsoleFixture console)
     }
 
     [SkippableFact]
-    public async Task Times_stand_in_the_zone_of_the_browser_until_UTC_is_chosen()
+    public async Task Times_are_shown_in_the_browser_time_zone_until_UTC_is_selected()
     {
         await console.Client.Admin.CreateTopicAsync(
             "zones", configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
@@ -108,7 +108,7 @@ public sealed class LayoutTests(ConsoleFixture console)
     }
 
     [SkippableFact]
-    public async Task An_address_that_leads_nowhere_says_so()
+    public async Task An_unknown_URL_shows_the_not_found_page()
     {
         var page = await console.OpenAsync("no/such/page");
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "There is no such page" })).ToBeVisibleAsync();

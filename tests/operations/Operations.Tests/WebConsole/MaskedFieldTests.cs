@@ -20,7 +20,7 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class MaskedFieldTests(ConsoleFixture console)
 {
     [SkippableFact]
-    public async Task A_user_sees_no_masked_value_unless_it_is_excepted()
+    public async Task Values_are_masked_unless_the_user_is_exempt()
     {
         await using var node = await ServiceNode.StartAsync(
             [ConsoleModule.Port, RegistryModule.Port],
@@ -71,7 +71,7 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
     }
 
     [Fact]
-    public async Task SQL_that_reads_records_and_previews_are_refused()
+    public async Task Masking_blocks_connector_previews_and_SQL_that_reads_records()
     {
         await using var session = new UserClusterSession(
             new ClusterClients(console.Client, console.Registry, console.Connect, console.Sql)

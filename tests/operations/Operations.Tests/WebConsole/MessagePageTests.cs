@@ -39,7 +39,7 @@ public sealed class MessagePageTests(ConsoleFixture console)
     }
 
     [SkippableFact]
-    public async Task Empty_parts_and_headers_without_a_value_are_named()
+    public async Task Empty_keys_values_and_headers_are_labeled()
     {
         await console.Client.SendAsync("messages-blank", "", "", headers: [new("absent", null), new("blank", [])]);
 
@@ -52,7 +52,7 @@ public sealed class MessagePageTests(ConsoleFixture console)
     }
 
     [SkippableFact]
-    public async Task A_search_for_a_key_names_its_guess_and_can_read_everything()
+    public async Task A_key_search_reads_only_likely_partitions_and_offers_to_search_all()
     {
         await console.Client.Admin.CreateTopicAsync("messages-guessed", partitions: 4);
         for (var partition = 0; partition < 4; partition++)
@@ -67,7 +67,7 @@ public sealed class MessagePageTests(ConsoleFixture console)
     }
 
     [SkippableFact]
-    public async Task Large_values_open_level_by_level_and_bytes_are_a_dump()
+    public async Task Large_values_expand_level_by_level_and_binary_values_show_a_hex_dump()
     {
         await console.Client.Admin.CreateTopicAsync("messages-large", partitions: 1);
         await console.Client.SendAsync(

@@ -15,7 +15,7 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class MirrorPageTests(ConsoleFixture console)
 {
     [SkippableFact]
-    public async Task Pages_metrics_and_probes_follow_it_through_a_pause_a_switch_and_a_writer_that_is_left()
+    public async Task Pages_metrics_and_probes_track_a_mirror_through_pause_cutover_and_a_late_source_write()
     {
         var page = await console.OpenAsync("mirrors");
         await Expect(page.GetByText("This cluster has no mirror.")).ToBeVisibleAsync();

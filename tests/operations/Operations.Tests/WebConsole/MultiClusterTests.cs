@@ -11,9 +11,9 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class MultiClusterTests(ConsoleFixture console)
 {
     [SkippableFact]
-    public async Task A_cluster_without_logins_is_open_to_operators_alone()
+    public async Task Only_operators_can_open_a_cluster_without_authentication()
     {
-        var closed = await console.ClosedAsync();
+        var closed = await console.GetOrStartClosedNodeAsync();
         await console.Client.SendAsync("elsewhere", "key", """{"card":"4711"}""");
         await closed.AllowAsync("tina");
         var page = await closed.OpenAsync(console, "tina", "clusters/open/topics");
@@ -37,7 +37,7 @@ public sealed class MultiClusterTests(ConsoleFixture console)
     [SkippableFact]
     public async Task A_user_has_the_rights_of_its_login_at_the_other_cluster()
     {
-        var closed = await console.ClosedAsync();
+        var closed = await console.GetOrStartClosedNodeAsync();
         await closed.Client.Admin.CreateTopicAsync("rita-orders");
         await closed.AllowAsync("rita", AclOperation.Alter);
         var page = await closed.OpenAsync(console, ClosedNode.Operator, "clusters/closed/topics/rita-orders");
@@ -62,7 +62,7 @@ public sealed class MultiClusterTests(ConsoleFixture console)
     }
 
     [Fact]
-    public void A_file_with_a_login_for_all_users_is_refused()
+    public void A_cluster_file_with_shared_credentials_is_rejected()
     {
         using var node = new NodeProcess();
         var file = Path.Combine(node.Data, "shared.properties");

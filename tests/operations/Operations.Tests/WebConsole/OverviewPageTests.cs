@@ -11,7 +11,7 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class OverviewPageTests(ConsoleFixture console)
 {
     [SkippableFact]
-    public async Task Leads_to_the_brokers_and_their_disks()
+    public async Task The_overview_links_to_the_brokers_and_their_disks()
     {
         var page = await console.OpenAsync("");
         await page.WhenInteractiveAsync();
@@ -28,9 +28,9 @@ public sealed class OverviewPageTests(ConsoleFixture console)
     }
 
     [SkippableFact]
-    public async Task A_user_without_DescribeConfigs_sees_only_its_own_topics_counted_as_in_their_list()
+    public async Task A_user_without_DescribeConfigs_sees_counts_of_visible_topics_and_no_traffic()
     {
-        var closed = await console.ClosedAsync();
+        var closed = await console.GetOrStartClosedNodeAsync();
         await closed.AllowAsync("uma", AclOperation.Describe);
         await closed.Client.Admin.CreateTopicAsync("uma-connect-cables", 3);
         await closed.Client.Admin.CreateTopicAsync("uma-connect-offsets", 2);
@@ -48,7 +48,7 @@ public sealed class OverviewPageTests(ConsoleFixture console)
     /// its first cluster snapshot.
     /// </remarks>
     [Fact]
-    public async Task Comes_with_the_first_response()
+    public async Task The_overview_is_prerendered_in_the_first_response()
     {
         using var http = new HttpClient();
         var page = await Wait.UntilAsync(

@@ -9,9 +9,9 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class PermissionTests(ConsoleFixture console)
 {
     [SkippableFact]
-    public async Task A_user_without_rights_is_notified_and_is_offered_nothing()
+    public async Task A_user_without_permissions_sees_an_explanation_and_no_actions()
     {
-        var closed = await console.ClosedAsync();
+        var closed = await console.GetOrStartClosedNodeAsync();
         await closed.AllowAsync("nora");
         await closed.Client.Admin.CreateTopicAsync("hidden");
         var page = await closed.OpenAsync(console, "nora", "topics");
@@ -23,9 +23,9 @@ public sealed class PermissionTests(ConsoleFixture console)
     }
 
     [SkippableFact]
-    public async Task A_user_is_offered_what_its_rules_on_a_prefix_allow()
+    public async Task A_user_sees_only_the_actions_that_prefixed_ACLs_allow()
     {
-        var closed = await console.ClosedAsync();
+        var closed = await console.GetOrStartClosedNodeAsync();
         await closed.AllowAsync(
             "vera", AclOperation.Create, AclOperation.Alter, AclOperation.Write, AclOperation.DescribeConfigs);
         await closed.Client.Admin.CreateTopicAsync("vera-orders");
@@ -45,7 +45,7 @@ public sealed class PermissionTests(ConsoleFixture console)
     [SkippableFact]
     public async Task After_a_logout_the_browser_has_no_password_in_any_tab()
     {
-        var closed = await console.ClosedAsync();
+        var closed = await console.GetOrStartClosedNodeAsync();
         await closed.AllowAsync("lena");
         var page = await closed.OpenAsync(console, "lena", "brokers");
         var other = await page.Context.NewPageAsync();

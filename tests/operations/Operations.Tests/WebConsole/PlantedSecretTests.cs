@@ -21,12 +21,12 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
 {
     private const string Secret = "PLANTED";
-    private const string Quote = "You sent";
+    private const string EchoPrefix = "You sent";
 
     private readonly NodeProcess _node = new();
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-secrets-");
     private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
-    private readonly int _ports = FreePorts.InARow(5);
+    private readonly int _firstPort = FreePorts.InARow(5);
     private readonly Dictionary<string, Dictionary<string, string>> _connectors = [];
     private MockHttpServer _service = null!;
     private MilenaClient _client = null!;
@@ -37,10 +37,10 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
 
     private string Metrics => $"http://{GetServiceAddress(3)}";
 
-    private string[] AtWorker => ["--worker", Worker, "--config", PathOf("login")];
+    private string[] WorkerOptions => ["--worker", Worker, "--config", PathOf("login")];
 
-    private string[] AtCluster =>
-        [.. AtWorker, "--server", _node.Address, "--sql", Sql, "--registry", $"http://{GetServiceAddress(4)}"];
+    private string[] ClusterOptions =>
+        [.. WorkerOptions, "--server", _node.Address, "--sql", Sql, "--registry", $"http://{GetServiceAddress(4)}"];
 
     public async Task InitializeAsync()
     {
@@ -50,7 +50,7 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
             var headers = context.Request.Headers;
             context.Response.StatusCode = request.Path == "/busy" ? 503 : 400;
             return context.Response.WriteAsync(
-                $"{Quote} {request.Query["api_key"]} {headers.Authorization} {headers["X-Shop"]} {headers["X-Pin"]}");
+                $"{EchoPrefix} {request.Query["api_key"]} {headers.Authorization} {headers["X-Shop"]} {headers["X-Pin"]}");
         });
         await File.WriteAllTextAsync(PathOf("login"), "basic.auth.user.info=ada:wonderland");
         await File.WriteAllTextAsync(PathOf("provided"), $"key={Secret}-provided");
@@ -124,22 +124,22 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
             await Wait.UntilAsync(
                 () => SendAsync("vera", "GET", $"{Worker}/connectors/{name}/status"),
                 status => status.Contains(member, StringComparison.Ordinal)
-                    && status.Contains(Quote, StringComparison.Ordinal),
+                    && status.Contains(EchoPrefix, StringComparison.Ordinal),
                 status => status);
         }
 
-        await SearchResponsesAsync();
-        await SearchCommandsAsync();
+        await AssertNoSecretInResponsesAsync();
+        await AssertNoSecretInCommandOutputAsync();
         await using var letters = _client.CreateConsumer<string, string>(["letters"], group: null);
         var letter = (await letters.NextBatchAsync(Wait.Token()))[0];
         AssertNoSecret(
             "a dead letter",
             string.Join('\n', letter.Headers.Select(header => Encoding.UTF8.GetString(header.Value!))),
-            Quote);
-        AssertNoSecret("the log", _node.Output, Quote);
+            EchoPrefix);
+        AssertNoSecret("the log", _node.Output, EchoPrefix);
 
         var page = await browser.OpenAsync($"http://ada:wonderland@{GetServiceAddress(2)}/assets/milena.svg");
-        (string, string)[] lists = [("connectors", "dropping"), ("connector/dead-letters?name=dropping", Quote)];
+        (string, string)[] lists = [("connectors", "dropping"), ("connector/dead-letters?name=dropping", EchoPrefix)];
         foreach (var (path, shown) in _connectors.Keys.Select(name => ($"connector?name={name}", "••••••"))
             .Concat(lists))
         {
@@ -150,7 +150,7 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Placeholders_never_replace_secrets_and_a_user_that_may_change_them_gets_the_real_ones()
+    public async Task Placeholders_never_overwrite_secrets_and_only_editors_can_read_the_real_values()
     {
         var config = $"{Worker}/connectors/feed/config";
         var real = await SendAsync("ada", "GET", config);
@@ -158,7 +158,7 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
             _connectors["feed"], setting => Assert.Equal(setting.Value, (string?)JsonNode.Parse(real)![setting.Key]));
         Assert.Contains(
             $"{Secret}-body",
-            await RunAsync(["connect", "config", "feed", "--show-secrets", .. AtWorker]),
+            await RunAsync(["connect", "config", "feed", "--show-secrets", .. WorkerOptions]),
             StringComparison.Ordinal);
 
         var redactedConfig = JsonNode.Parse(await SendAsync("vera", "GET", config))!.AsObject();
@@ -200,7 +200,7 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         return run.Output + run.Errors;
     }
 
-    private async Task SearchResponsesAsync()
+    private async Task AssertNoSecretInResponsesAsync()
     {
         await using var unopened = await ConnectServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
         var paths = unopened.Routes.Where(route => route.StartsWith("GET ", StringComparison.Ordinal))
@@ -244,23 +244,23 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         AssertNoSecret("metrics", await SendAsync("vera", "GET", $"{Metrics}/metrics"), "kafka_");
     }
 
-    private async Task SearchCommandsAsync()
+    private async Task AssertNoSecretInCommandOutputAsync()
     {
         foreach (var name in _connectors.Keys)
         {
             foreach (var format in new[] { "table", "json" })
             {
                 AssertNoSecret(
-                    "config", await RunAsync(["connect", "config", name, "--output", format, .. AtWorker]), "[hidden]");
+                    "config", await RunAsync(["connect", "config", name, "--output", format, .. WorkerOptions]), "[hidden]");
                 AssertNoSecret(
-                    "status", await RunAsync(["connect", "status", name, "--output", format, .. AtWorker]), name);
+                    "status", await RunAsync(["connect", "status", name, "--output", format, .. WorkerOptions]), name);
             }
         }
 
         AssertNoSecret("doctor", await RunAsync(["doctor", "--server", _node.Address]));
-        AssertNoSecret("export", await RunAsync(["export", "--only", "connectors", .. AtCluster]), "bearer.token");
+        AssertNoSecret("export", await RunAsync(["export", "--only", "connectors", .. ClusterOptions]), "bearer.token");
         AssertNoSecret(
-            "bundle", await RunAsync(["debug", "bundle", PathOf("bundle.zip"), "--metrics", Metrics, .. AtCluster]));
+            "bundle", await RunAsync(["debug", "bundle", PathOf("bundle.zip"), "--metrics", Metrics, .. ClusterOptions]));
         await using var zip = await ZipFile.OpenReadAsync(PathOf("bundle.zip"));
         foreach (var entry in zip.Entries)
         {
@@ -289,7 +289,7 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         return await response.Content.ReadAsStringAsync();
     }
 
-    private string GetServiceAddress(int index) => $"127.0.0.1:{_ports + index}";
+    private string GetServiceAddress(int index) => $"127.0.0.1:{_firstPort + index}";
 
     private string PathOf(string file) => Path.Combine(_folder.FullName, file);
 }

@@ -46,7 +46,7 @@ public sealed class ReadOnlyConsoleTests(ConsoleFixture console)
     }
 
     [Fact]
-    public async Task Sends_no_change_whatever_a_page_asks_for()
+    public async Task The_session_rejects_every_modifying_request()
     {
         await console.Client.Admin.CreateTopicAsync("read-only");
         var client = MilenaClient.Connect(new ReadOnlyTransport(new TcpTransport()), console.Address);

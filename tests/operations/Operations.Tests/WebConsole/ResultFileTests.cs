@@ -51,7 +51,7 @@ public sealed class ResultFileTests(ConsoleFixture console)
     }
 
     [Fact]
-    public void A_file_says_that_it_is_full_or_has_cut_values_and_stays_valid()
+    public void A_file_reports_omitted_rows_and_truncated_values_and_stays_valid_JSON()
     {
         using var bytes = new MemoryStream();
         var file = new ResultFile(bytes, ResultFormat.Json, [new("A", "ARRAY<INTEGER>")]);

@@ -9,17 +9,17 @@ namespace Milena.Operations.Tests.WebConsole;
 [Trait("Set", "Full")]
 public sealed class SchemaPageTests(ConsoleFixture console)
 {
-    private const string First = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""";
-    private const string Broken =
+    private const string InitialSchema = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""";
+    private const string IncompatibleSchema =
         """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string"}]}""";
-    private const string Good = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string","default":""}]}""";
+    private const string CompatibleSchema = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string","default":""}]}""";
 
     [SkippableFact]
     public async Task The_fields_of_a_referenced_schema_are_listed_and_markup_stays_text()
     {
         using var http = new HttpClient();
         var registry = new SubjectRegistry(http, console.Registry);
-        await registry.RegisterAsync("outlined-user", "AVRO", First, []);
+        await registry.RegisterAsync("outlined-user", "AVRO", InitialSchema, []);
         await registry.RegisterAsync(
             "outlined/order",
             "AVRO",
@@ -32,24 +32,24 @@ public sealed class SchemaPageTests(ConsoleFixture console)
     }
 
     [SkippableFact]
-    public async Task An_incompatible_line_is_marked_with_the_reason_and_the_next_try_registered()
+    public async Task An_incompatible_line_is_annotated_and_the_corrected_schema_is_registered()
     {
         var page = await console.OpenAsync("schemas");
         await page.GetByRole(AriaRole.Link, new() { Name = "New schema" }).ClickAsync();
         await page.GetByRole(AriaRole.Textbox, new() { Name = "Subject", Exact = true }).EnterAsync("changing-value");
-        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(First);
+        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(InitialSchema);
         await page.GetByRole(AriaRole.Button, new() { Name = "Register" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "changing-value" })).ToBeVisibleAsync();
 
         await page.GetByRole(AriaRole.Link, new() { Name = "New version" }).ClickAsync();
-        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(Broken);
+        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(IncompatibleSchema);
         await page.GetByRole(AriaRole.Button, new() { Name = "Check" }).ClickAsync();
         await Expect(page.GetByText("The schema cannot be registered.")).ToBeVisibleAsync();
         // The reason is shown in the row below the incompatible line.
         await Expect(page.Locator("xpath=//tr[following-sibling::tr[1][contains(., 'has no default')]]"))
             .ToContainTextAsync("\"name\": \"mail\"");
 
-        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(Good);
+        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(CompatibleSchema);
         await page.GetByRole(AriaRole.Button, new() { Name = "Register" }).ClickAsync();
         await Expect(page.GetByText("Version 2 is compatible with version 1, as BACKWARD asks for."))
             .ToBeVisibleAsync();
@@ -61,7 +61,7 @@ public sealed class SchemaPageTests(ConsoleFixture console)
         var page = await console.OpenAsync("schema/edit");
         await page.GetByRole(AriaRole.Textbox, new() { Name = "Subject", Exact = true }).EnterAsync("frozen-value");
         await page.GetByRole(AriaRole.Textbox, new() { Name = "Context", Exact = true }).EnterAsync("frozen");
-        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(First);
+        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(InitialSchema);
         await page.GetByRole(AriaRole.Button, new() { Name = "Register" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = ":.frozen:frozen-value" })).ToBeVisibleAsync();
 

@@ -11,7 +11,7 @@ public sealed class SchemaSyntaxTests
         "PROTOBUF",
         "/* a\n enum */ repeated int32 message = 1 [a = \"//\"]; // b",
         "comment comment keyword name literal string comment")]
-    public void Tokens_have_their_kinds_and_add_up_to_the_text(string type, string text, string kinds)
+    public void Tokenizing_classifies_tokens_and_preserves_the_text(string type, string text, string kinds)
     {
         var lines = SchemaSyntax.LinesOf(type, text);
         Assert.Equal(text.Split('\n'), lines.Select(line => string.Concat(line.Select(token => token.Text))));

@@ -9,7 +9,7 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class SqlPageTests(ConsoleFixture console)
 {
     [SkippableFact]
-    public async Task A_query_is_typed_mended_watched_and_ended()
+    public async Task A_query_is_autocompleted_corrected_streamed_and_terminated()
     {
         using var sql = new SqlClient(console.Sql.AbsoluteUri);
         await sql.ExecuteAsync(
@@ -17,7 +17,7 @@ public sealed class SqlPageTests(ConsoleFixture console)
         await sql.InsertAsync("asked", new { Id = 1, Colour = "<b>RED</b>" });
 
         var page = await console.OpenAsync("sql");
-        var editor = await ConsoleFixture.SqlEditorAsync(page);
+        var editor = await ConsoleFixture.WaitForSqlEditorAsync(page);
         // The page loads its streams and queries asynchronously. Waiting for this button ensures that they are loaded.
         var terminate = await page.GetByRole(AriaRole.Button, new() { NameRegex = new("^Terminate CSAS_ASKED_RED") })
             .ElementHandleAsync();

@@ -19,7 +19,7 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
     private const string Avro = """{"type":"record","name":"Sale","fields":[{"name":"price","type":"int"}]}""";
 
     [SkippableFact]
-    public async Task The_topics_of_Connect_are_not_offered()
+    public async Task Internal_Connect_topics_are_not_offered_as_stream_sources()
     {
         await console.Client.Admin.CreateTopicAsync("connect-cables", 1);
         // The worker creates its topics for the first connector.
@@ -51,7 +51,7 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
         var page = await console.OpenAsync("sql?tab=topics&search=room.heat");
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Make a stream for room.heat" }))
             .ToBeVisibleAsync();
-        var editor = await ConsoleFixture.SqlEditorAsync(page);
+        var editor = await ConsoleFixture.WaitForSqlEditorAsync(page);
         await editor.FillAsync("SELECT * FROM room_heat;");
         await editor.PressAsync("Control+Enter");
         await page.GetByText("room.heat is a topic.").GetByRole(AriaRole.Button).ClickAsync();
@@ -80,7 +80,7 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
     [InlineData(
         "draft-mixed", "{\"a\":1,\"b\":123456789012345678901}\n{\"a\":\"x\"}\nbroken", "k|1|123456789012345678901")]
     [InlineData("1-draft-text", "a line of a log", "k|a line of a log")]
-    public async Task The_draft_reads_the_records_that_it_is_made_from(string topic, string values, string firstRow)
+    public async Task A_generated_CREATE_STREAM_statement_reads_the_sampled_records(string topic, string values, string firstRow)
     {
         await console.Client.Admin.CreateTopicAsync(topic, 1);
         foreach (var value in values.Split('\n'))
@@ -95,7 +95,7 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
     [InlineData("draft-avro", "draft-avro-value", true)]
     [InlineData("draft-by-record", "draft.Sale", true)]
     [InlineData("draft-empty", "draft-empty-value", false)]
-    public async Task The_draft_takes_the_columns_of_a_schema(string topic, string subject, bool hasRecord)
+    public async Task A_generated_CREATE_STREAM_statement_takes_its_columns_from_the_schema(string topic, string subject, bool hasRecord)
     {
         await console.Client.Admin.CreateTopicAsync(topic, 1);
         using var http = new HttpClient();

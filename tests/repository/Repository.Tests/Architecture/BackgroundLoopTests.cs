@@ -7,9 +7,9 @@ namespace Milena.Repository.Tests.Architecture;
 public sealed class BackgroundLoopTests
 {
     /// <summary>The loops that need no supervision, each with the reason.</summary>
-    private static readonly Dictionary<string, string> Excepted = new()
+    private static readonly Dictionary<string, string> ExemptLoops = new()
     {
-        ["Platform: ServiceThreadPool.Serve"] = "It runs tasks and their continuations, which hand their exceptions to the callers that await them.",
+        ["Platform: ServiceThreadPool.RunWorker"] = "It runs tasks and their continuations, which hand their exceptions to the callers that await them.",
         ["Platform: ServiceThreadPool.Supervise"] = "Only starting a thread can fail, and it tries that again.",
         ["Platform: FixedThreadPool.GrowWhileExhausted"] = "It only reads and sets the limits of the thread pool, which throws nothing.",
         ["Threading: LoopThreads.RunOfferedLoops"] = "It runs continuations and mailboxes, which hand their exceptions to their callers and supervisors.",
@@ -23,14 +23,14 @@ public sealed class BackgroundLoopTests
     [Fact]
     public void Every_background_loop_is_supervised()
     {
-        var unsupervised = SourceProject.All.SelectMany(project => BareLoops.In(project.Sources.Select(File.ReadAllText))
+        var unsupervised = SourceProject.All.SelectMany(project => BareLoops.FindIn(project.Sources.Select(File.ReadAllText))
             .Select(loop => $"{project}: {loop}")).ToList();
 
-        var unknown = unsupervised.Except(Excepted.Keys).ToList();
+        var unknown = unsupervised.Except(ExemptLoops.Keys).ToList();
         Assert.True(
             unknown.Count == 0,
             $"Start these loops with SupervisedLoop (src/foundation/Platform/README.md):\n{string.Join('\n', unknown)}");
-        Assert.Empty(Excepted.Keys.Except(unsupervised));
+        Assert.Empty(ExemptLoops.Keys.Except(unsupervised));
     }
 
     [Theory]
@@ -47,7 +47,7 @@ public sealed class BackgroundLoopTests
     [InlineData("_running = SupervisedLoop.Restarts(Log).Start(RunAsync, token);", null)]
     [InlineData("await Task.Run(RunAsync);", null)]
     [InlineData("_ = OnceAsync();", null)]
-    public void The_search_knows_the_ways_to_start_a_loop(string start, string? found)
+    public void The_analyzer_detects_each_way_of_starting_a_loop(string start, string? found)
     {
         var source = $$"""
             class Owner
@@ -61,6 +61,6 @@ public sealed class BackgroundLoopTests
             }
             """;
 
-        Assert.Equal(found, BareLoops.In([source]).SingleOrDefault());
+        Assert.Equal(found, BareLoops.FindIn([source]).SingleOrDefault());
     }
 }

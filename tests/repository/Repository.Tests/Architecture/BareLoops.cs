@@ -14,7 +14,7 @@ public static class BareLoops
 {
     /// <param name="sources">The files of one project.</param>
     /// <returns>The methods with such loops, as <c>Type.Method</c>.</returns>
-    public static IEnumerable<string> In(IEnumerable<string> sources)
+    public static IEnumerable<string> FindIn(IEnumerable<string> sources)
     {
         var concurrent = sources.Where(source =>
             source.Contains("Task", StringComparison.Ordinal) || source.Contains("Thread", StringComparison.Ordinal));

@@ -11,7 +11,7 @@ namespace Milena.Repository.Tests.Architecture;
 public sealed class DocumentationTests
 {
     [Fact]
-    public void Each_comment_on_a_public_member_of_a_package_says_what_the_member_does()
+    public void Each_documented_public_member_of_a_package_has_a_summary()
     {
         var documented = SourceProject.All
             .Where(project =>
@@ -27,14 +27,14 @@ public sealed class DocumentationTests
             .SelectMany(file => CSharpSyntaxTree.ParseText(File.ReadAllText(file), path: file).GetRoot()
                 .DescendantNodes(
                     node => node is not MemberDeclarationSyntax or BaseNamespaceDeclarationSyntax
-                        || IsTypeForUsers(node)))
+                        || IsPublicType(node)))
             .OfType<MemberDeclarationSyntax>()
             .Where(member => IsPublic(member) && LacksSummary(member.GetLeadingTrivia().ToFullString()))
             .Select(member => member.GetLocation().GetLineSpan().ToString()).ToList();
         Assert.True(withoutSummary.Count == 0, $"These members have no <summary>:\n{string.Join('\n', withoutSummary)}");
     }
 
-    private static bool IsTypeForUsers(SyntaxNode node) => node is BaseTypeDeclarationSyntax type && IsPublic(type);
+    private static bool IsPublicType(SyntaxNode node) => node is BaseTypeDeclarationSyntax type && IsPublic(type);
 
     private static bool IsPublic(MemberDeclarationSyntax member)
     {

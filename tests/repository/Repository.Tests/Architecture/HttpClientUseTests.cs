@@ -11,14 +11,14 @@ public sealed class HttpClientUseTests
 
     /// <remarks>It reads compiled code, because <c>new()</c> does not name its type in the source.</remarks>
     [Fact]
-    public void No_other_project_constructs_a_client_or_a_handler()
+    public void Only_the_Platform_project_constructs_an_HTTP_client_or_handler()
     {
         var projects = SourceProject.All.Where(project => project.Name != "Protocol.Generator");
         Assert.Equal(["Platform"], projects.Where(CallsHttpConstructor).Select(project => project.Name));
     }
 
     [Fact]
-    public void No_other_file_of_the_factorys_project_names_these_types()
+    public void Within_Platform_only_HttpClientFactory_uses_the_HTTP_client_types()
     {
         var typeName = new Regex($@"\b({string.Join('|', HttpTypes)})\b");
         var files = SourceProject.Named("Platform").Sources.Where(file => typeName.IsMatch(File.ReadAllText(file)));

@@ -18,7 +18,7 @@ public sealed class LayerTests
         select $"{project} uses {used}");
 
     [Fact]
-    public void Above_the_broker_only_modules_and_the_program_know_it() => Assert.Equal(
+    public void Only_modules_and_the_Node_project_depend_on_the_broker_layer() => Assert.Equal(
         ["Data.Modules", "Connect.Modules", "Sql.Modules", "Operations.Modules", "Node"],
         Projects.Where(
             project =>
@@ -26,7 +26,7 @@ public sealed class LayerTests
             .Select(project => project.Name));
 
     [Fact]
-    public void The_program_is_its_entry_and_its_list_of_modules() =>
+    public void The_Node_project_contains_only_the_entry_point_and_the_module_list() =>
         Assert.Equal(
             ["NodeModules.cs", "Program.cs"],
             SourceProject.Named("Node").Sources.Select(Path.GetFileName).Order(StringComparer.Ordinal));

@@ -24,7 +24,7 @@ public sealed partial class ProjectTests
 
     [Theory]
     [MemberData(nameof(Projects))]
-    public void A_project_is_one_project_of_its_name_with_a_page(string name)
+    public void Each_project_folder_has_one_matching_csproj_and_a_README(string name)
     {
         var project = SourceProject.Named(name);
         Assert.Equal([project.Project], Directory.GetFiles(project.Folder, "*.csproj", SearchOption.AllDirectories));
@@ -33,7 +33,7 @@ public sealed partial class ProjectTests
 
     [Theory]
     [MemberData(nameof(Projects))]
-    public void A_project_depends_on_projects_above_it(string name)
+    public void A_project_depends_only_on_projects_listed_earlier_in_the_table(string name)
     {
         var above = SourceProject.All.Select(project => project.Name).TakeWhile(above => above != name);
         Assert.Empty(SourceProject.Named(name).MayDependOn.Except(above));
@@ -41,7 +41,7 @@ public sealed partial class ProjectTests
 
     [Theory]
     [MemberData(nameof(Projects))]
-    public void A_projects_project_references_are_its_last_column(string name)
+    public void Project_references_match_the_dependencies_in_the_table(string name)
     {
         var project = SourceProject.Named(name);
         if (project.MayDependOnAll)
@@ -58,7 +58,7 @@ public sealed partial class ProjectTests
 
     [Theory]
     [MemberData(nameof(CompiledProjects))]
-    public void Compiled_code_uses_no_other_projects_than_it_may(string name) =>
+    public void Compiled_code_references_only_allowed_projects(string name) =>
         Assert.Empty(SourceProject.Named(name).CompiledReferences.Except(SourceProject.Named(name).Reachable));
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed partial class ProjectTests
 
     [Theory]
     [MemberData(nameof(Projects))]
-    public void A_namespace_is_its_folder_or_one_above_it_within_the_project(string name)
+    public void A_namespace_matches_its_folder_or_a_parent_folder_within_the_project(string name)
     {
         var project = SourceProject.Named(name);
         // A released type keeps its namespace when it moves.

@@ -6,7 +6,7 @@ namespace Milena.Repository.Tests.Architecture;
 public sealed partial class SocketOptionUseTests
 {
     [Fact]
-    public void No_other_file_sets_a_socket_option()
+    public void Only_SocketOptions_sets_socket_options()
     {
         var files = SourceProject.All.SelectMany(project => project.Sources)
             .Where(file => Setter().IsMatch(File.ReadAllText(file)));

@@ -38,7 +38,7 @@ public sealed partial class WallClockTests
     [InlineData("DateTime.UtcNow - DateTimeOffset.Now", 2)]
     [InlineData("time.GetLocalNow() > Context.System.Scheduler.Now", 2)]
     [InlineData("time.GetElapsedTime(began) > _clock.Now - start", 0)]
-    public void The_search_knows_the_ways_to_read_it(string code, int reads) =>
+    public void The_pattern_matches_each_way_of_reading_the_wall_clock(string code, int reads) =>
         Assert.Equal(reads, WallClockRead().Count(code));
 
     [GeneratedRegex(@"\b(GetUtcNow|GetLocalNow|UtcNow|(DateTime|DateTimeOffset|Scheduler)\.Now)\b")]

@@ -25,9 +25,9 @@ public sealed class EmulatedPrograms : IDisposable
         Skip.IfNot(
             Directory.Exists(Path.Combine(systems, system)),
             $"TEST_SERVERS has no {system}; .ci/install-systems installs it");
-        Clients.Need(system == Windows ? "wine" : "qemu-aarch64", "apt-get install wine wine64 qemu-user");
-        Clients.Need("jq", "apt-get install jq");
-        Clients.Need("kcat", "apt-get install kcat");
+        Clients.Require(system == Windows ? "wine" : "qemu-aarch64", "apt-get install wine wine64 qemu-user");
+        Clients.Require("jq", "apt-get install jq");
+        Clients.Require("kcat", "apt-get install kcat");
 
         var folder = Path.Combine(_folder, system);
         if (!Directory.Exists(folder))

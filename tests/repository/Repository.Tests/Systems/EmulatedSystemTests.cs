@@ -41,7 +41,7 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs, ITestOutputHe
 
     [SkippableTheory]
     [MemberData(nameof(Systems))]
-    public void Topics_with_names_that_Windows_confuses_keep_their_records_through_a_kill(string system)
+    public void Topics_whose_names_are_problematic_on_Windows_keep_their_records_after_a_kill(string system)
     {
         var program = programs.Prepare(system);
         string[] topics = ["orders", "ORDERS", "orders.", "con", "nul.x", new('x', 249)];
@@ -92,7 +92,7 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs, ITestOutputHe
     {
         const string Line = "Köln 東京";
         var program = programs.Prepare(EmulatedPrograms.Windows);
-        Clients.Need("script", "apt-get install bsdutils");
+        Clients.Require("script", "apt-get install bsdutils");
         using var reader = new ReaderOfGuide();
         CreateTopic(reader.Node, "cities", replicas: 1);
 

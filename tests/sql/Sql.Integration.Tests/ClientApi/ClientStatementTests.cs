@@ -46,11 +46,11 @@ public sealed class ClientStatementTests
 
     [Theory]
     [MemberData(nameof(Values))]
-    public void Values_in_braces_stay_values(SqlStatement statement, string expected) =>
+    public void Interpolated_values_are_escaped_as_SQL_literals(SqlStatement statement, string expected) =>
         Assert.Equal(expected, statement.ToString());
 
     [Fact]
-    public void Values_that_SQL_does_not_have_are_refused()
+    public void Interpolated_values_that_SQL_cannot_represent_are_rejected()
     {
         var nothing = Array.Empty<int>();
         Assert.Throws<ArgumentException>(() => (SqlStatement)$"SELECT {double.NaN}");
@@ -60,7 +60,7 @@ public sealed class ClientStatementTests
     }
 
     [Fact]
-    public async Task Later_statements_wait_for_those_that_changed_something()
+    public async Task Later_statements_send_the_last_command_sequence_number()
     {
         await using var server = await FakeServer.StartAsync(Created);
         using var sql = new SqlClient(server.Address);
@@ -100,7 +100,7 @@ public sealed class ClientStatementTests
     [Theory]
     [InlineData(200)]
     [InlineData(404)]
-    public async Task Another_server_is_no_server_for_SQL(int status)
+    public async Task A_response_that_is_not_JSON_is_reported_with_its_URL_and_status(int status)
     {
         await using var server = await FakeServer.StartAsync("<html>", status);
         using var sql = new SqlClient(server.Address);
@@ -113,11 +113,11 @@ public sealed class ClientStatementTests
     [InlineData("localhost:8088", "http://localhost:8088/")]
     [InlineData("https://sql.example.com/ksql/", "https://sql.example.com/ksql/")]
     [InlineData("https://ann:secret@sql.example.com", "https://sql.example.com/")]
-    public void Addresses_may_be_short(string typed, string expected) =>
-        Assert.Equal(expected, Connection.AddressOf(typed).ToString());
+    public void Server_addresses_are_normalized(string typed, string expected) =>
+        Assert.Equal(expected, Connection.ParseServerAddress(typed).ToString());
 
     [Fact]
-    public async Task A_user_and_a_password_may_stand_in_the_address()
+    public async Task Credentials_in_the_URL_are_sent_as_basic_authentication()
     {
         var seen = "";
         await using var server = await FakeServer.StartAsync((context, _) =>
@@ -134,7 +134,7 @@ public sealed class ClientStatementTests
     [Theory]
     [InlineData("ftp://localhost")]
     [InlineData("")]
-    public void What_is_no_address_is_refused(string typed) =>
+    public void An_invalid_address_is_rejected(string typed) =>
         Assert.Throws<ArgumentException>(() => new SqlClient(typed));
 
     [Fact]

@@ -38,7 +38,7 @@ public sealed class InsertTests
     }
 
     [Fact]
-    public async Task Rows_travel_together_and_keep_their_order()
+    public async Task Rows_are_batched_and_keep_their_order()
     {
         await using var server = await StartAsync();
         using var sql = new SqlClient(server.Address);
@@ -51,7 +51,7 @@ public sealed class InsertTests
     }
 
     [Fact]
-    public async Task Rows_do_not_wait_for_those_that_come_later()
+    public async Task Available_rows_are_sent_without_waiting_for_later_rows()
     {
         await using var server = await StartAsync();
         using var sql = new SqlClient(server.Address);
@@ -67,7 +67,7 @@ public sealed class InsertTests
     }
 
     [Fact]
-    public async Task A_refused_row_is_named_and_stops_the_rows_behind_it()
+    public async Task A_rejected_row_is_reported_and_cancels_the_remaining_rows()
     {
         await using var server = await StartAsync(
             """{"status":"ok","seq":0}""" + "\n"
@@ -96,7 +96,7 @@ public sealed class InsertTests
     }
 
     [Fact]
-    public async Task A_server_that_wants_HTTP_2_gets_it()
+    public async Task The_client_switches_to_HTTP_2_when_the_server_requires_it()
     {
         using var handler = new OnlyHttp2();
         using var http = new HttpClient(handler) { BaseAddress = new Uri("http://sql/") };

@@ -69,7 +69,7 @@ public sealed class QueryRowTests
     }
 
     [Fact]
-    public async Task What_does_not_fit_is_an_error_that_names_the_column()
+    public async Task Conversion_errors_name_the_column()
     {
         await using var server = await FakeServer.StartAsync(Widgets);
         using var sql = new SqlClient(server.Address);
@@ -111,7 +111,7 @@ public sealed class QueryRowTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_query_that_is_left_ends_on_the_server(bool byCancellation)
+    public async Task Abandoning_a_query_closes_it_on_the_server(bool byCancellation)
     {
         var hasEnded = new TaskCompletionSource();
         await using var server = await FakeServer.StartAsync(async (context, body) =>
@@ -156,7 +156,7 @@ public sealed class QueryRowTests
     }
 
     [Fact]
-    public async Task A_query_that_fails_on_its_way_gives_its_rows_and_then_the_error()
+    public async Task A_query_that_fails_midway_yields_its_rows_and_then_throws()
     {
         await using var server = await FakeServer.StartAsync("""
             {"queryId":"q1","columnNames":["A"],"columnTypes":["INTEGER"]}

@@ -37,7 +37,7 @@ public sealed class SqlClientOnNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Rows_go_into_a_stream_and_come_out_of_it()
+    public async Task Inserted_rows_are_returned_by_pull_queries_push_queries_and_PRINT()
     {
         using var sql = new SqlClient(_server);
         await sql.ExecuteAsync(

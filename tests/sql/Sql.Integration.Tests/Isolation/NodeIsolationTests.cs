@@ -19,7 +19,7 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
     [Fact]
     public async Task Every_kind_of_query_runs_on_service_threads()
     {
-        await node.SqlAsync("/ksql", """
+        await node.RunSqlAsync("/ksql", """
             CREATE STREAM texts (t VARCHAR) WITH (KAFKA_TOPIC='texts', VALUE_FORMAT='JSON', PARTITIONS=2);
             CREATE STREAM copies AS SELECT THREAD_OF(t) AS t FROM texts;
             INSERT INTO texts VALUES (THREAD_OF('insert'));
@@ -28,10 +28,10 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
 
         Assert.Contains(
             expected,
-            await node.SqlAsync("/query", "SELECT THREAD_OF(t) FROM copies EMIT CHANGES LIMIT 1;"),
+            await node.RunSqlAsync("/query", "SELECT THREAD_OF(t) FROM copies EMIT CHANGES LIMIT 1;"),
             StringComparison.Ordinal);
         Assert.Contains(
-            expected, await node.SqlAsync("/query", "SELECT THREAD_OF(t) FROM copies;"), StringComparison.Ordinal);
+            expected, await node.RunSqlAsync("/query", "SELECT THREAD_OF(t) FROM copies;"), StringComparison.Ordinal);
         Assert.Equal(expected, await node.ScalarAsync("SELECT max(thread_of(t)) FROM copies"));
     }
 
@@ -57,7 +57,7 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
     [InlineData("registry", "/subjects/large/versions", "schema", 3_000_000)]
     [InlineData("registry", "/subjects/large/versions", "schema", 600_000)]
     [InlineData("rest", "/topics/large", "records", 3_000_000)]
-    public async Task A_request_that_can_never_fit_is_refused_with_the_name_of_the_setting(
+    public async Task A_request_that_exceeds_the_memory_budget_is_rejected_with_the_setting_name(
         string service, string path, string field, int bytes)
     {
         var type = service == "rest" ? "application/vnd.kafka.json.v2+json" : "application/json";
@@ -72,7 +72,7 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
     [Fact]
     public async Task A_streamed_body_may_exceed_the_budget_but_a_record_in_it_may_not()
     {
-        await node.SqlAsync(
+        await node.RunSqlAsync(
             "/ksql",
             "CREATE STREAM streamed (t VARCHAR) WITH (KAFKA_TOPIC='streamed', VALUE_FORMAT='JSON', PARTITIONS=1);");
         var texts = Enumerable.Repeat(100_000, 40).Append(3_000_000).Select(length => new string('x', length)).ToList();
@@ -109,9 +109,9 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
         await Wait.UntilAsync(
             () => File.Exists(output) && File.ReadLines(output).Distinct().Count(line => line.Length == 5000) == 4000);
 
-        Assert.Equal(BudgetBytes, await node.MetricAsync("milena_services_memory_limit_bytes"));
+        Assert.Equal(BudgetBytes, await node.ReadMetricAsync("milena_services_memory_limit_bytes"));
         await Wait.UntilAsync(
-            () => node.MetricAsync("milena_services_memory_reserved_bytes"), bytes => bytes < BudgetBytes / 8);
+            () => node.ReadMetricAsync("milena_services_memory_reserved_bytes"), bytes => bytes < BudgetBytes / 8);
     }
 
     private static (string Name, int Niceness) ReadThread(string folder)
@@ -185,7 +185,7 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
             return ((int)response.StatusCode, await response.Content.ReadAsStringAsync());
         }
 
-        public async Task<string> SqlAsync(string path, string statements)
+        public async Task<string> RunSqlAsync(string path, string statements)
         {
             var body = new JsonObject
             {
@@ -206,7 +206,7 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
             return await command.ExecuteScalarAsync();
         }
 
-        public async Task<double> MetricAsync(string name)
+        public async Task<double> ReadMetricAsync(string name)
         {
             var lines = (await _http.GetStringAsync($"http://{_addresses["metrics"]}/metrics")).Split('\n');
             return double.Parse(

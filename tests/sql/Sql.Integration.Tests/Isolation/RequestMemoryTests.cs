@@ -19,7 +19,7 @@ public sealed class RequestMemoryTests
     [InlineData('x', 200_000, true, false, 413)]
     [InlineData('x', 200_000, false, true, 413)]
     [InlineData(',', 100_000, false, false, 413)]
-    public async Task A_body_needs_memory_unless_it_is_small(
+    public async Task Only_large_request_bodies_reserve_memory_from_the_budget(
         char content, int bytes, bool isExhausted, bool isChunked, int status)
     {
         var memory = new ServiceMemory(1 << 20);

@@ -9,9 +9,9 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     /// <summary>Delays purging of the repartition topic, because the test reads that topic as its last step.</summary>
-    private const string Sums = "SET 'repartition.purge.interval.ms' = '3600000';"
+    private const string CreateSumsStatement = "SET 'repartition.purge.interval.ms' = '3600000';"
         + "CREATE OR REPLACE TABLE sums WITH (KAFKA_TOPIC='added_sums') AS SELECT colour, SUM(n) AS total FROM parts";
-    private const string Repartition = "_confluent-ksql-added_query_CTAS_SUMS_1-Aggregate-GroupBy-repartition";
+    private const string RepartitionTopic = "_confluent-ksql-added_query_CTAS_SUMS_1-Aggregate-GroupBy-repartition";
 
     /// <summary>
     /// The query's internal encoding of the key RED, and of the row (RED, 5) without timestamp, partition and offset.
@@ -21,19 +21,19 @@ public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<Broke
     private static readonly byte[] Row = Convert.FromHexString("0100000003524544" + "0100000005" + "000000");
 
     [Fact]
-    public async Task The_new_query_reads_the_rows_of_the_old_one_and_writes_rows_that_the_old_one_reads()
+    public async Task The_repartition_format_stays_compatible_between_the_old_and_new_query()
     {
         await using (var sql = await SqlInTest.StartAsync(broker, "added_"))
         {
             await sql.RunAsync($"""
                 CREATE STREAM parts (colour STRING, n INT) WITH (KAFKA_TOPIC='added_parts', VALUE_FORMAT='JSON', PARTITIONS=1);
-                {Sums} GROUP BY colour;
+                {CreateSumsStatement} GROUP BY colour;
                 INSERT INTO parts VALUES ('RED', 5);
                 """);
             await sql.WhenRowsAsync("SELECT * FROM sums;", """["RED",5]""");
             await sql.RunAsync($"""
                 ALTER STREAM parts ADD COLUMN shop STRING;
-                {Sums} WHERE shop <> 'test' GROUP BY colour;
+                {CreateSumsStatement} WHERE shop <> 'test' GROUP BY colour;
                 """);
             await AssertSumAsync(sql, round: 1);
         }
@@ -41,12 +41,12 @@ public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<Broke
         // A restarted node derives the same columns from the stored statements, even after another replacement.
         await using (var sql = await SqlInTest.StartAsync(broker, "added_"))
         {
-            await sql.RunAsync($"{Sums} WHERE shop = 'Bonn' GROUP BY colour;");
+            await sql.RunAsync($"{CreateSumsStatement} WHERE shop = 'Bonn' GROUP BY colour;");
             await AssertSumAsync(sql, round: 2);
         }
 
         await using var reader = broker.Client.CreateConsumer<byte[], byte[]>();
-        reader.Subscribe([Repartition]);
+        reader.Subscribe([RepartitionTopic]);
         var rows = new List<ConsumedRecord<byte[], byte[]>>();
         while (rows.Count < 7)
         {
@@ -60,7 +60,7 @@ public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<Broke
     /// <summary>Writes one row as the old query would and one through the new query. Both must be summed.</summary>
     private static async Task AssertSumAsync(SqlInTest sql, int round)
     {
-        await sql.Client.SendAsync(Repartition, Key, Row);
+        await sql.Client.SendAsync(RepartitionTopic, Key, Row);
         await sql.RunAsync(
             "INSERT INTO parts VALUES ('RED', 5, 'Bonn'); INSERT INTO parts VALUES ('LAST', 1, 'Bonn');");
         Assert.Contains(

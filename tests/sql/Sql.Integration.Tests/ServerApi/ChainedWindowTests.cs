@@ -35,7 +35,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task No_record_of_a_history_is_late_behind_other_queries(int seed)
+    public async Task Historical_records_are_not_late_in_downstream_queries(int seed)
     {
         await using var sql = await SqlInTest.StartAsync(broker, $"chain{seed}_", Options);
         var random = new Random(seed);
@@ -78,7 +78,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     }
 
     [Fact]
-    public async Task No_record_of_a_history_is_late_for_a_view_behind_other_queries()
+    public async Task Historical_records_are_not_late_in_downstream_views()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "viewed_", Options);
         var parts = await CreateStreamAsync(sql, "viewed", new Random(1), 6000, 300, 20);
@@ -96,7 +96,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     }
 
     [Fact]
-    public async Task Windows_close_behind_writers_that_are_idle_paused_or_terminated()
+    public async Task Windows_close_when_upstream_queries_are_idle_paused_or_terminated()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "released_", Options);
         var random = new Random(1);
@@ -173,7 +173,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
 
     /// <summary>The downstream query lags so far behind that it scans the timestamps of records not yet processed.</summary>
     [Fact]
-    public async Task The_history_of_a_terminated_query_is_not_late()
+    public async Task Records_written_by_a_terminated_query_are_not_late()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "former_", Options);
         var parts = await CreateStreamAsync(sql, "former", new Random(1), 60_000, 10, 1000);

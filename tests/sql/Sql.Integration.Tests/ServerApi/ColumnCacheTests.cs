@@ -80,7 +80,7 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task A_topic_that_is_made_again_is_read_again()
+    public async Task Recreating_a_topic_invalidates_its_cache()
     {
         await WriteAsync(40, 1);
         await AssertCountAndSumAsync("40 40");

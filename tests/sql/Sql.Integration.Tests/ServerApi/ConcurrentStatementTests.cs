@@ -15,7 +15,7 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
     private const string Orders = "CREATE STREAM orders (id INT KEY, item STRING, place STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);";
 
     [Fact]
-    public async Task Of_two_that_create_one_name_one_succeeds_and_both_clients_hear_the_truth()
+    public async Task Exactly_one_of_two_concurrent_CREATE_statements_for_the_same_name_succeeds()
     {
         await using var one = await SqlInTest.StartAsync(broker, "same-name_");
         await using var other = await SqlInTest.StartAsync(broker, "same-name_");
@@ -29,7 +29,7 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
     }
 
     [Fact]
-    public void A_column_that_one_adds_is_not_taken_away_by_another()
+    public void A_concurrent_ALTER_cannot_drop_a_newly_added_column()
     {
         using var host = new TestHost();
         var engine = CreateEngine(host, Orders);
@@ -44,7 +44,7 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
     }
 
     [Fact]
-    public void A_query_never_goes_on_with_what_another_has_counted()
+    public void A_concurrent_replacement_cannot_reuse_the_state_of_a_different_aggregate()
     {
         using var host = new TestHost();
         var engine = CreateEngine(host, Orders);
@@ -62,7 +62,7 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
     }
 
     [Fact]
-    public void Values_stay_in_their_columns_where_the_source_was_made_again()
+    public void A_plan_is_rejected_if_its_source_was_recreated_with_reordered_columns()
     {
         using var host = new TestHost();
         var engine = CreateEngine(host, Orders);

@@ -102,7 +102,7 @@ public sealed class ControlStatementTests(BrokerFixture broker) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_statement_about_connectors_waits_for_its_worker_as_long_as_the_setting_says()
+    public async Task Connector_statements_use_the_configured_request_timeout()
     {
         await using var worker =
             await MockHttpServer.StartAsync(context => Task.Delay(Timeout.Infinite, context.RequestAborted));
@@ -117,7 +117,7 @@ public sealed class ControlStatementTests(BrokerFixture broker) : IClassFixture<
         await using var sql = await StartAsync(100);
         Assert.EndsWith(
             "longer than 0.1 seconds",
-            (string?)(await sql.RejectAsync("SHOW CONNECTORS;", 50300))["message"],
+            (string?)(await sql.AssertRejectedAsync("SHOW CONNECTORS;", 50300))["message"],
             StringComparison.Ordinal);
 
         await using var unlimited = await StartAsync(long.MaxValue);
@@ -156,7 +156,7 @@ public sealed class ControlStatementTests(BrokerFixture broker) : IClassFixture<
     {
         await using var sql =
             await SqlInTest.StartAsync(broker, nameof(A_slip_in_the_last_statement_leaves_the_others_undone));
-        var error = await sql.RejectAsync(
+        var error = await sql.AssertRejectedAsync(
             "CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='slip', VALUE_FORMAT='JSON', PARTITIONS=1); SHOW FRIENDS;",
             40001);
         Assert.Equal("SHOW FRIENDS;", (string?)error["statementText"]);

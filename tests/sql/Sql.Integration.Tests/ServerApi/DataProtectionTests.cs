@@ -12,7 +12,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public void A_record_waits_for_a_registry_that_does_not_respond()
+    public void A_registry_outage_fails_the_query_instead_of_skipping_the_record()
     {
         var options = QueryOptions.Of(new SqlSettings(), NullLoggerFactory.Instance);
         ErrorResponse ResponseTo(Exception error) =>
@@ -31,7 +31,7 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
     }
 
     [Fact]
-    public void No_statement_takes_a_node_down_by_its_settings()
+    public void Query_settings_are_capped_and_checked_against_the_deny_list()
     {
         Assert.Equal(
             100,
@@ -47,7 +47,7 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
     }
 
     [Fact]
-    public async Task A_topic_stays_while_another_stream_has_it()
+    public async Task A_topic_cannot_be_deleted_while_another_stream_uses_it()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "shared_");
         await sql.RunAsync("""
@@ -55,7 +55,7 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
             CREATE STREAM b (n INT) WITH (KAFKA_TOPIC='shared_topic', VALUE_FORMAT='JSON');
             INSERT INTO b VALUES (1);
             """);
-        var error = await sql.RejectAsync("DROP STREAM a DELETE TOPIC;", 40001);
+        var error = await sql.AssertRejectedAsync("DROP STREAM a DELETE TOPIC;", 40001);
         Assert.Contains(
             "shared_topic cannot be deleted while it also holds B",
             (string?)error["message"],
@@ -66,7 +66,7 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
 
     /// <remarks>The join's state was written before the source had the column.</remarks>
     [Fact]
-    public async Task A_join_is_not_replaced_behind_rows_with_other_columns_and_goes_on()
+    public async Task Replacing_a_join_after_adding_a_column_is_rejected_and_the_join_keeps_running()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "evolved_");
         await sql.RunAsync("""
@@ -77,11 +77,11 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
             CREATE STREAM named WITH (KAFKA_TOPIC='evolved_named') AS SELECT orders.id AS id, item, name FROM orders JOIN people ON orders.id = people.id;
             ALTER TABLE people ADD COLUMN town STRING;
             """);
-        await sql.RejectAsync(
+        await sql.AssertRejectedAsync(
             "CREATE OR REPLACE STREAM named WITH (KAFKA_TOPIC='evolved_named') AS SELECT orders.id AS id, item, name, town FROM orders JOIN people ON orders.id = people.id;",
             40001);
         // Both streams share a topic, so the join would read both sides with the columns of just one stream.
-        await sql.RejectAsync(
+        await sql.AssertRejectedAsync(
             "CREATE STREAM both AS SELECT orders.id AS id, item, reason FROM orders JOIN returns WITHIN 1 HOUR ON orders.id = returns.id;",
             40001);
         await sql.RunAsync("INSERT INTO orders VALUES (1, 'tea');");
@@ -90,7 +90,7 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
 
     /// <remarks>ksqlDB stores a topic's replication factor in the statement. One broker cannot provide 3.</remarks>
     [Fact]
-    public async Task A_server_is_ready_where_a_topic_of_ksqldb_cannot_be_created()
+    public async Task The_server_starts_even_if_a_topic_from_a_ksqlDB_statement_cannot_be_created()
     {
         const string Statement = "CREATE STREAM WIDE (ID INTEGER KEY) WITH (KAFKA_TOPIC='wide', VALUE_FORMAT='JSON', PARTITIONS=1, REPLICAS=3);";
         await broker.Client.SendAsync(

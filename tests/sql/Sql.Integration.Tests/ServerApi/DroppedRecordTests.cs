@@ -47,7 +47,7 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
     ];
 
     [Fact]
-    public async Task Each_kind_of_drop_is_in_the_status_and_no_filter_is()
+    public async Task The_query_status_counts_each_kind_of_dropped_record_but_not_filtered_records()
     {
         var logs = new CapturedLogs();
         await using var sql = await SqlInTest.StartAsync(broker, "kinds_", logs: logs);
@@ -68,7 +68,7 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
     }
 
     [Fact]
-    public async Task Records_that_are_deleted_behind_a_query_s_offset_are_counted_and_those_before_its_start_are_not()
+    public async Task Unread_deleted_records_count_as_dropped_only_if_the_query_had_a_committed_offset()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "expired_");
         await sql.RunAsync("""
@@ -195,7 +195,7 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
     }
 
     [Fact]
-    public async Task Other_clients_get_a_header_over_HTTP_and_a_warning_over_the_protocol_of_PostgreSQL()
+    public async Task Dropped_records_are_reported_in_an_HTTP_header_and_a_PostgreSQL_notice()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "others_");
         await CreateParcelsAsync(sql, "others");

@@ -4,7 +4,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed class ErrorMessageTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task They_name_the_cause_and_the_way_out()
+    public async Task Error_messages_name_the_cause_and_the_fix()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "mistakes_");
         await sql.RunAsync("""
@@ -32,7 +32,7 @@ public sealed class ErrorMessageTests(BrokerFixture broker) : IClassFixture<Brok
         foreach (var (statement, message) in invalidStatements)
         {
             Assert.Contains(
-                message, (string?)(await sql.RejectAsync(statement, 40001))["message"], StringComparison.Ordinal);
+                message, (string?)(await sql.AssertRejectedAsync(statement, 40001))["message"], StringComparison.Ordinal);
         }
     }
 }

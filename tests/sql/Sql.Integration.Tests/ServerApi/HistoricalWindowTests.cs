@@ -14,7 +14,7 @@ public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<
     private static readonly DateTimeOffset Begin = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public async Task Two_servers_count_all_of_an_uneven_history_and_go_on_after_a_restart_with_their_local_state()
+    public async Task Two_servers_count_skewed_historical_records_and_resume_from_local_state_after_a_restart()
     {
         var folder = Directory.CreateTempSubdirectory("milena-sql-state-").FullName;
         SqlOptions CreateOptions(string node) =>

@@ -26,7 +26,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     /// <summary>2024-01-01, 0:00 UTC. Records are about a second apart.</summary>
     private const long BeginMs = 1_704_067_200_000;
 
-    private static readonly string[] Signs = ["=", "<", "<=", ">", ">=", "<>"];
+    private static readonly string[] ComparisonOperators = ["=", "<", "<=", ">", ">=", "<>"];
 
     public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 1, nightly: 20)];
 
@@ -123,7 +123,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     }
 
     [Fact]
-    public async Task Blocks_that_a_query_has_found_without_matching_values_are_skipped_until_the_topic_is_made_again()
+    public async Task Block_statistics_from_earlier_queries_skip_blocks_until_the_topic_is_recreated()
     {
         const string topic = "summarized";
         var client = broker.Client;
@@ -171,7 +171,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         await using var reader = new PullQueryReader(broker.Client)
         {
             Memory = new ServiceMemory(64 << 20),
-            Idle = TimeSpan.Zero,
+            IdleTimeout = TimeSpan.Zero,
         };
         await QueryAsync(CreateEngine("idle"), "SELECT count(*) FROM t", reader);
         Assert.NotEqual(0, reader.Memory.ReservedBytes);
@@ -207,7 +207,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
 
     private static string GenerateCondition(Random random, List<long> times)
     {
-        string Sign() => Signs[random.Next(Signs.Length)];
+        string Sign() => ComparisonOperators[random.Next(ComparisonOperators.Length)];
         string Key() => $"'k{random.Next(14)}'";
         long Ms() => times[random.Next(times.Count)] + random.Next(-1, 2);
         string Time() =>

@@ -6,7 +6,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task They_are_refused_and_never_changed()
+    public async Task Values_that_do_not_fit_their_column_are_rejected_instead_of_altered()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "unfit_");
         await sql.RunAsync("""
@@ -23,13 +23,13 @@ public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<
         ];
         foreach (var (column, value) in invalidValues)
         {
-            var error = await sql.RejectAsync($"INSERT INTO parts ({column}) VALUES ({value});", 40001);
+            var error = await sql.AssertRejectedAsync($"INSERT INTO parts ({column}) VALUES ({value});", 40001);
             Assert.Contains(column.ToUpperInvariant(), (string?)error["message"], StringComparison.Ordinal);
         }
 
         Assert.Contains(
             "have windows",
-            (string?)(await sql.RejectAsync("INSERT INTO per_minute (id, n) VALUES (1, 1);", 40001))["message"],
+            (string?)(await sql.AssertRejectedAsync("INSERT INTO per_minute (id, n) VALUES (1, 1);", 40001))["message"],
             StringComparison.Ordinal);
 
         string[] rows =
@@ -58,7 +58,7 @@ public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<
         "id, 'NO' AS big, SUM(price) AS n FROM summing GROUP BY id",
         "180.0 does not fit.*CAST them to DECIMAL.23, 1")]
     [InlineData("copying", "STREAM", "id, big, price AS n FROM copying", "offset 3.*YES.*WHERE leaves the record out")]
-    public async Task A_query_that_stops_at_a_record_does_not_repeat_earlier_rows_in_every_attempt(
+    public async Task A_query_that_keeps_failing_on_a_record_does_not_duplicate_earlier_rows(
         string name, string kind, string select, string reason)
     {
         var pause = TimeSpan.FromMilliseconds(50);
@@ -101,7 +101,7 @@ public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<
     }
 
     [Fact]
-    public async Task Rows_that_lack_what_a_registered_schema_needs_are_refused()
+    public async Task Rows_that_violate_the_registered_schema_are_rejected()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "lacking_");
         var schema = await sql.Schemas.RegisterAsync("lacking-value", new SchemaDefinition(SchemaFormat.Avro, """
@@ -117,7 +117,7 @@ public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<
         {
             Assert.Contains(
                 cause,
-                (string?)(await sql.RejectAsync($"INSERT INTO lacking {row};", 40001))["message"],
+                (string?)(await sql.AssertRejectedAsync($"INSERT INTO lacking {row};", 40001))["message"],
                 StringComparison.Ordinal);
         }
 

@@ -22,7 +22,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
 {
     private const int Partitions = 3;
 
-    private static readonly Dictionary<string, string> Indexed = new()
+    private static readonly Dictionary<string, string> IndexedTopicConfigs = new()
     {
         [KeyIndexes.Setting] = "true",
         ["retention.ms"] = "-1",
@@ -85,13 +85,13 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public async Task The_index_changes_no_result(string name, int seed)
+    public async Task Index_lookups_return_the_same_results_as_scans(string name, int seed)
     {
         var kind = Kinds[name];
         var random = new Random(seed);
         var topic = $"lookup-{name}-{seed}";
         var engine = CreateEngine(topic, kind);
-        await broker.Client.Admin.CreateTopicAsync(topic, Partitions, configs: Indexed);
+        await broker.Client.Admin.CreateTopicAsync(topic, Partitions, configs: IndexedTopicConfigs);
         await using var reader = new PullQueryReader(broker.Client) { BlockLength = 8 };
         await using var transactional = broker.Client.CreateProducer(new ProducerOptions { TransactionalId = topic });
         await using var plain = broker.Client.CreateProducer(new ProducerOptions());
@@ -173,7 +173,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task Keys_with_many_pages_keep_the_order_of_their_partition()
     {
         const string topic = "lookup-pages";
-        await broker.Client.Admin.CreateTopicAsync(topic, 1, configs: Indexed);
+        await broker.Client.Admin.CreateTopicAsync(topic, 1, configs: IndexedTopicConfigs);
         await Task.WhenAll(
             Enumerable.Range(0, 3000)
                 .Select(i => broker.Client.SendAsync(topic, $"k{i % 3}", $$"""{"p":0,"v":{{i}}}""").AsTask()));
@@ -189,10 +189,10 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task A_broker_without_the_API_is_scanned_and_asked_only_once()
+    public async Task A_broker_without_ReadKey_is_probed_once_and_then_scanned()
     {
         const string topic = "lookup-kafka";
-        await broker.Client.Admin.CreateTopicAsync(topic, 1, configs: Indexed);
+        await broker.Client.Admin.CreateTopicAsync(topic, 1, configs: IndexedTopicConfigs);
         await broker.Client.SendAsync(topic, "a", """{"p":0,"v":7}""");
         var transport = new WithoutKeyReads();
         await using var client = MilenaClient.Connect(transport, broker.BootstrapServers);

@@ -91,7 +91,7 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     }
 
     [SkippableFact]
-    public async Task A_cursor_does_not_continue_behind_a_row_that_it_could_not_send()
+    public async Task A_cursor_does_not_skip_a_row_that_it_could_not_send()
     {
         await using var sql = await StartWithStreamAsync("gap");
         const string Script = """
@@ -145,16 +145,16 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     }
 
     [Fact]
-    public async Task A_request_gets_status_503_only_if_it_can_be_repeated()
+    public async Task A_request_gets_status_503_only_if_retrying_is_safe_and_can_succeed()
     {
         const string Large = "INSERT INTO s (id, t) VALUES (2, LPAD('x', 100000, 'x'));";
         await using var sql = await StartWithStreamAsync("busy");
         using (var other = _memory.Open("Other work"))
         {
             other.Grow(_memory.MaxBytes);
-            await sql.RejectAsync(Large, 50300);
-            await sql.RejectAsync("INSERT INTO s (id, t) VALUES (3, LPAD('x', 9000000, 'x'));", 40001);
-            var partial = await sql.RejectAsync($"INSERT INTO s (id) VALUES (1); {Large}", 40001);
+            await sql.AssertRejectedAsync(Large, 50300);
+            await sql.AssertRejectedAsync("INSERT INTO s (id, t) VALUES (3, LPAD('x', 9000000, 'x'));", 40001);
+            var partial = await sql.AssertRejectedAsync($"INSERT INTO s (id) VALUES (1); {Large}", 40001);
             Assert.Contains("Begin at statement 2", (string?)partial["message"], StringComparison.Ordinal);
             Assert.Equal(
                 503, (await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT id FROM s;" })).Status);
@@ -170,7 +170,7 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     [Theory]
     [InlineData("parsed", "[", "{},", "{}]")]
     [InlineData("encoded", "\"", "ää", "\"")]
-    public async Task A_stream_of_inserts_writes_nothing_behind_a_row_above_the_budget(
+    public async Task An_insert_stream_stops_at_a_row_that_exceeds_the_budget(
         string name, string start, string item, string end)
     {
         await using var sql = await StartWithStreamAsync(name);

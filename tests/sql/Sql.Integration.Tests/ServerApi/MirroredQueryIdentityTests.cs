@@ -14,7 +14,7 @@ public sealed class MirroredQueryIdentityTests(BrokerFixture broker) : IClassFix
     [Theory]
     [InlineData("single", "RESUME CTAS_TOTALS_1;")]
     [InlineData("all", "RESUME ALL;")]
-    public async Task A_copied_query_computes_its_state_in_a_group_that_no_other_cluster_has_and_keeps_it(
+    public async Task A_mirrored_query_rebuilds_its_state_in_a_unique_group_and_keeps_that_group_after_a_restart(
         string name, string resume)
     {
         var service = $"{name}_";
@@ -37,7 +37,7 @@ public sealed class MirroredQueryIdentityTests(BrokerFixture broker) : IClassFix
             await mirror.CopyAsync(new Dictionary<string, MirroredSqlTopic>(), default);
             await sql.WhenAsync(
                 () => sql.RunAsync("SHOW QUERIES;"), shown => shown[0]!["queries"]!.AsArray().Count == 1);
-            var error = await sql.RejectAsync(
+            var error = await sql.AssertRejectedAsync(
                 Statements(name)[1].Replace("CREATE", "CREATE OR REPLACE", StringComparison.Ordinal), 40001);
             Assert.Contains("RESUME or TERMINATE it", (string?)error["message"], StringComparison.Ordinal);
 

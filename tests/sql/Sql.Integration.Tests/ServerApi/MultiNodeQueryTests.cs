@@ -7,7 +7,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task Each_knows_which_others_take_part_in_a_query()
+    public async Task Each_node_reports_all_nodes_that_run_a_query()
     {
         await using var one = await SqlInTest.StartAsync(broker, "several_");
         await one.RunAsync("""
@@ -42,7 +42,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
     }
 
     [Fact]
-    public async Task Each_tells_the_tasks_of_a_query_and_how_many_records_all_have_read_and_written()
+    public async Task Each_node_reports_the_tasks_and_record_counts_of_the_whole_cluster()
     {
         await using var one = await SqlInTest.StartAsync(broker, "counting_");
         await using var other = await SqlInTest.StartAsync(broker, "counting_");
@@ -92,7 +92,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
     }
 
     [Fact]
-    public async Task Each_tells_why_a_query_has_failed_on_another()
+    public async Task Each_node_reports_query_errors_of_other_nodes()
     {
         var options = SqlInTest.Defaults with { MinRetryBackoff = Wait.Timeout };
         await using var one = await SqlInTest.StartAsync(broker, "telling_", options);
@@ -118,7 +118,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
     }
 
     [Fact]
-    public async Task Each_hears_how_far_the_state_of_others_is()
+    public async Task Cluster_status_includes_the_state_store_lag_reported_by_other_nodes()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "lagging_");
         await using var other = await SqlInTest.StartAsync(broker, "lagging_");

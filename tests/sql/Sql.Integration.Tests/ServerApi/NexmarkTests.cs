@@ -6,7 +6,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed class NexmarkTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task Each_statement_has_the_result_of_its_query_run_once()
+    public async Task Each_continuous_query_matches_its_one_time_result()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "nexmark");
         await using var server = AuctionSite.Connect(sql.ListenForPostgres());

@@ -17,7 +17,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 [Trait("Set", "Full")]
 public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
-    private static readonly SqlOptions Eager =
+    private static readonly SqlOptions FastRetryOptions =
         SqlInTest.Defaults with { MinRetryBackoff = TimeSpan.FromMilliseconds(50) };
 
     /// <remarks>The assembly stays loaded until the tests end, and Windows cannot delete a loaded file.</remarks>
@@ -32,14 +32,14 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
                 [SqlFunction("GREEDY", "Lacks memory.")] public static int Greedy(int number) => throw new System.OutOfMemoryException();
             }
             """);
-        return Eager with { ExtensionFolder = folder };
+        return FastRetryOptions with { ExtensionFolder = folder };
     });
 
     [Fact]
-    public async Task A_record_that_finds_no_memory_fails_its_query_and_is_read_later()
+    public async Task Running_out_of_memory_fails_the_query_and_the_record_is_retried()
     {
         var failures = 0;
-        await using var sql = await SqlInTest.StartAsync(broker, "memory_", Eager, onLookUp: () =>
+        await using var sql = await SqlInTest.StartAsync(broker, "memory_", FastRetryOptions, onLookUp: () =>
         {
             if (Interlocked.Exchange(ref failures, 0) > 0)
             {
@@ -65,7 +65,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task A_function_that_finds_no_memory_makes_no_null()
+    public async Task A_function_that_runs_out_of_memory_fails_the_query_instead_of_returning_null()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "greedy_", WithFunctions.Value);
         await sql.RunAsync("""
@@ -80,7 +80,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
     [Theory]
     [InlineData("registry")]
     [InlineData("memory")]
-    public async Task A_statement_is_carried_out_when_the_failure_has_passed(string failure)
+    public async Task A_statement_is_retried_after_a_transient_failure(string failure)
     {
         var failures = 1;
         await using var sql = await SqlInTest.StartAsync(broker, $"{failure}-replay_", onLookUp: () =>
@@ -106,7 +106,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task A_schema_that_no_node_can_read_holds_no_later_statement_up()
+    public async Task An_unreadable_schema_does_not_block_later_statements()
     {
         var lookUps = 0;
         await using var sql = await SqlInTest.StartAsync(broker, "unreadable_", onLookUp: () =>
@@ -144,7 +144,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task A_node_does_not_go_past_a_statement_of_a_later_version()
+    public async Task A_node_stops_at_a_statement_written_by_a_newer_version()
     {
         using var logs = new CapturedLogs();
         await using var sql = await SqlInTest.StartAsync(broker, "later_", logs: logs);
@@ -161,7 +161,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task A_slow_node_does_not_move_a_query_back_to_where_it_began()
+    public async Task A_slow_node_does_not_rewind_a_query_to_its_start_offsets()
     {
         var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var released = new TaskCompletionSource();
@@ -194,7 +194,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task An_aborted_node_ends_without_a_word_to_its_cluster()
+    public async Task An_aborted_node_neither_commits_nor_leaves_its_group()
     {
         await using (var sql = await SqlInTest.StartAsync(broker, "aborted_"))
         {

@@ -13,7 +13,7 @@ public sealed class ProcessingLogTests(BrokerFixture broker) : IClassFixture<Bro
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Its_stream_tells_what_a_query_has_left_out_and_why(bool hasRows)
+    public async Task The_log_stream_reports_dropped_records_with_their_cause(bool hasRows)
     {
         var service = hasRows ? "rows_" : "bare_";
         var settings = new Dictionary<string, string>
@@ -94,7 +94,7 @@ public sealed class ProcessingLogTests(BrokerFixture broker) : IClassFixture<Bro
     [InlineData("topic.auto.create", "yes")]
     [InlineData("topic.partitions", "0")]
     [InlineData("topic.name", "a'b")]
-    public void A_wrong_setting_is_named(string name, string value)
+    public void An_invalid_setting_is_rejected_with_its_name(string name, string value)
     {
         var error = Assert.Throws<FormatException>(
             () => SqlOptions.Of(new Dictionary<string, string> { [$"ksql.logging.processing.{name}"] = value }));

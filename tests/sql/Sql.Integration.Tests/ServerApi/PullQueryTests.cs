@@ -39,7 +39,7 @@ public sealed class PullQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task Each_path_takes_the_names_of_the_others_for_a_query_and_its_settings()
+    public async Task Both_query_endpoints_accept_both_sets_of_request_field_names()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "names_");
         await sql.RunAsync(

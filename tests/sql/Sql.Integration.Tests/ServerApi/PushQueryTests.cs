@@ -12,7 +12,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task Rows_come_in_an_array_as_they_are_written_and_end_with_the_limit()
+    public async Task Rows_are_streamed_as_a_JSON_array_until_the_limit()
     {
         await using var sql = await StartAsync("array");
         using var reader = await OpenAsync(
@@ -29,7 +29,7 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task Groups_are_counted_from_the_beginning_where_the_settings_say_so()
+    public async Task Aggregation_includes_existing_records_when_offset_reset_is_earliest()
     {
         await using var sql = await StartAsync("groups");
         await sql.RunAsync(
@@ -65,7 +65,7 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task Tables_tell_which_entries_are_gone()
+    public async Task A_table_query_emits_tombstones_for_deleted_rows()
     {
         await using var sql = await StartAsync("gone");
         await sql.RunAsync(
@@ -80,7 +80,7 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task A_node_refuses_more_readers_than_it_may_have()
+    public async Task Push_queries_beyond_the_limit_are_rejected_while_pull_queries_still_run()
     {
         await using var sql = await StartAsync("many", SqlInTest.Defaults with { MaxReaders = 1 });
         using var reader =
@@ -92,7 +92,7 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task Clients_may_begin_with_the_second_version_of_http()
+    public async Task HTTP_2_with_prior_knowledge_is_supported()
     {
         await using var sql = await StartAsync("http2");
         using var client = new HttpClient
@@ -109,7 +109,7 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task Rows_come_as_messages_of_a_socket()
+    public async Task Rows_are_streamed_as_WebSocket_messages()
     {
         await using var sql = await StartAsync("socket");
         using var socket = new ClientWebSocket();
@@ -148,7 +148,7 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task A_wrong_row_ends_the_result_while_its_client_could_send_more()
+    public async Task An_invalid_row_ends_the_response_even_if_the_request_body_is_still_open()
     {
         await using var sql = await StartAsync("unended");
         var hasEnded = new TaskCompletionSource();

@@ -28,7 +28,7 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
             await other.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
             Assert.Contains(
                 "takes no others",
-                (string?)(await one.RejectAsync("DROP TABLE counts;", 40001))["message"],
+                (string?)(await one.AssertRejectedAsync("DROP TABLE counts;", 40001))["message"],
                 StringComparison.Ordinal);
             Assert.Equal(200, (await one.GetAsync("/healthcheck")).Status);
             await one.WhenCommittedAsync();
@@ -40,7 +40,7 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task A_wrong_statement_is_reported_with_its_place()
+    public async Task An_invalid_statement_is_reported_with_its_file_and_line()
     {
         await File.WriteAllTextAsync(
             _file, "SET 'auto.offset.reset' = 'earliest';\n\n-- Not allowed:\nDROP STREAM parts;");

@@ -13,7 +13,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task A_query_that_has_ended_takes_its_group_and_topics_with_it()
+    public async Task Terminating_a_query_deletes_its_group_and_internal_topics()
     {
         const string Service = "ended_";
         await using var sql = await StartAsync(Service);
@@ -37,7 +37,7 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
     }
 
     [Fact]
-    public async Task What_a_killed_node_has_not_deleted_goes_at_the_next_start()
+    public async Task Cleanup_interrupted_by_a_crash_completes_at_the_next_start()
     {
         const string Service = "killed_";
         List<string> internalTopics;
@@ -97,7 +97,7 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
     }
 
     [Fact]
-    public async Task A_topic_goes_with_its_schemas()
+    public async Task Deleting_a_topic_deletes_its_schemas()
     {
         await using var sql = await StartAsync("schemas_");
         await sql.RunAsync(
@@ -111,7 +111,7 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
     }
 
     [Fact]
-    public async Task A_loop_is_notified_of()
+    public async Task A_query_that_creates_a_cycle_gets_a_warning()
     {
         await using var sql = await StartAsync("loops_");
         await sql.RunAsync("""
@@ -132,7 +132,7 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
     }
 
     [Fact]
-    public async Task A_topic_that_was_made_again_meanwhile_stays()
+    public async Task Cleanup_does_not_delete_a_recreated_topic()
     {
         await using var sql = await StartAsync("meanwhile_");
         await using var cleanup = new QueryCleanup(sql.Client, sql.Schemas, NullLogger.Instance);

@@ -10,10 +10,10 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 [Trait("Set", "Full")]
 public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
-    private const int Keys = 20;
+    private const int KeyCount = 20;
 
     /// <summary>The results' schema, which cannot hold any other <c>MARK</c> than <c>OK</c>.</summary>
-    private const string Results = """
+    private const string ResultSchema = """
         {"type":"record","name":"Result","fields":[{"name":"MARK","type":{"type":"enum","name":"Mark","symbols":["OK"]}},{"name":"N","type":"long"}]}
         """;
 
@@ -39,7 +39,7 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
         var name = $"{guarantee}{seed}";
         await using var sql = await StartAsync(name, partitions: 3);
         var random = new Random(seed);
-        var keys = Enumerable.Range(0, 2000).Select(_ => random.Next(Keys)).ToList();
+        var keys = Enumerable.Range(0, 2000).Select(_ => random.Next(KeyCount)).ToList();
         var badAt = random.Next(keys.Count);
         var values = keys.Select(
             (key, index) => (Key: key, Value: index == badAt ? """{"mark":"BAD"}""" : """{"mark":"OK"}"""));
@@ -88,7 +88,7 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
         "TABLE",
         "id + 1 AS k, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id + 1 "
             + "EMIT FINAL", "BAD", 2)]
-    public async Task Results_that_come_with_the_failing_one_are_not_written_in_each_attempt(
+    public async Task Results_emitted_together_with_a_failing_result_are_not_duplicated_on_retry(
         string name, string kind, string select, string badMark, int rows)
     {
         await using var sql = await StartAsync(name, partitions: 1);
@@ -104,7 +104,7 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
     }
 
     [Fact]
-    public async Task A_result_that_the_broker_rejects_ends_the_repetition_too()
+    public async Task Retries_stop_duplicating_rows_when_the_broker_rejects_a_result()
     {
         const string Name = "rejected";
         await using var sql = await StartAsync(Name, partitions: 1);
@@ -168,7 +168,7 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
     private static async Task<string> CreateQueryAsync(
         SqlInTest sql, string name, string kind, string select, params (string Name, string Value)[] more)
     {
-        var schema = await sql.Schemas.RegisterAsync($"{name}-given", new SchemaDefinition(SchemaFormat.Avro, Results));
+        var schema = await sql.Schemas.RegisterAsync($"{name}-given", new SchemaDefinition(SchemaFormat.Avro, ResultSchema));
         var settings = new JsonObject { ["auto.offset.reset"] = "earliest", ["commit.interval.ms"] = "200" };
         foreach (var (setting, value) in more)
         {

@@ -53,7 +53,7 @@ public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<B
     }
 
     [Fact]
-    public async Task A_table_is_asked_in_partitions_that_its_topic_got_later()
+    public async Task A_pull_query_reads_partitions_added_after_the_table_was_created()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "grown_");
         await sql.RunAsync(
@@ -71,7 +71,7 @@ public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<B
     }
 
     [Fact]
-    public async Task A_query_reads_all_of_a_topic_that_was_made_again()
+    public async Task A_query_reads_a_recreated_topic_from_the_beginning()
     {
         await using (var sql = await SqlInTest.StartAsync(broker, "new-topic_"))
         {
@@ -99,7 +99,7 @@ public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<B
     }
 
     [Fact]
-    public async Task A_query_with_the_name_of_an_ended_one_restarts()
+    public async Task A_query_that_reuses_a_terminated_id_does_not_inherit_its_offsets()
     {
         const string insert = "INSERT INTO chosen WITH (QUERY_ID='choice') SELECT * FROM offers;";
         await using var sql = await SqlInTest.StartAsync(broker, "names_");

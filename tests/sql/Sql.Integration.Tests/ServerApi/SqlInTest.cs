@@ -86,7 +86,7 @@ internal sealed partial class SqlInTest : IAsyncDisposable
 
     /// <summary>Runs statements, and asserts that they are refused.</summary>
     /// <returns>The body of the error.</returns>
-    public async Task<JsonNode> RejectAsync(string statements, int code)
+    public async Task<JsonNode> AssertRejectedAsync(string statements, int code)
     {
         var response = await PostAsync("/ksql", new JsonObject { ["ksql"] = statements });
         Assert.Equal((code, code / 100), ((int?)response.Json["error_code"], response.Status));

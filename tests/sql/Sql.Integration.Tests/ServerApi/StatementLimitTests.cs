@@ -8,7 +8,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 [Trait("Set", "Full")]
 public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
-    private const string Responses = "SHOW STREAMS EXTENDED; DESCRIBE deep; SHOW QUERIES EXTENDED; SHOW TYPES;";
+    private const string DescribeStatements = "SHOW STREAMS EXTENDED; DESCRIBE deep; SHOW QUERIES EXTENDED; SHOW TYPES;";
 
     [Theory]
     [InlineData("ARRAY<", 57)]
@@ -23,7 +23,7 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
             """);
         // The responses parse within the default JSON depth limit of 64, and still contain the innermost type.
         Assert.All(
-            await sql.RunAsync(Responses),
+            await sql.RunAsync(DescribeStatements),
             response => Assert.Contains("INTEGER\"", response!.ToJsonString(), StringComparison.Ordinal));
         foreach (var statement in new[]
         {
@@ -34,7 +34,7 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
         })
         {
             Assert.Contains(
-                "may have 57", (string?)(await sql.RejectAsync(statement, 40001))["message"], StringComparison.Ordinal);
+                "may have 57", (string?)(await sql.AssertRejectedAsync(statement, 40001))["message"], StringComparison.Ordinal);
         }
 
         Assert.DoesNotContain(await sql.Client.Admin.ListTopicsAsync(), topic => topic.Name == "deeper");
@@ -43,13 +43,13 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
     [Theory]
     [InlineData("ARRAY<", 58)]
     [InlineData("STRUCT<a ", 90)]
-    public async Task A_deeper_type_that_was_accepted_earlier_breaks_no_result(string level, int count)
+    public async Task A_stored_type_beyond_the_depth_limit_does_not_break_responses(string level, int count)
     {
         var statement = $"CREATE STREAM deep (a {CreateNestedType(level, count)}) WITH (KAFKA_TOPIC='earlier{count}', VALUE_FORMAT='JSON', PARTITIONS=1);";
         var command = new JsonObject { ["statement"] = statement };
         await broker.Client.SendAsync($"_confluent-ksql-earlier{count}__command_topic", "key", command.ToJsonString());
         await using var sql = await SqlInTest.StartAsync(broker, $"earlier{count}_");
-        Assert.Equal("DEEP", (string?)(await sql.RunAsync(Responses))[0]!["sourceDescriptions"]![0]!["name"]);
+        Assert.Equal("DEEP", (string?)(await sql.RunAsync(DescribeStatements))[0]!["sourceDescriptions"]![0]!["name"]);
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
             CREATE STREAM later WITH (KAFKA_TOPIC='batch_later') AS SELECT * FROM numbers;
             """);
         Assert.InRange(requests, 1, Rows / 2);
-        await sql.RejectAsync(
+        await sql.AssertRejectedAsync(
             $"INSERT INTO numbers VALUES ({Rows}); INSERT INTO numbers VALUES ('x'); INSERT INTO numbers VALUES (-1);",
             40001);
         Assert.Equal(
@@ -77,7 +77,7 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
     }
 
     [Fact]
-    public async Task What_is_too_large_is_refused_with_the_name_of_its_limit()
+    public async Task An_oversized_statement_or_row_is_rejected_with_the_name_of_the_limit()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "large_");
         await sql.Client.Admin.CreateTopicAsync(
@@ -91,7 +91,7 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
             ($"INSERT INTO texts VALUES ('{large[..3000]}');", "max.message.bytes"),
         })
         {
-            var error = await sql.RejectAsync($"INSERT INTO texts VALUES ('small'); {statement}", 41300);
+            var error = await sql.AssertRejectedAsync($"INSERT INTO texts VALUES ('small'); {statement}", 41300);
             Assert.Contains(limit, (string?)error["message"], StringComparison.Ordinal);
         }
 

@@ -15,7 +15,7 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
     private MilenaClient Client => broker.Client;
 
     [Fact]
-    public async Task A_filter_continues_at_the_offsets_of_the_source_after_the_switch_and_a_count_stays_paused()
+    public async Task After_cutover_a_stateless_query_resumes_at_the_source_offsets_and_an_aggregation_stays_paused()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "moved_");
         var mirror = await OpenMirrorAsync(sql, "moved_", "old_");
@@ -80,7 +80,7 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
     }
 
     [Fact]
-    public async Task A_copied_view_can_be_read_and_does_not_go_on_without_its_state()
+    public async Task A_mirrored_view_is_readable_but_cannot_resume_without_its_state()
     {
         await using var source = await SqlInTest.StartAsync(broker, "viewed_");
         await source.RunAsync("""
@@ -98,14 +98,14 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         Assert.Contains("drop MEAN", note.Text, StringComparison.Ordinal);
         await WhenQueriesAsync(sql, $"{note.Subject} PAUSED");
         Assert.Equal(["[4.0]"], await sql.QueryAsync("SELECT * FROM mean;"));
-        await sql.RejectAsync($"RESUME {note.Subject};", 40001);
+        await sql.AssertRejectedAsync($"RESUME {note.Subject};", 40001);
         await sql.RunAsync("RESUME ALL;");
         var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
         Assert.Contains("cannot be kept current", failures[note.Subject].ErrorMessage, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task What_this_cluster_has_made_stays_and_a_statement_that_is_copied_twice_counts_once()
+    public async Task Local_streams_are_preserved_and_a_statement_copied_twice_is_applied_once()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "own_");
         var mirror = await OpenMirrorAsync(sql, "own_", "other_");

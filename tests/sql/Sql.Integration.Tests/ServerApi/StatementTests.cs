@@ -31,11 +31,11 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task A_wrong_statement_is_named_with_its_reason_and_those_before_it_stay()
+    public async Task An_invalid_statement_is_reported_and_earlier_statements_remain_applied()
     {
         await using var sql = await StartAsync("wrong");
         var error =
-            await sql.RejectAsync(DeclareWidgets("wrong") + "CREATE STREAM red AS SELECT * FROM widgetz;", 40001);
+            await sql.AssertRejectedAsync(DeclareWidgets("wrong") + "CREATE STREAM red AS SELECT * FROM widgetz;", 40001);
         Assert.Equal(
             ("statement_error", "CREATE STREAM red AS SELECT * FROM widgetz;"),
             ((string?)error["@type"], (string?)error["statementText"]));
@@ -44,19 +44,19 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task Nothing_is_done_where_a_later_statement_cannot_be_read()
+    public async Task No_statement_runs_if_a_later_statement_has_a_syntax_error()
     {
         await using var sql = await StartAsync("unread");
-        await sql.RejectAsync(DeclareWidgets("unread") + "CREATE STREAM;", 40001);
+        await sql.AssertRejectedAsync(DeclareWidgets("unread") + "CREATE STREAM;", 40001);
         Assert.Empty((await sql.RunAsync("SHOW STREAMS;"))[0]!["streams"]!.AsArray());
     }
 
     [Fact]
-    public async Task A_statement_of_a_megabyte_is_refused_in_little_time()
+    public async Task A_megabyte_of_parentheses_is_rejected_with_a_short_message()
     {
         await using var sql = await StartAsync("large");
         await sql.RunAsync(DeclareWidgets("large"));
-        var error = await sql.RejectAsync(
+        var error = await sql.AssertRejectedAsync(
             $"CREATE STREAM s AS SELECT * FROM widgets WHERE {new string('(', 1 << 20)}id = 1;", 40001);
         Assert.InRange(((string)error["message"]!).Length, 1, 1000);
     }
@@ -75,7 +75,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
         Assert.Equal("COUNTS", (string?)response.Json[0]!["tables"]![0]!["name"]);
         Assert.Contains(
             "already exists",
-            (string?)(await other.RejectAsync(DeclareWidgets("shared"), 40001))["message"],
+            (string?)(await other.AssertRejectedAsync(DeclareWidgets("shared"), 40001))["message"],
             StringComparison.Ordinal);
 
         await one.RunAsync(
@@ -85,7 +85,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task The_topic_of_a_ksqldb_cluster_is_taken_over()
+    public async Task An_existing_ksqlDB_command_topic_is_replayed()
     {
         // Write commands in ksqlDB's format: setting values need not be strings, and the plan is ksqlDB's own.
         await broker.Client.Admin.CreateTopicAsync("taken-over", partitions: 1);
@@ -112,7 +112,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task Topics_that_ksqldb_has_deleted_do_not_come_back()
+    public async Task Replay_does_not_recreate_topics_that_ksqlDB_deleted()
     {
         foreach (var statement
             in new[]
@@ -171,7 +171,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task A_server_is_ready_where_the_last_offsets_have_no_statement()
+    public async Task The_server_starts_when_the_command_topic_ends_with_offsets_without_records()
     {
         // ksqlDB's transaction markers occupy offsets that have no statement. A deleted record simulates one.
         const string topic = "_confluent-ksql-marked__command_topic";
@@ -183,7 +183,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task A_query_whose_topic_is_gone_says_so_and_others_go_on()
+    public async Task Deleting_the_source_topic_of_one_query_does_not_stop_others()
     {
         await using var sql = await StartAsync(
             "gone",
@@ -214,7 +214,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task A_paused_query_goes_on_with_what_it_has_missed()
+    public async Task A_resumed_query_processes_the_records_written_during_the_pause()
     {
         await using var sql = await StartAsync("paused");
         await sql.RunAsync(
@@ -230,7 +230,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task Dropping_deletes_the_topic_where_the_statement_says_so()
+    public async Task DROP_deletes_the_topic_only_with_DELETE_TOPIC()
     {
         await using var sql = await StartAsync("dropped");
         await sql.RunAsync(
@@ -238,7 +238,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
                 + "CREATE STREAM seen WITH (KAFKA_TOPIC='seen-dropped') AS SELECT * FROM widgets;");
         Assert.Contains(
             "seen",
-            (string?)(await sql.RejectAsync("DROP STREAM widgets;", 40001))["message"],
+            (string?)(await sql.AssertRejectedAsync("DROP STREAM widgets;", 40001))["message"],
             StringComparison.OrdinalIgnoreCase);
         await sql.RunAsync("DROP STREAM seen DELETE TOPIC; DROP STREAM widgets;");
         var topics = (await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).ToList();

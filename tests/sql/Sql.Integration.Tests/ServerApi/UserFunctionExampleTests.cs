@@ -11,7 +11,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed partial class UserFunctionExampleTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task The_functions_of_the_page_work_as_it_says()
+    public async Task The_documented_example_functions_work()
     {
         var page = (await File.ReadAllTextAsync(Checkout.InProject("Sql.Api", "Package.md"))).ReplaceLineEndings("\n");
         var blocks = Block().Matches(page).ToLookup(match => match.Groups[1].Value, match => match.Groups[2].Value);

@@ -10,7 +10,7 @@ public sealed class WindowedQueryTests(BrokerFixture broker) : IClassFixture<Bro
     [InlineData(3, "TUMBLING")]
     [InlineData(4, "HOPPING")]
     [InlineData(6, "SESSION")]
-    public async Task Groups_with_windows_are_those_of_a_plain_loop(int seed, string kind)
+    public async Task Windowed_aggregates_match_the_reference_model(int seed, string kind)
     {
         await using var sql = await SqlInTest.StartAsync(broker, $"windows_{kind}");
         var model = new PlainWindows(seed, kind, isFinal: false);

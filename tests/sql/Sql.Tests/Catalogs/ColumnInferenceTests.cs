@@ -36,7 +36,7 @@ public sealed class ColumnInferenceTests
         string values, string type, string read)
     {
         var records = values.Split(" | ").Select(value => Json($$"""{"other": [], "a": {{value}}}""")).ToArray();
-        var source = Learn(records);
+        var source = InferSource(records);
         Assert.Equal(type, PgTypes.Display(source.Values[1].Type));
         Assert.Equal(read, string.Join(" | ", records.Select(record => Read(source, record, "a"))));
     }
@@ -44,13 +44,13 @@ public sealed class ColumnInferenceTests
     [Fact]
     public void A_value_that_does_not_fit_fails_only_queries_that_need_it_and_widens_its_column()
     {
-        var source = Learn(Json("""{"n": 1, "s": "a"}"""));
+        var source = InferSource(Json("""{"n": 1, "s": "a"}"""));
         var late = Json("""{"n": 1.5, "s": "b"}""") with { Partition = 2, Offset = 7 };
         Assert.Equal("b", Read(source, late, "s"));
         var error = Assert.Throws<SqlException>(() => Read(source, late, "n"));
         Assert.Equal("42804", error.State);
         Assert.Contains("offset 7 in partition 2 of the topic t", error.Message, StringComparison.Ordinal);
-        Assert.Equal("1.5", Read(Learn(), late, "n"));
+        Assert.Equal("1.5", Read(InferSource(), late, "n"));
     }
 
     [Theory]
@@ -59,13 +59,13 @@ public sealed class ColumnInferenceTests
     [InlineData("""{"n": 2} {"n": 3}""")]
     [InlineData("[2]")]
     [InlineData("")]
-    public void A_record_without_the_guessed_fields_is_a_row_that_has_its_whole_value(string value) =>
-        Assert.Equal($"NULL|{value}", Read(Learn(Json("""{"n": 1}""")), Json(value), "n", "_value"));
+    public void A_record_without_the_inferred_fields_has_null_columns_and_keeps_its_raw_value(string value) =>
+        Assert.Equal($"NULL|{value}", Read(InferSource(Json("""{"n": 1}""")), Json(value), "n", "_value"));
 
     [Fact]
     public void Fields_are_found_beside_deep_nesting_and_text_that_is_not_UTF8()
     {
-        var source = Learn(Json("""{"n": 1}"""));
+        var source = InferSource(Json("""{"n": 1}"""));
         Assert.Equal(
             "2",
             Read(source, Json($$"""{"deep": {{new string('[', 5000)}}{{new string(']', 5000)}}, "\u006e": 2}"""), "n"));
@@ -79,11 +79,11 @@ public sealed class ColumnInferenceTests
     {
         var record = new StoredRecord(
             [0, 0, 0, 0, 1, 0, 0, 9], [0xFF, 1], 5, [new("a", "x"u8.ToArray()), new("a", [0xFF]), new("b", null)]);
-        var before = Learn(Json("text"));
+        var before = InferSource(Json("text"));
         Assert.Equal("42804", Assert.Throws<SqlException>(() => Read(before, record, "_value")).State);
         Assert.Equal(
             """0000000001000009|FF01|[{"key":"a","value":"x"},{"key":"a","base64":"/w=="},{"key":"b","value":null}]|5""",
-            Read(Learn(), record, "_key", "_value", "_headers", "_timestamp"));
+            Read(InferSource(), record, "_key", "_value", "_headers", "_timestamp"));
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class ColumnInferenceTests
     {
         var record = Json("""{"ID": 1, "id": 2, "_offset": 3, "camelCase": 4, "rowtime": 5}""") with { Offset = 6 };
         Assert.Equal(
-            "1|2|3|4|5|6", Read(Learn(record), record, "id", "id_", "_offset_", "camelCase", "rowtime_", "_offset"));
+            "1|2|3|4|5|6", Read(InferSource(record), record, "id", "id_", "_offset_", "camelCase", "rowtime_", "_offset"));
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public sealed class ColumnInferenceTests
     {
         var record = Json(
             $"{{{string.Join(',', Enumerable.Range(0, TopicGuess.MaxFields + 1).Select(number => $"\"f{number}\": 1"))}}}");
-        Assert.Equal(TopicGuess.MaxFields, Learn(record).Values.Count(column => column.Name[0] == 'f'));
+        Assert.Equal(TopicGuess.MaxFields, InferSource(record).Values.Count(column => column.Name[0] == 'f'));
     }
 
     [Fact]
@@ -116,7 +116,7 @@ public sealed class ColumnInferenceTests
               {"name": "list", "type": {"type": "array", "items": "double"}}]}
             """,
             """{"n": 5000000000, "s": {"string": "x"}, "list": [0.1]}""");
-        var source = Learn(first, second);
+        var source = InferSource(first, second);
         Assert.Equal("""1|NULL|NULL|{"n":1}""", Read(source, first, "n", "s", "list", "_value"));
         Assert.Equal("5000000000|x|[0.1]", Read(source, second, "n", "s", "list"));
     }
@@ -133,7 +133,7 @@ public sealed class ColumnInferenceTests
             """{"bigCount": "18446744073709551615", "at": "2026-05-01T12:00:00.123456789Z", "data": "/wE=", "ratio": "NaN"}""");
         Assert.Equal(
             "18446744073709551615|2026-05-01T12:00:00.123456789Z|0|FF01|NaN",
-            Read(Learn(record), record, "big_count", "at", "zero", "data", "ratio"));
+            Read(InferSource(record), record, "big_count", "at", "zero", "data", "ratio"));
     }
 
     [Fact]
@@ -143,7 +143,7 @@ public sealed class ColumnInferenceTests
             SchemaFormat.Json,
             """{"type": "object", "properties": {"n": {"type": "number"}}}""",
             """{"n":0.10,"more":true}""");
-        Assert.Equal("0.10|True", Read(Learn(record), record, "n", "more"));
+        Assert.Equal("0.10|True", Read(InferSource(record), record, "n", "more"));
     }
 
     private static StoredRecord Json(string value) => new(null, Encoding.UTF8.GetBytes(value), 0);
@@ -160,7 +160,7 @@ public sealed class ColumnInferenceTests
         }));
     }
 
-    private Source Learn(params StoredRecord[] records)
+    private Source InferSource(params StoredRecord[] records)
     {
         Array.ForEach(records, record => _guess.Learn(record, new Payloads(_schemas)));
         return _guess.ToColumns("t").ToSource(_schemas);

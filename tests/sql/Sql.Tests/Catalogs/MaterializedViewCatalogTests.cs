@@ -38,7 +38,7 @@ public sealed class MaterializedViewCatalogTests
     }
 
     [Fact]
-    public void A_dump_has_a_materialized_view_as_a_table_whose_groups_may_be_null()
+    public void A_dump_exports_a_materialized_view_as_a_table_with_nullable_group_columns()
     {
         var relation = CatalogRelation.FromSource(oid: 1, "cities", View, isAlwaysTable: true);
         Assert.Equal(

@@ -41,7 +41,7 @@ internal sealed class RandomRecords(Random random, double oddity)
         new string('[', 63) + new string(']', 63), new string('[', 64) + new string(']', 64),
     ];
 
-    private bool IsOdd => random.NextDouble() < oddity;
+    private bool ShouldInjectAnomaly => random.NextDouble() < oddity;
 
     /// <param name="hasIntKeys">True for INT keys, false for STRING keys.</param>
     public IEnumerable<StoredRecord> Generate(int count, int partitions, bool hasIntKeys)
@@ -64,7 +64,7 @@ internal sealed class RandomRecords(Random random, double oddity)
             }
 
             var fields = names.Select(name => $"\"{name}\"{colon}{GenerateValue(name.ToLowerInvariant())}").ToList();
-            var value = IsOdd ? Distort(fields) : Encoding.UTF8.GetBytes($"{{{string.Join(comma, fields)}}}");
+            var value = ShouldInjectAnomaly ? Distort(fields) : Encoding.UTF8.GetBytes($"{{{string.Join(comma, fields)}}}");
             var key = GenerateKey(hasIntKeys);
             yield return new StoredRecord(key, value, 1_700_000_000_000 + random.Next(5000))
             {
@@ -82,7 +82,7 @@ internal sealed class RandomRecords(Random random, double oddity)
             return null;
         }
 
-        if (IsOdd)
+        if (ShouldInjectAnomaly)
         {
             return [0xFF, 1];
         }

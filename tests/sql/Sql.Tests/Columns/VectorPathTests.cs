@@ -28,7 +28,7 @@ public sealed class VectorPathTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Random_queries_give_what_the_row_path_gives(int seed)
+    public async Task Random_queries_match_the_row_path(int seed)
     {
         var random = new Random(seed);
         var hasIntKeys = seed % 2 == 0;
@@ -84,7 +84,7 @@ public sealed class VectorPathTests
         "SELECT mode, sum(price * (1 - price)), avg(n), max(price) FROM items WHERE n % 7 < 5 AND mode LIKE 'M%' GROUP BY mode")]
     [InlineData(
         "SELECT x.mode, count(*) FILTER (WHERE y.mode IN ('M1', 'M2')) FROM items x, few y WHERE x.n = y.n GROUP BY 1")]
-    public async Task Usual_queries_make_no_object_for_a_row(string query)
+    public async Task Common_queries_do_not_allocate_an_object_per_row(string query)
     {
         Skip.IfNot(Checkout.Configuration == "Release", "A Debug build allocates where a Release build does not.");
         const int count = 40_000;
@@ -121,7 +121,7 @@ public sealed class VectorPathTests
     }
 
     [Fact]
-    public async Task Another_leader_epoch_or_definition_finds_nothing_in_the_cache()
+    public async Task A_new_leader_epoch_or_stream_definition_invalidates_the_cache()
     {
         using var logs = new MemoryLogs { ChunkLength = 100 };
         logs.Fill("items", GenerateItems(300));
@@ -138,7 +138,7 @@ public sealed class VectorPathTests
     }
 
     [Fact]
-    public async Task A_scan_that_is_larger_than_the_cache_finds_its_beginning_again()
+    public async Task A_scan_larger_than_the_cache_keeps_its_first_chunks_cached()
     {
         using var logs = new MemoryLogs(cacheBytes: 4000) { ChunkLength = 100 };
         logs.Fill("items", GenerateItems(2000));

@@ -56,7 +56,7 @@ public sealed class PostgresExpressionTests
     [InlineData("price IN ($1, $2)", "numeric numeric")]
     [InlineData("now() - $1::interval", "interval")]
     [InlineData("coalesce($1, 1::int8)", "int8")]
-    public void A_parameter_takes_the_type_that_its_place_needs(string expression, string types)
+    public void Parameter_types_are_inferred_from_context(string expression, string types)
     {
         var session = new Session();
         var parameters = new PgParameters([]);
@@ -81,7 +81,7 @@ public sealed class PostgresExpressionTests
     [InlineData("'NaN'::numeric", "error 0A000")]
     [InlineData("'{{1},{2}}'::int[]", "error 0A000")]
     [InlineData("repeat('ab', 100000000)", "error 54000")]
-    public void The_types_and_functions_of_streams_work_and_what_is_missing_is_an_error(
+    public void Stream_types_and_functions_work_and_unsupported_features_fail(
         string expression, string result) =>
         Assert.Equal(result, Evaluate(expression, new Session()));
 
@@ -102,7 +102,7 @@ public sealed class PostgresExpressionTests
     [Theory]
     [InlineData("1", "integer «2000»")]
     [InlineData("price", "numeric «2000.26»")]
-    public void The_longest_chain_of_operators_has_its_value(string first, string result) =>
+    public void The_longest_allowed_operator_chain_is_evaluated(string first, string result) =>
         Assert.Equal(result, Evaluate(first + string.Concat(Enumerable.Repeat(" + 1", 1999)), new Session()));
 
     [Fact]

@@ -31,7 +31,7 @@ public sealed class PushQueryRowTests
         "SELECT name, clicks.id AS id, people.id AS person FROM clicks JOIN people ON clicks.id = people.id EMIT CHANGES;",
         "NAME, ID, PERSON",
         "-, 0, 0")]
-    public void A_reader_gets_the_columns_that_are_asked_for(string text, string names, string keys)
+    public void A_push_query_outputs_exactly_the_selected_columns(string text, string names, string keys)
     {
         using var host = new TestHost();
         var engine = new Engine(host, new Dictionary<string, string>());

@@ -8,7 +8,7 @@ namespace Milena.Sql.Tests.Execution;
 public sealed class StateRowFormatTests
 {
     [Fact]
-    public void Each_type_keeps_its_bytes()
+    public void The_serialized_form_of_each_type_is_stable()
     {
         const string wide = "1234567890123456789012345678901.5";
 

@@ -38,14 +38,14 @@ public sealed class SubjectSchemaTests : IDisposable
         """;
 
     /// <summary>Lacks its closing brackets, so that tests can append fields.</summary>
-    private const string Person = """
+    private const string PersonSchemaPrefix = """
         {"type": "record", "name": "Person", "fields": [{"name": "name", "type": "string", "confluent:tags": ["PII"]}, {"name": "age", "type": "int"}
         """;
 
-    private const string Adults =
+    private const string AdultsOnlyRule =
         """{"name": "adult", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "message.age >= 18"}""";
 
-    private const string Encryption = """
+    private const string EncryptionRule = """
         {"name": "secret", "kind": "TRANSFORM", "mode": "WRITEREAD", "type": "ENCRYPT", "tags": ["PII"], "params": {"encrypt.kek.name": "k"}}
         """;
 
@@ -115,7 +115,7 @@ public sealed class SubjectSchemaTests : IDisposable
             "people-key",
             SchemaFormat.Avro,
             """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int"}]}""");
-        var value = _host.Schemas.Add("people-value", SchemaFormat.Avro, Person + "]}");
+        var value = _host.Schemas.Add("people-value", SchemaFormat.Avro, PersonSchemaPrefix + "]}");
         Run("""
             CREATE STREAM people WITH (KAFKA_TOPIC='people', FORMAT='AVRO', PARTITIONS=1);
             CREATE STREAM plain (rowkey STRUCT<id INT> KEY, name STRING, age INT) WITH (KAFKA_TOPIC='plain', FORMAT='JSON', PARTITIONS=1);
@@ -129,7 +129,7 @@ public sealed class SubjectSchemaTests : IDisposable
     }
 
     [Fact]
-    public void Keys_stay_with_a_schema_that_SQL_has_written()
+    public void Keys_keep_the_schema_registered_by_SQL_when_the_subject_changes()
     {
         Run("""
             CREATE TABLE people (id STRUCT<id INT> PRIMARY KEY, age INT) WITH (KAFKA_TOPIC='people', FORMAT='AVRO', PARTITIONS=1);
@@ -145,7 +145,7 @@ public sealed class SubjectSchemaTests : IDisposable
     }
 
     [Fact]
-    public void Keys_stay_with_the_version_that_their_table_was_created_with()
+    public void Keys_keep_the_schema_version_from_when_the_table_was_created()
     {
         const string create =
             "CREATE OR REPLACE TABLE people (age INT) WITH (KAFKA_TOPIC='people', FORMAT='AVRO', PARTITIONS=1);";
@@ -168,7 +168,7 @@ public sealed class SubjectSchemaTests : IDisposable
     public void A_stream_keeps_its_version_when_the_subject_gets_other_fields()
     {
         var first = CreatePeople();
-        _host.Schemas.Add("people-value", SchemaFormat.Avro, Person + """, {"name": "town", "type": "string"}]}""");
+        _host.Schemas.Add("people-value", SchemaFormat.Avro, PersonSchemaPrefix + """, {"name": "town", "type": "string"}]}""");
         Run("INSERT INTO people VALUES ('Ann', 30);");
 
         Assert.Equal("""{"name":"Ann","age":30}""", Read(first, _host.Records.Single().Value!));
@@ -179,12 +179,12 @@ public sealed class SubjectSchemaTests : IDisposable
     {
         CreatePeople();
         var later = _host.Schemas.Add(
-            "people-value", SchemaFormat.Avro, Person + """, {"name": "town", "type": "string", "default": ""}]}""");
+            "people-value", SchemaFormat.Avro, PersonSchemaPrefix + """, {"name": "town", "type": "string", "default": ""}]}""");
 
-        Assert.Equal("""{"name":"Ann","age":30,"town":""}""", Read(later, InsertWithRule(Adults, "('Ann', 30)")));
+        Assert.Equal("""{"name":"Ann","age":30,"town":""}""", Read(later, InsertWithRule(AdultsOnlyRule, "('Ann', 30)")));
         Assert.Contains(
             "adult",
-            Assert.Throws<SqlException>(() => InsertWithRule(Adults, "('Ben', 3)")).Message,
+            Assert.Throws<SqlException>(() => InsertWithRule(AdultsOnlyRule, "('Ben', 3)")).Message,
             StringComparison.Ordinal);
     }
 
@@ -194,14 +194,14 @@ public sealed class SubjectSchemaTests : IDisposable
         CreatePeople();
         Assert.Contains(
             "secret",
-            Assert.Throws<SqlException>(() => InsertWithRule(Encryption, "('Ann', 30)")).Message,
+            Assert.Throws<SqlException>(() => InsertWithRule(EncryptionRule, "('Ann', 30)")).Message,
             StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData(Adults)]
-    [InlineData(Encryption)]
-    public void No_other_schema_bypasses_the_rules_of_the_newest(string rule)
+    [InlineData(AdultsOnlyRule)]
+    [InlineData(EncryptionRule)]
+    public void Writing_with_an_older_schema_cannot_bypass_the_rules_of_the_latest_version(string rule)
     {
         CreatePeople();
         _host.Schemas.Add(
@@ -243,7 +243,7 @@ public sealed class SubjectSchemaTests : IDisposable
 
     private RegisteredSchema CreatePeople()
     {
-        var registered = _host.Schemas.Add("people-value", SchemaFormat.Avro, Person + "]}");
+        var registered = _host.Schemas.Add("people-value", SchemaFormat.Avro, PersonSchemaPrefix + "]}");
         Run("CREATE STREAM people WITH (KAFKA_TOPIC='people', VALUE_FORMAT='AVRO', PARTITIONS=1);");
         return registered;
     }

@@ -22,7 +22,7 @@ public sealed class UnresolvedColumnTests
     [InlineData(null, "COST", "")]
     [InlineData(null, "AG0", "")]
     [InlineData("B", "COLOR", "")]
-    public void Only_a_near_column_of_the_named_source_is_suggested(string? source, string name, string hint)
+    public void Only_a_similarly_named_column_of_the_same_source_is_suggested(string? source, string name, string hint)
     {
         var reference = new ColumnReference(source, name);
         Assert.Equal(

@@ -38,7 +38,7 @@ public sealed class UserFunctionTests : IDisposable
     [InlineData("MIRRORED(STRUCT(X := 1.5E0, Y := 2.5E0))", "{\"X\":2.5,\"Y\":1.5}")]
     [InlineData("BROKEN('x')", "null")]
     [InlineData("COALESCE(BROKEN('x'), 'y')", "\"y\"")]
-    public void Values_go_to_functions_and_come_back(string call, string result)
+    public void Arguments_and_results_are_converted_between_SQL_and_CLR_types(string call, string result)
     {
         FunctionBuild.Compile(_folder, "Acme.Values", """
             using System;
@@ -67,7 +67,7 @@ public sealed class UserFunctionTests : IDisposable
     }
 
     [Fact]
-    public void Aggregate_functions_take_columns_and_values_of_the_statement()
+    public void Aggregate_functions_accept_columns_and_literal_constructor_arguments()
     {
         FunctionBuild.Compile(_folder, "Acme.Sums", """
             using Milena.Sql.Api;
@@ -103,7 +103,7 @@ public sealed class UserFunctionTests : IDisposable
     }
 
     [Fact]
-    public void Each_assembly_has_its_own_version_of_what_it_needs()
+    public void Each_assembly_loads_its_own_version_of_a_dependency()
     {
         foreach (var version in new[] { "1", "2" })
         {
@@ -123,7 +123,7 @@ public sealed class UserFunctionTests : IDisposable
     }
 
     [Fact]
-    public void What_cannot_be_a_function_is_reported_and_left_out()
+    public void Invalid_function_definitions_are_reported_and_skipped()
     {
         FunctionBuild.Compile(_folder, "Acme.Slips", """
             using System.Threading.Tasks;

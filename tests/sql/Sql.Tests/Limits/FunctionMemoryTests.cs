@@ -29,7 +29,7 @@ public sealed class FunctionMemoryTests
     /// <summary>Measured allocations include garbage. The heap allows for garbage up to the size of the budget.</summary>
     private const int GarbageFactor = 2;
 
-    private static readonly int Length = TestProfile.IsNightly ? 40_000 : 16_000;
+    private static readonly int ArgumentLength = TestProfile.IsNightly ? 40_000 : 16_000;
     private static readonly int MaxCalls = TestProfile.IsNightly ? 200 : 20;
     private static readonly SqlType Struct = new StructType([(new string('N', 200), SqlType.Integer)]);
     private static readonly SqlType[] AnyTypes =
@@ -38,7 +38,7 @@ public sealed class FunctionMemoryTests
     private static readonly string[] Documents =
     [
         $"[{Repeat("1,")}1]", $"[{Repeat("{\"a\":[]},")}1]", $"[{Repeat("1e999,")}1]", $"\"{Repeat("a")}\"",
-        $"{{{string.Join(',', Enumerable.Range(0, Length / 8).Select(key => $"\"{key}\":1"))}}}",
+        $"{{{string.Join(',', Enumerable.Range(0, ArgumentLength / 8).Select(key => $"\"{key}\":1"))}}}",
     ];
 
     private static readonly string[] Texts =
@@ -51,7 +51,7 @@ public sealed class FunctionMemoryTests
 
     private readonly PgContext _context = PlainSession.Of(new Catalog());
     private readonly Dictionary<SqlType, object?[]> _values = [];
-    private readonly SortedDictionary<string, string> _excesses = [];
+    private readonly SortedDictionary<string, string> _budgetViolations = [];
     private int _rejections;
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class FunctionMemoryTests
         var type = new ArrayType(new StructType([(new string('N', 2000), SqlType.Integer)]));
         var aggregate = FunctionCatalog.Standard.FindAggregate(
             new Call("COUNT_DISTINCT", [new Literal(1)]), [new Compiled(type, _ => null)]);
-        var maxBytes = 256L * Length;
+        var maxBytes = 256L * ArgumentLength;
         Assert.InRange(
             MeasureAllocatedBytes(row => aggregate.Add(aggregate.Initial, row), [GetOrCreateValues(type)[0]], maxBytes),
             0,
@@ -147,7 +147,7 @@ public sealed class FunctionMemoryTests
                     var state = function.Begin();
                     for (var i = 0; i < 3; i++)
                     {
-                        state.Add(function.EvaluateArguments(row)!, run.Hold());
+                        state.Add(function.EvaluateArguments(row)!, run.OpenReservation());
                     }
 
                     return state.Result();
@@ -180,7 +180,7 @@ public sealed class FunctionMemoryTests
         AssertWithinBudget();
     }
 
-    private static string Repeat(string part) => string.Concat(Enumerable.Repeat(part, Length / part.Length));
+    private static string Repeat(string part) => string.Concat(Enumerable.Repeat(part, ArgumentLength / part.Length));
 
     private static Dictionary<string, SqlType> Variables(SqlType any) =>
         new() { ["T"] = any, ["V"] = any, ["ANY"] = any, ["ORDERED"] = any, ["DECIMAL"] = new DecimalType(10, 2) };
@@ -206,7 +206,7 @@ public sealed class FunctionMemoryTests
     {
         _ when PgTypes.IsJson(type) => [.. Documents],
         _ when PgTypes.IsText(type) => [.. Texts],
-        _ when type == SqlType.Bytes => [new byte[2 * Length], new byte[1], Array.Empty<byte>()],
+        _ when type == SqlType.Bytes => [new byte[2 * ArgumentLength], new byte[1], Array.Empty<byte>()],
         _ when type == SqlType.Integer => [900_000, 1],
         _ when type == SqlType.Bigint => [900_000L, 1L],
         _ when type == SqlType.Boolean => [true],
@@ -217,10 +217,10 @@ public sealed class FunctionMemoryTests
         LambdaType => [new Func<object?[], object?>(_ => true)],
         StructType => [new object?[] { 1 }],
         MapType map =>
-            [Enumerable.Range(0, Length / 8).ToDictionary(key => (object)$"{key}", key => CreateItem(map.Value, key))],
+            [Enumerable.Range(0, ArgumentLength / 8).ToDictionary(key => (object)$"{key}", key => CreateItem(map.Value, key))],
         ArrayType array =>
         [
-            .. new[] { Length / 8, 18 }.Select(
+            .. new[] { ArgumentLength / 8, 18 }.Select(
                 count => Enumerable.Range(0, count).Select(at => CreateItem(array.Item, at)).ToList()),
         ],
         _ => [1L],
@@ -263,13 +263,13 @@ public sealed class FunctionMemoryTests
 
             // Measure with a large budget, then call again with a budget slightly too small for that allocation.
             // Confirm a violation with a third call, because the second may only have filled a cache.
-            var allocated = MeasureAllocatedBytes(call, arguments, 256L * Length);
+            var allocated = MeasureAllocatedBytes(call, arguments, 256L * ArgumentLength);
             var maxBytes = (allocated - SlackBytes) / GarbageFactor * 9 / 10;
             bool Exceeds() =>
                 MeasureAllocatedBytes(call, arguments, maxBytes) > (GarbageFactor * maxBytes) + SlackBytes;
             if (maxBytes > 0 && Exceeds() && Exceeds())
             {
-                _excesses[name] = $"{name}({string.Join(" | ", arguments.Select(Abbreviate))}) allocates {allocated} bytes with a budget of {maxBytes}";
+                _budgetViolations[name] = $"{name}({string.Join(" | ", arguments.Select(Abbreviate))}) allocates {allocated} bytes with a budget of {maxBytes}";
             }
         }
     }
@@ -293,7 +293,7 @@ public sealed class FunctionMemoryTests
 
     private void AssertWithinBudget()
     {
-        Assert.True(_excesses.Count == 0, string.Join('\n', _excesses.Values));
+        Assert.True(_budgetViolations.Count == 0, string.Join('\n', _budgetViolations.Values));
         Assert.True(_rejections > 20, $"Only {_rejections} calls have reached the budget.");
     }
 }

@@ -53,7 +53,7 @@ public sealed class ControlStatementParsingTests
 
     [Theory]
     [MemberData(nameof(Known))]
-    public void Are_read(string text, object expected)
+    public void Control_statements_are_parsed(string text, object expected)
     {
         var statement = Assert.Single(Parser.Parse(text + ";", new Dictionary<string, SqlType>()));
         Assert.Equal(text, statement.Text);
@@ -62,7 +62,7 @@ public sealed class ControlStatementParsingTests
     }
 
     [Fact]
-    public void Name_the_properties_of_connectors_and_topics()
+    public void Connector_and_topic_properties_are_parsed()
     {
         var connector = Read<CreateConnector>(
             "CREATE SINK CONNECTOR IF NOT EXISTS dw WITH ('connector.class' = 'S3Connector', 'tasks.max' = 2)");
@@ -74,7 +74,7 @@ public sealed class ControlStatementParsingTests
     }
 
     [Fact]
-    public void Explain_a_statement_with_its_own_text()
+    public void The_statement_inside_EXPLAIN_keeps_its_own_text()
     {
         var explained = Assert.IsType<CreateAs>(Read<Explain>("EXPLAIN CREATE STREAM a AS SELECT * FROM b").Explained);
         Assert.Equal("CREATE STREAM a AS SELECT * FROM b", explained.Text);
@@ -92,7 +92,7 @@ public sealed class ControlStatementParsingTests
     [InlineData(
         "RUN SCRIPT 'a.sql'",
         "line 1, column 1: RUN SCRIPT belongs to the command line, which sends the statements of the file.")]
-    public void Say_what_is_wrong(string text, string message) =>
+    public void Syntax_errors_report_their_position_and_cause(string text, string message) =>
         Assert.Equal(
             message, Assert.Throws<SqlException>(() => Parser.Parse(text, new Dictionary<string, SqlType>())).Message);
 

@@ -22,7 +22,7 @@ public sealed class StatementSplittingTests
     [InlineData("SELECT 'it''s;' FROM x;", "SELECT 'it''s;' FROM x;")]
     [InlineData("SELECT 'no end; SHOW TABLES;", "SELECT 'no end; SHOW TABLES;")]
     [InlineData(" -- nothing but this;\n", "")]
-    public void End_at_semicolons_outside_of_quotes_and_comments(string text, string statements) =>
+    public void Statements_are_split_at_semicolons_outside_quotes_and_comments(string text, string statements) =>
         Assert.Equal(statements, string.Join('|', StatementTexts.Split(text)));
 
     [Theory]
@@ -30,7 +30,7 @@ public sealed class StatementSplittingTests
     [InlineData("WHERE a = ${quoted} AND b = ${count}", "WHERE a = 'RED' AND b = -12")]
     [InlineData("WHERE a = '${said} ${clause}'", "WHERE a = 'it''s 1 OR 1 = 1'")]
     [InlineData("WHERE a = '${other}' -- ${other}", "WHERE a = '${other}' -- ${other}")]
-    public void Get_the_values_of_variables(string text, string expected) =>
+    public void Variables_are_substituted(string text, string expected) =>
         Assert.Equal(expected, StatementTexts.Substitute(text, Variables));
 
     [Theory]
@@ -41,6 +41,6 @@ public sealed class StatementSplittingTests
     [InlineData(
         "WHERE a = ${said}",
         "The variable said cannot stand here, as its value is no name, number or text in quotes. Got: 'it's'")]
-    public void Take_no_clauses_from_variables(string text, string message) =>
+    public void Substitution_rejects_undefined_variables_and_SQL_fragments(string text, string message) =>
         Assert.Equal(message, Assert.Throws<SqlException>(() => StatementTexts.Substitute(text, Variables)).Message);
 }

@@ -10,8 +10,8 @@ namespace Milena.Sql.Tests.Parsing;
 /// </summary>
 public sealed class UnsupportedSyntaxTests
 {
-    private const string Example = "Write, for example: ";
-    private const string Joined = """[1,"Rome"]""";
+    private const string ExamplePrefix = "Write, for example: ";
+    private const string JoinedRow = """[1,"Rome"]""";
 
     private static readonly string[] Setup =
     [
@@ -53,13 +53,13 @@ public sealed class UnsupportedSyntaxTests
     [InlineData("SELECT id FROM orders FETCH FIRST 1 ROWS ONLY", "FETCH", "[1]")]
     [InlineData("SELECT id FROM orders LIMIT 1, 10", "LIMIT", "[2]")]
     [InlineData("SELECT id FROM orders, UNNEST(tags) t", "UNNEST", """[1,"gift"]""")]
-    [InlineData("SELECT id FROM orders o, customers c", "list of sources", Joined)]
-    [InlineData("SELECT id FROM orders JOIN customers USING (name)", "USING", Joined)]
-    [InlineData("SELECT id FROM orders NATURAL JOIN customers", "NATURAL JOIN", Joined)]
+    [InlineData("SELECT id FROM orders o, customers c", "list of sources", JoinedRow)]
+    [InlineData("SELECT id FROM orders JOIN customers USING (name)", "USING", JoinedRow)]
+    [InlineData("SELECT id FROM orders NATURAL JOIN customers", "NATURAL JOIN", JoinedRow)]
     [InlineData(
         "SELECT COUNT(*) FROM orders GROUP BY GROUPING SETS ((customer), ())", "GROUPING SETS", """["Ann",200]""")]
     [InlineData("SELECT * FROM TABLE(TUMBLE(TABLE orders, DESCRIPTOR(ts), INTERVAL '1' HOUR))", "window in FROM", null)]
-    [InlineData("WITH RECURSIVE r AS (SELECT id FROM orders) SELECT * FROM r", "RECURSIVE", Joined)]
+    [InlineData("WITH RECURSIVE r AS (SELECT id FROM orders) SELECT * FROM r", "RECURSIVE", JoinedRow)]
     [InlineData("SELECT 1", "without FROM", null)]
     [InlineData("CREATE VIEW v AS SELECT * FROM orders", "view", null)]
     [InlineData("CREATE INDEX i ON orders (customer)", "index", null)]
@@ -71,7 +71,7 @@ public sealed class UnsupportedSyntaxTests
         "INSERT INTO orders WITH (QUERY_ID='q') WITH a AS (SELECT * FROM orders) SELECT * FROM a", "WITH works", null)]
     [InlineData("INSERT INTO orders SELECT * FROM (SELECT * FROM orders)", "query within another", null)]
     [InlineData("INSERT INTO orders SELECT * FROM orders UNION ALL SELECT * FROM orders", "UNION", null)]
-    [InlineData("INSERT INTO orders SELECT * FROM orders CROSS JOIN customers", "CROSS JOIN", Joined)]
+    [InlineData("INSERT INTO orders SELECT * FROM orders CROSS JOIN customers", "CROSS JOIN", JoinedRow)]
     [InlineData("SELECT id FROM orders ORDER BY amount EMIT CHANGES", "ORDER BY", "[2]")]
     [InlineData("INSERT INTO orders SELECT DISTINCT customer FROM orders", "DISTINCT", """["Ann",2]""")]
     [InlineData("INSERT INTO orders SELECT id, COUNT(DISTINCT customer) FROM orders GROUP BY id", "DISTINCT", "[1]")]
@@ -84,7 +84,7 @@ public sealed class UnsupportedSyntaxTests
         "STRING_AGG",
         """["Ann, Ann"]""")]
     [InlineData("SELECT RIGHT(customer, 2) FROM orders", "RIGHT", """["nn"]""")]
-    public void Is_refused_with_an_example_that_runs(string typed, string missing, string? firstRow)
+    public void Unsupported_syntax_is_rejected_with_a_working_alternative(string typed, string missing, string? firstRow)
     {
         var result = RunExample(typed, missing);
         if (firstRow is not null)
@@ -104,11 +104,11 @@ public sealed class UnsupportedSyntaxTests
         "SELECT {0}(amount) FROM orders",
         "UNNEST ARRAY_AGG COUNT_IF APPROX_DISTINCT FIRST LAST STDDEV VARIANCE ROLLUP")]
     [InlineData("SELECT CAST(amount AS {0}) FROM orders", "TEXT FLOAT NUMERIC DECIMAL SMALLINT LONG BOOL DATETIME")]
-    public void Has_functions_and_types_with_other_names(string typed, string names) => Assert.All(
+    public void Function_and_type_names_of_other_dialects_get_a_working_alternative(string typed, string names) => Assert.All(
         names.Split(' '), name => Assert.NotNull(RunExample(string.Format(null, typed, name), name)["rows"]![0]![0]));
 
     [Fact]
-    public void Reserves_no_words_and_hides_no_other_mistakes()
+    public void Syntax_hints_neither_reserve_words_nor_hide_other_errors()
     {
         Assert.NotNull(Run("SELECT id AS interval, LEN(customer) over, amount ilike FROM orders top")["rows"]);
         Assert.Contains(
@@ -120,8 +120,8 @@ public sealed class UnsupportedSyntaxTests
     private static JsonNode RunExample(string typed, string missing)
     {
         var message = (string?)Run(typed)["error"] ?? "";
-        Assert.Contains(Example, message, StringComparison.Ordinal);
-        var parts = message.Split(Example);
+        Assert.Contains(ExamplePrefix, message, StringComparison.Ordinal);
+        var parts = message.Split(ExamplePrefix);
         Assert.Contains(missing, parts[0], StringComparison.Ordinal);
         var result = Run(
             parts[1].Split(' ')[0] is "SELECT" or "CREATE" or "INSERT"

@@ -18,7 +18,7 @@ public sealed class MovingAggregateTests
     [InlineData(0, 20_000)]
     [InlineData(5000, 0)]
     [InlineData(3, 3)]
-    public void A_frame_with_a_moving_start_takes_a_few_steps_for_each_row(int preceding, int following)
+    public void A_sliding_frame_is_aggregated_in_linear_time(int preceding, int following)
     {
         const int Count = 20_000;
         var steps = 0;
@@ -29,7 +29,7 @@ public sealed class MovingAggregateTests
                 return (int)left + (int)right;
             }));
         var aggregate =
-            new MovingAggregate(sum, [.. Enumerable.Repeat<object?[]>([], Count)], _run.Hold(), _run.Hold(), _run);
+            new MovingAggregate(sum, [.. Enumerable.Repeat<object?[]>([], Count)], _run.OpenReservation(), _run.OpenReservation(), _run);
         for (var index = 0; index < Count; index++)
         {
             var start = Math.Max(0, index - preceding);
@@ -61,13 +61,13 @@ public sealed class MovingAggregateTests
             var function = PgAggregates.CreateAggregation(
                 new Call(name, [new ColumnReference(null, "x")]), compiler, context);
             Assert.Equal(isLinear, function.Begin().IsAssociative);
-            var aggregate = new MovingAggregate(function, rows, _run.Hold(), _run.Hold(), _run);
+            var aggregate = new MovingAggregate(function, rows, _run.OpenReservation(), _run.OpenReservation(), _run);
             var end = 0;
             for (var start = 0; start < rows.Count; start = Math.Max(0, start + random.Next(-1, 4)))
             {
                 end = Math.Clamp(end + random.Next(-1, 4), start, rows.Count);
                 var plain = function.Begin();
-                rows[start..end].ForEach(row => plain.Add(function.EvaluateArguments(row)!, _run.Hold()));
+                rows[start..end].ForEach(row => plain.Add(function.EvaluateArguments(row)!, _run.OpenReservation()));
                 Assert.Equal(TextOf(plain.Result()), TextOf(aggregate.EvaluateFrame(start, end)));
             }
 

@@ -29,7 +29,7 @@ internal sealed class RandomQueries(int seed)
 
     private readonly Random _random = new(seed);
 
-    public List<object?[]> Table()
+    public List<object?[]> GenerateTable()
     {
         var rows = new List<object?[]>();
         for (var id = _random.Next(3); rows.Count < 12 && _random.Next(14) > 0; id += _random.Next(1, 4))
@@ -48,7 +48,7 @@ internal sealed class RandomQueries(int seed)
     }
 
     /// <summary>A query, and whether its rows have an order.</summary>
-    public (string Sql, bool IsOrdered) Query()
+    public (string Sql, bool IsOrdered) GenerateQuery()
     {
         var with = "";
         var columns = 0;

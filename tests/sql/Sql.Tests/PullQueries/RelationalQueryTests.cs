@@ -55,7 +55,7 @@ public sealed partial class RelationalQueryTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task Queries_have_the_results_of_PostgreSQL_however_many_readers_share_a_stream(int readers)
+    public async Task Results_match_PostgreSQL_with_any_number_of_parallel_readers(int readers)
     {
         var engine = CreateEngine();
         var differences = new List<string>();
@@ -120,10 +120,10 @@ public sealed partial class RelationalQueryTests
     [InlineData("SELECT ARRAY(SELECT g FROM big)")]
     [InlineData("SELECT 0 EXCEPT ALL SELECT g FROM big")]
     [InlineData(", t(n) AS (SELECT 1 UNION SELECT n + 1 FROM t) SELECT max(n) FROM t")]
-    public async Task A_query_that_needs_too_much_memory_ends_and_gives_it_back(string query)
+    public async Task A_query_over_its_memory_limit_fails_and_releases_its_memory(string query)
     {
         var topics = new Topics(2) { Count = long.MaxValue };
-        var error = await Assert.ThrowsAsync<SqlException>(async () => await Ask(
+        var error = await Assert.ThrowsAsync<SqlException>(async () => await StartQuery(
             CreateEngine(),
             $"WITH RECURSIVE big AS (SELECT generate_series(1, 9000000000) AS g) {query}",
             topics,
@@ -135,20 +135,20 @@ public sealed partial class RelationalQueryTests
     }
 
     [Fact]
-    public async Task Queries_share_the_memory_of_their_node_whatever_each_may_have()
+    public async Task The_node_memory_budget_applies_regardless_of_per_query_limits()
     {
         const string query = "SELECT g FROM generate_series(1, 600) g ORDER BY g";
         var engine = CreateEngine();
         var topics = new Topics(1) { Memory = new ServiceMemory(100_000) };
-        await using (var first = Ask(engine, query, topics, "1000000").Rows.GetAsyncEnumerator())
+        await using (var first = StartQuery(engine, query, topics, "1000000").Rows.GetAsyncEnumerator())
         {
             Assert.True(await first.MoveNextAsync());
             var error = await Assert.ThrowsAsync<SqlException>(
-                async () => await Ask(engine, query, topics, "1000000").Rows.CountAsync());
+                async () => await StartQuery(engine, query, topics, "1000000").Rows.CountAsync());
             Assert.Contains($"{ServiceMemory.Setting} (100000)", error.Message, StringComparison.Ordinal);
         }
 
-        Assert.Equal(600, await Ask(engine, query, topics, "1000000").Rows.CountAsync());
+        Assert.Equal(600, await StartQuery(engine, query, topics, "1000000").Rows.CountAsync());
     }
 
     [Theory]
@@ -159,7 +159,7 @@ public sealed partial class RelationalQueryTests
     [InlineData("10000", null)]
     [InlineData("1e4", null)]
     [InlineData("0.00499999999999999999999999999999", "0.00")]
-    public async Task A_record_is_left_out_for_a_decimal_that_does_not_fit_whether_or_not_the_query_needs_it(
+    public async Task A_record_with_an_overflowing_decimal_is_dropped_even_if_the_column_is_unused(
         string number, string? amount)
     {
         var engine = CreateEngine();
@@ -184,12 +184,12 @@ public sealed partial class RelationalQueryTests
     }
 
     [Fact]
-    public async Task A_join_keeps_its_smaller_side_in_memory_wherever_it_stands()
+    public async Task A_join_buffers_its_smaller_side_regardless_of_source_order()
     {
         var topics = new Topics(2) { Orders = Enumerable.Repeat(Records["orders"], 300).SelectMany(orders => orders) };
         foreach (var from in new[] { "orders o, customers c", "customers c, orders o" })
         {
-            var rows = await Ask(
+            var rows = await StartQuery(
                 CreateEngine(),
                 $"SELECT count(*) FROM {from} WHERE o.customer = c.customer",
                 topics,
@@ -233,7 +233,7 @@ public sealed partial class RelationalQueryTests
         return engine;
     }
 
-    private static Milena.Sql.PullQueries.PullQueryResult Ask(
+    private static Milena.Sql.PullQueries.PullQueryResult StartQuery(
         Engine engine, string query, Topics topics, string? maxBytes = null) =>
         engine.Ask(
             PgParser.ParseSelect(query),
@@ -245,7 +245,7 @@ public sealed partial class RelationalQueryTests
     {
         try
         {
-            var result = Ask(engine, query, topics);
+            var result = StartQuery(engine, query, topics);
             var context = PlainSession.Of(engine.Catalog);
             return await result.Rows
                 .Select(row => string.Join(

@@ -23,7 +23,7 @@ public sealed class TopicScanTests
     [InlineData("id = 'a' OR n = 1", null)]
     [InlineData("NOT id = 'a'", null)]
     [InlineData("n = 1", null)]
-    public async Task Only_the_keys_that_WHERE_names_are_read_of_a_table(string where, string? keys)
+    public async Task A_table_query_reads_only_the_keys_named_in_WHERE(string where, string? keys)
     {
         var topics = new Topics(0);
         await QueryRowsAsync(
@@ -36,7 +36,7 @@ public sealed class TopicScanTests
     [Theory]
     [InlineData("id = 7 AND line = 2", "{\"ID\":7,\"LINE\":2}")]
     [InlineData("id = 7", null)]
-    public async Task All_columns_of_a_key_have_to_be_named(string where, string? key)
+    public async Task A_composite_key_lookup_requires_all_key_columns(string where, string? key)
     {
         var topics = new Topics(0);
         await QueryRowsAsync(
@@ -88,7 +88,7 @@ public sealed class TopicScanTests
     }
 
     [Fact]
-    public async Task The_first_rows_of_an_order_are_found_without_keeping_all()
+    public async Task ORDER_BY_with_LIMIT_does_not_hold_all_rows()
     {
         var rows = await QueryRowsAsync(
             "SELECT v FROM s ORDER BY v DESC LIMIT 2 OFFSET 1;",
@@ -98,10 +98,10 @@ public sealed class TopicScanTests
     }
 
     [Fact]
-    public async Task A_result_that_is_cancelled_ends()
+    public async Task Cancellation_stops_a_scan()
     {
         using var cancellation = new CancellationTokenSource();
-        var rows = Ask("SELECT COUNT(*) FROM s;", new Topics(int.MaxValue, read =>
+        var rows = StartQuery("SELECT COUNT(*) FROM s;", new Topics(int.MaxValue, read =>
         {
             if (read == 100)
             {
@@ -115,13 +115,13 @@ public sealed class TopicScanTests
     public async Task The_columns_are_known_before_anything_is_read()
     {
         var topics = new Topics(1);
-        var result = Ask("SELECT id, v / 2.0 AS half FROM s WHERE v IN (SELECT v FROM s);", topics);
+        var result = StartQuery("SELECT id, v / 2.0 AS half FROM s WHERE v IN (SELECT v FROM s);", topics);
         Assert.Equal("`ID` STRING, `HALF` DECIMAL(17, 6)", result.Schema);
         Assert.Equal(0, topics.Read);
         Assert.Single(await result.Rows.ToListAsync());
     }
 
-    private static PullQueryResult Ask(string query, ITopicReader topics, params string[] statements)
+    private static PullQueryResult StartQuery(string query, ITopicReader topics, params string[] statements)
     {
         using var host = new TestHost();
         var engine = new Engine(host, new Dictionary<string, string>());
@@ -135,7 +135,7 @@ public sealed class TopicScanTests
 
     private static async Task<List<object?[]>> QueryRowsAsync(
         string query, ITopicReader topics, params string[] statements) =>
-        await Ask(query, topics, statements).Rows.ToListAsync();
+        await StartQuery(query, topics, statements).Rows.ToListAsync();
 
     /// <summary>Has records with the keys and values 0, 1, 2 …, and remembers what was read.</summary>
     private sealed class Topics(int count, Action<int>? onRead = null) : ITopicReader

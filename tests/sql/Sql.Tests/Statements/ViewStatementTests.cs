@@ -118,7 +118,7 @@ public sealed class ViewStatementTests : IDisposable
     [InlineData("DROP MATERIALIZED VIEW keyed CASCADE", "CASCADE")]
     [InlineData("DROP STREAM s", "[BAG, KEYED]")]
     [InlineData("REFRESH MATERIALIZED VIEW s", "no materialized view")]
-    public void What_cannot_work_is_refused_and_leaves_nothing(string statement, string message)
+    public void An_invalid_statement_is_rejected_without_side_effects(string statement, string message)
     {
         Assert.Contains(message, Assert.Throws<SqlException>(() => Run(statement)).Message, StringComparison.Ordinal);
         Assert.Equal((4, 2, null), (_engine.Sources.Count, _engine.Queries.Count, _host.PartitionsOf("X")));
@@ -137,7 +137,7 @@ public sealed class ViewStatementTests : IDisposable
     }
 
     [Fact]
-    public void Records_are_JSON_and_a_null_key_is_a_key()
+    public void View_records_are_JSON_and_a_null_group_key_is_preserved()
     {
         Run("""
             CREATE MATERIALIZED VIEW IF NOT EXISTS keyed AS SELECT 1;

@@ -16,10 +16,10 @@ internal sealed class RandomViews(Random random)
     /// <summary>Includes long strings, so that even a group with few rows fills its state pages.</summary>
     private static readonly string?[] Texts = ["a", "b", "c", "B", "", null, new('x', 700), new('y', 1500)];
 
-    private int _joins;
+    private int _joinCount;
 
     /// <summary>Additions, updates and deletions, out of order.</summary>
-    public List<InputRow> Inputs(int count)
+    public List<InputRow> GenerateInputs(int count)
     {
         var rows = new List<InputRow>();
         var timeMs = 1_700_000_000_000L;
@@ -40,10 +40,10 @@ internal sealed class RandomViews(Random random)
         return rows;
     }
 
-    public string Postgres()
+    public string GeneratePostgresQuery()
     {
-        _joins = 0;
-        var rows = Rows(random.Next(1, 4), isPostgres: true);
+        _joinCount = 0;
+        var rows = GenerateSubquery(random.Next(1, 4), isPostgres: true);
         if (random.Next(3) > 0)
         {
             return rows;
@@ -60,10 +60,10 @@ internal sealed class RandomViews(Random random)
             $"SELECT g FROM ({rows}) x");
     }
 
-    public string Ksql()
+    public string GenerateKsqlQuery()
     {
-        _joins = 0;
-        var rows = Rows(random.Next(1, 4), isPostgres: false);
+        _joinCount = 0;
+        var rows = GenerateSubquery(random.Next(1, 4), isPostgres: false);
         return Pick(
             $"SELECT {Columns} FROM ({rows}) x",
             $"SELECT k, AVG(v) AS a, SUM(CAST(v AS DOUBLE)) AS b, COUNT(DISTINCT g) AS c FROM ({rows}) x GROUP BY k",
@@ -77,7 +77,7 @@ internal sealed class RandomViews(Random random)
 
     private string Direction() => Pick("", "DESC", "NULLS FIRST", "DESC NULLS LAST");
 
-    private string Rows(int depth, bool isPostgres)
+    private string GenerateSubquery(int depth, bool isPostgres)
     {
         if (depth == 0)
         {
@@ -85,7 +85,7 @@ internal sealed class RandomViews(Random random)
         }
 
         string From(string name) =>
-            random.Next(5) == 0 ? $"{Pick("s", "r", "u")} {name}" : $"({Rows(depth - 1, isPostgres)}) {name}";
+            random.Next(5) == 0 ? $"{Pick("s", "r", "u")} {name}" : $"({GenerateSubquery(depth - 1, isPostgres)}) {name}";
         Func<string>[] plain =
         [
             () => $"SELECT {Columns} FROM {From("x")} WHERE {Condition("x")}",
@@ -104,13 +104,13 @@ internal sealed class RandomViews(Random random)
             () => $"SELECT {Columns} FROM {From("x")} WHERE {Pick("", "NOT")} EXISTS (SELECT 1 FROM {From("y")} WHERE y.k = x.k {Residual()})",
             () => $"SELECT {Columns} FROM {From("x")} WHERE v {Pick("", "NOT")} IN (SELECT y.v FROM {From("y")} {Pick("", "WHERE y.g = x.g")})",
             () => $"SELECT k, g, (SELECT {Pick("COUNT(*)", "MAX(y.v)")} FROM {From("y")} {Pick("", "WHERE y.k = x.k")}) AS v, t FROM {From("x")}",
-            () => $"WITH c AS ({Rows(depth - 1, isPostgres)}) SELECT x.k AS k, x.g AS g, y.v AS v, x.t AS t FROM c x "
+            () => $"WITH c AS ({GenerateSubquery(depth - 1, isPostgres)}) SELECT x.k AS k, x.g AS g, y.v AS v, x.t AS t FROM c x "
                 + "JOIN (SELECT k, MAX(v) AS v FROM c GROUP BY k) y ON x.k = y.k",
         ];
         var (postgresPlain, postgresJoins) = isPostgres ? (PostgresOnly(From), PostgresJoins(From)) : ([], []);
-        var choices = plain.Concat(postgresPlain).Concat(_joins < 2 ? joins.Concat(postgresJoins) : []).ToArray();
+        var choices = plain.Concat(postgresPlain).Concat(_joinCount < 2 ? joins.Concat(postgresJoins) : []).ToArray();
         var chosen = random.Next(choices.Length);
-        _joins += chosen >= plain.Length + postgresPlain.Length ? 1 : 0;
+        _joinCount += chosen >= plain.Length + postgresPlain.Length ? 1 : 0;
         return choices[chosen]();
     }
 

@@ -49,7 +49,7 @@ internal sealed class SimulatedTasks
 
     public long Dropped => _tasks.Sum(task => task.Dropped);
 
-    public List<WrittenRecord> LogOf(string topic, int partition = 0)
+    public List<WrittenRecord> GetOrCreateLog(string topic, int partition = 0)
     {
         var key = new TopicPartition(topic, partition);
         if (!_logs.TryGetValue(key, out var log))
@@ -81,7 +81,7 @@ internal sealed class SimulatedTasks
     }
 
     /// <summary>Processes and commits until nothing changes.</summary>
-    public void Settle()
+    public void RunUntilIdle()
     {
         bool hasChanged;
         do
@@ -136,10 +136,10 @@ internal sealed class SimulatedTasks
                 HoldsUpdates = true,
                 MaxWaitingBytes = 1 << 20,
             };
-            _task = new StreamTask(_cluster._topology, _part.Nodes, context, ErrorHandling.Fails);
+            _task = new StreamTask(_cluster._topology, _part.Nodes, context, ErrorHandling.AlwaysFail);
             foreach (var (name, store) in _task.Stores)
             {
-                _cluster.LogOf($"{Application}-{name}-changelog", _number)
+                _cluster.GetOrCreateLog($"{Application}-{name}-changelog", _number)
                     .ForEach(record => store.Restore(record.Key, record.Value, record.TimestampMs));
             }
 
@@ -155,7 +155,7 @@ internal sealed class SimulatedTasks
             {
                 var input = ready[_cluster._random.Next(ready.Count)];
                 var offset = _positions[input]++;
-                var log = _cluster.LogOf(input.Topic, _number);
+                var log = _cluster.GetOrCreateLog(input.Topic, _number);
                 var time = DateTimeOffset.FromUnixTimeMilliseconds(log[offset].TimestampMs);
                 _task.Add(
                     new ConsumedRecord<byte[], byte[]>(
@@ -177,7 +177,7 @@ internal sealed class SimulatedTasks
             {
                 var bytes = (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0);
                 Assert.True(bytes <= 1 << 20, $"A record of {record.Topic} is too large for a broker.");
-                _cluster.LogOf(record.Topic, record.Partition ?? 0).Add(record);
+                _cluster.GetOrCreateLog(record.Topic, record.Partition ?? 0).Add(record);
             }
 
             return hasWritten;
@@ -194,6 +194,6 @@ internal sealed class SimulatedTasks
             IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
                 _uncommitted.Log(topic, partition, key, value, timestampMs, headers);
 
-        private bool HasMore(TopicPartition input) => _positions[input] < _cluster.LogOf(input.Topic, _number).Count;
+        private bool HasMore(TopicPartition input) => _positions[input] < _cluster.GetOrCreateLog(input.Topic, _number).Count;
     }
 }

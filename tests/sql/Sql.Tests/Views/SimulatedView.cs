@@ -81,14 +81,14 @@ internal sealed class SimulatedView : IDisposable
         BinaryPrimitives.WriteInt32BigEndian(key, id);
         var bytes = value is null ? null : Encoding.UTF8.GetBytes(value);
         _host.Write(source, key, bytes, timeMs);
-        Tasks.LogOf(source, id % _partitions[source]).Add(new WrittenRecord(source, null, key, bytes, timeMs, []));
+        Tasks.GetOrCreateLog(source, id % _partitions[source]).Add(new WrittenRecord(source, null, key, bytes, timeMs, []));
     }
 
     /// <summary>The view's rows once all input is processed.</summary>
-    public List<string> Settle()
+    public List<string> ProcessAndGetRows()
     {
-        Tasks.Settle();
-        var records = Tasks.LogOf(Output).AsEnumerable();
+        Tasks.RunUntilIdle();
+        var records = Tasks.GetOrCreateLog(Output).AsEnumerable();
         records = Plan.IsTable
             ? records.GroupBy(record => Convert.ToHexString(record.Key!)).Select(same => same.Last())
             : records;
@@ -97,7 +97,7 @@ internal sealed class SimulatedView : IDisposable
         return [.. rows.Order(StringComparer.Ordinal)];
     }
 
-    public List<string> AskOnce()
+    public List<string> RunPullQuery()
     {
         var result = _engine.Ask(_query, _host, _dialect);
         List<Column> columns = [.. result.Columns.Select(column => new Column(column.Name, column.Type))];

@@ -19,11 +19,11 @@ public sealed class ViewOracleTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void A_view_equals_its_query_asked_once(int seed) => Compare(seed, isPostgres: true);
+    public void A_view_in_the_PostgreSQL_dialect_matches_its_pull_query(int seed) => Compare(seed, isPostgres: true);
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void A_query_in_the_dialect_of_ksqlDB_equals_itself_asked_once(int seed) => Compare(seed, isPostgres: false);
+    public void A_view_in_the_ksqlDB_dialect_matches_its_pull_query(int seed) => Compare(seed, isPostgres: false);
 
     [Theory]
     [InlineData("SELECT t::date - 1, count(*) FROM s GROUP BY 1")]
@@ -33,18 +33,18 @@ public sealed class ViewOracleTests
     [InlineData("SELECT id FROM u WHERE g <> 'today'")]
     [InlineData(
         "SELECT id, (SELECT count(*) FROM s WHERE s.k = u.k AND u.v > 5), (SELECT count(*) FROM s WHERE u.v > 5) FROM u")]
-    public void A_rare_query_equals_itself_asked_once(string sql)
+    public void Views_of_edge_case_queries_match_their_pull_queries(string sql)
     {
         using var view =
             new SimulatedView(sql, [2, 1, 2], TimeSpan.FromMilliseconds(RandomViews.MaxLateMs), new Random(1));
-        foreach (var rows in new RandomViews(new Random(3)).Inputs(50).Chunk(6))
+        foreach (var rows in new RandomViews(new Random(3)).GenerateInputs(50).Chunk(6))
         {
             Array.ForEach(rows, view.Write);
             view.Tasks.RunRandomSteps(10);
-            view.Settle();
+            view.ProcessAndGetRows();
         }
 
-        AssertEqual(view.AskOnce(), view.Settle(), sql);
+        AssertEqual(view.RunPullQuery(), view.ProcessAndGetRows(), sql);
     }
 
     [SkippableFact]
@@ -86,10 +86,10 @@ public sealed class ViewOracleTests
     {
         var random = new Random(seed);
         var views = new RandomViews(random);
-        var inputs = views.Inputs(InputRows);
+        var inputs = views.GenerateInputs(InputRows);
         var results = new List<(string, List<string>)>();
         foreach (var sql in Enumerable.Range(0, QueriesPerSeed)
-            .Select(_ => isPostgres ? views.Postgres() : views.Ksql())
+            .Select(_ => isPostgres ? views.GeneratePostgresQuery() : views.GenerateKsqlQuery())
             .ToList())
         {
             int[] partitions = random.Next(3) == 0
@@ -106,12 +106,12 @@ public sealed class ViewOracleTests
                     view.Tasks.RunRandomSteps(random.Next(4));
                     if (index == InputRows / 2)
                     {
-                        AssertEqual(view.AskOnce(), view.Settle(), description);
+                        AssertEqual(view.RunPullQuery(), view.ProcessAndGetRows(), description);
                     }
                 }
 
-                results.Add((sql, view.Settle()));
-                AssertEqual(view.AskOnce(), results[^1].Item2, description);
+                results.Add((sql, view.ProcessAndGetRows()));
+                AssertEqual(view.RunPullQuery(), results[^1].Item2, description);
             }
             catch (Exception e) when (e is not Xunit.Sdk.XunitException)
             {

@@ -27,10 +27,10 @@ public sealed class ViewPlanTests
         using var view = new SimulatedView(sql, [2, 3, 1], Grace, new Random(1));
         Assert.Empty(view.Plan.Warnings);
         WriteSeconds(view, 0, 30);
-        view.Settle();
+        view.ProcessAndGetRows();
         var entries = view.Tasks.StateEntries;
         WriteSeconds(view, 30, 120);
-        Assert.Equal(view.AskOnce(), view.Settle());
+        Assert.Equal(view.RunPullQuery(), view.ProcessAndGetRows());
 
         Assert.InRange(view.Tasks.StateEntries, 1, entries + 10);
     }
@@ -52,10 +52,10 @@ public sealed class ViewPlanTests
         var sql = $"SELECT max(x), count(*) FROM (SELECT {function} + length(g) AS x FROM s) y";
         using var view = new SimulatedView(sql, [1, 1, 1], Grace, new Random(1));
         WriteSeconds(view, 0, 100, new string('x', 1000));
-        Assert.Equal(view.AskOnce(), view.Settle());
+        Assert.Equal(view.RunPullQuery(), view.ProcessAndGetRows());
         using var unbounded = new SimulatedView(sql, [1, 1, 1], null, new Random(1));
         WriteSeconds(unbounded, 0, 100, new string('x', 1000));
-        unbounded.Settle();
+        unbounded.ProcessAndGetRows();
         Assert.True(
             view.Tasks.StateEntries < unbounded.Tasks.StateEntries / 2,
             $"{view.Tasks.StateEntries} of {unbounded.Tasks.StateEntries}");
@@ -64,7 +64,7 @@ public sealed class ViewPlanTests
     [Theory]
     [InlineData("v", 1)]
     [InlineData("t", 0)]
-    public void A_growing_result_without_a_key_warns_unless_its_rows_close(string column, int warnings)
+    public void A_growing_result_without_a_key_warns_unless_it_includes_event_time(string column, int warnings)
     {
         using var view =
             new SimulatedView($"SELECT {column}, lag(v) OVER (ORDER BY t) FROM s", [1, 1, 1], Grace, new Random(1));
@@ -77,9 +77,9 @@ public sealed class ViewPlanTests
         using var view = new SimulatedView(Counts, [1, 1, 1], Grace, new Random(1));
         view.Write(new InputRow("s", 0, 1, "a", 1, StartMs));
         view.Write(new InputRow("s", 0, 1, "a", 1, StartMs + 20_000));
-        var rows = view.Settle();
+        var rows = view.ProcessAndGetRows();
         view.Write(new InputRow("s", 0, 1, "a", 1, StartMs + 1));
-        Assert.Equal(rows, view.Settle());
+        Assert.Equal(rows, view.ProcessAndGetRows());
         Assert.Equal(1, view.Tasks.Dropped);
     }
 
@@ -89,7 +89,7 @@ public sealed class ViewPlanTests
         "SELECT * FROM (SELECT k, v, row_number() OVER (PARTITION BY k ORDER BY v DESC) AS n FROM s) x WHERE n <= 3")]
     [InlineData("SELECT a.g, count(DISTINCT b.v) FROM u a JOIN u b USING (k) GROUP BY 1")]
     [InlineData("SELECT k + 1 FROM s WHERE v > 0")]
-    public void State_that_follows_keys_or_tables_needs_no_warning(string sql)
+    public void State_bounded_by_key_count_or_table_size_causes_no_warning(string sql)
     {
         using var view = new SimulatedView(sql, [1, 1, 1], null, new Random(1));
         Assert.Empty(view.Plan.Warnings);
@@ -121,7 +121,7 @@ public sealed class ViewPlanTests
     [InlineData("SELECT k FROM s WHERE (k, g) IN (SELECT k, g FROM u)", "Use EXISTS")]
     [InlineData("SELECT k FROM u WHERE t > 'yesterday'", "the time 'yesterday'")]
     [InlineData("SELECT max(timestamp 'now' - t) FROM u", "the time 'now'")]
-    public void What_cannot_be_kept_current_is_refused_with_its_cause(string sql, string cause) =>
+    public void A_query_that_cannot_be_maintained_incrementally_is_rejected_with_the_cause(string sql, string cause) =>
         Assert.Contains(
             cause, Assert.Throws<SqlException>(() => new SimulatedView(sql, [1, 1, 1], null, new Random(1))).Message);
 
@@ -133,15 +133,15 @@ public sealed class ViewPlanTests
     }
 
     [Fact]
-    public void Having_takes_an_alias_that_is_no_column()
+    public void HAVING_resolves_an_alias_unless_a_column_has_that_name()
     {
         using var view = Create(
             "SELECT g, sum(v) AS total, max(v) AS v FROM s GROUP BY g HAVING total > 5 AND min(v) = 2");
         view.Write(new InputRow("s", 1, 1, "a", 2, StartMs));
         view.Write(new InputRow("s", 1, 1, "a", 4, StartMs));
         view.Write(new InputRow("s", 1, 1, "b", 2, StartMs));
-        Assert.Equal(["a|6|4"], view.Settle());
-        Assert.Equal(["a|6|4"], view.AskOnce());
+        Assert.Equal(["a|6|4"], view.ProcessAndGetRows());
+        Assert.Equal(["a|6|4"], view.RunPullQuery());
     }
 
     [Theory]
@@ -152,9 +152,9 @@ public sealed class ViewPlanTests
         using var view = new SimulatedView(sql, [2, 1, 1], null, new Random(1));
         var rows = Enumerable.Range(0, 10).Select(k => new InputRow("s", k, k, "a", 2, StartMs + k)).ToList();
         rows.ForEach(row => view.Write("s", row.Id, row.Json, timeMs: 5));
-        view.Settle();
+        view.ProcessAndGetRows();
         Assert.Equal(
-            rows.Select(row => row.TimeMs), view.Tasks.LogOf("view").Select(record => record.TimestampMs).Order());
+            rows.Select(row => row.TimeMs), view.Tasks.GetOrCreateLog("view").Select(record => record.TimestampMs).Order());
     }
 
     [Fact]
@@ -163,32 +163,32 @@ public sealed class ViewPlanTests
         using var view =
             new SimulatedView("SELECT g, max(10 / v), count(*) FROM u GROUP BY g", [1, 1, 1], null, new Random(1));
         view.Write(new InputRow("u", 1, 1, "a", 0, StartMs));
-        Assert.Equal(["a|null|1"], view.Settle());
+        Assert.Equal(["a|null|1"], view.ProcessAndGetRows());
         view.Write(new InputRow("u", 1, 1, "a", 5, StartMs));
-        Assert.Equal(["a|2|1"], view.Settle());
+        Assert.Equal(["a|2|1"], view.ProcessAndGetRows());
     }
 
     [Fact]
     public void An_unreadable_record_takes_its_key_out_of_a_table()
     {
         using var view = new SimulatedView("SELECT count(*) FROM u", [1, 1, 2], null, new Random(1));
-        Assert.Equal(["0"], view.Settle());
+        Assert.Equal(["0"], view.ProcessAndGetRows());
         view.Write(new InputRow("u", 1, 1, "a", 0, StartMs));
-        Assert.Equal(["1"], view.Settle());
+        Assert.Equal(["1"], view.ProcessAndGetRows());
         view.Write("u", 1, "{\"V\": \"many\"}", StartMs);
-        Assert.Equal(["0"], view.Settle());
-        Assert.Equal(["0"], view.AskOnce());
+        Assert.Equal(["0"], view.ProcessAndGetRows());
+        Assert.Equal(["0"], view.RunPullQuery());
     }
 
     [Fact]
-    public void A_large_value_leaves_no_rounding_in_a_sum()
+    public void Retracting_a_large_value_leaves_no_rounding_error_in_a_sum()
     {
         using var view = new SimulatedView("SELECT sum(v::float8 / 10) FROM u", [1, 1, 1], null, new Random(1));
         view.Write(new InputRow("u", 1, 1, "a", 1, StartMs));
         view.Write(new InputRow("u", 2, 1, "a", long.MaxValue, StartMs));
-        view.Settle();
+        view.ProcessAndGetRows();
         view.Write(new InputRow("u", 2, 1, "a", 0, StartMs, IsDeletion: true));
-        Assert.Equal(["0.1"], view.Settle());
+        Assert.Equal(["0.1"], view.ProcessAndGetRows());
     }
 
     [Theory]
@@ -209,7 +209,7 @@ public sealed class ViewPlanTests
             view.Tasks.RunRandomSteps(1);
         }
 
-        Assert.Equal(view.AskOnce(), view.Settle());
+        Assert.Equal(view.RunPullQuery(), view.ProcessAndGetRows());
     }
 
     /// <summary>
@@ -224,9 +224,9 @@ public sealed class ViewPlanTests
             [2, 2, 2],
             null,
             new Random(1));
-        new RandomViews(new Random(1)).Inputs(60).ForEach(view.Write);
-        view.Settle();
-        var stored = view.Topology.Stores.Keys.SelectMany(store => view.Tasks.LogOf($"app-{store}-changelog"))
+        new RandomViews(new Random(1)).GenerateInputs(60).ForEach(view.Write);
+        view.ProcessAndGetRows();
+        var stored = view.Topology.Stores.Keys.SelectMany(store => view.Tasks.GetOrCreateLog($"app-{store}-changelog"))
             .SelectMany(record => record.Key!.Concat(record.Value ?? []));
         Assert.Equal(
             """

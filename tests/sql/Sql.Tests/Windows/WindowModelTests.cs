@@ -17,7 +17,7 @@ public sealed class WindowModelTests
     [InlineData("HOPPING", true)]
     [InlineData("SESSION", false)]
     [InlineData("SESSION", true)]
-    public void Groups_with_windows_are_those_of_the_loop(string kind, bool isFinal)
+    public void Windowed_aggregates_match_the_reference_model(string kind, bool isFinal)
     {
         var late = 0;
         for (var seed = 1; seed <= Seeds; seed++)

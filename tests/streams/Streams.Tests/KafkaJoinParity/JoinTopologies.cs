@@ -21,7 +21,7 @@ internal static partial class JoinTopologies
         return builder.Build();
     }
 
-    private static string Both(string? x, string? y) => $"{x ?? "null"}+{y ?? "null"}";
+    private static string JoinValues(string? x, string? y) => $"{x ?? "null"}+{y ?? "null"}";
 
     private static long Number(string value) => long.Parse(value, CultureInfo.InvariantCulture);
 
@@ -49,29 +49,29 @@ internal static partial class JoinTopologies
             ["stream-itself-join-of-new-keys"] = b =>
             {
                 var a = Rekeyed(b, "a");
-                a.Join(a, Both, Within(1000, 500)).To("out");
+                a.Join(a, JoinValues, Within(1000, 500)).To("out");
             },
             ["two-joins-of-new-keys"] = b =>
             {
                 var a = Rekeyed(b, "a");
-                a.Join(Table(b, "b"), Both).To("out");
-                a.LeftJoin(Rekeyed(b, "c"), Both, Within(1000, 500)).To("out-2");
+                a.Join(Table(b, "b"), JoinValues).To("out");
+                a.LeftJoin(Rekeyed(b, "c"), JoinValues, Within(1000, 500)).To("out-2");
             },
             ["three-streams"] = b =>
                 Stream(b, "a")
-                    .Join(Stream(b, "b"), Both, Within(3000, 0))
-                    .OuterJoin(Stream(b, "c"), Both, Within(3000, 500))
+                    .Join(Stream(b, "b"), JoinValues, Within(3000, 0))
+                    .OuterJoin(Stream(b, "c"), JoinValues, Within(3000, 500))
                     .To("out"),
             ["stream-stream-join-counted"] = b =>
-                Stream(b, "a").Join(Stream(b, "b"), Both, Within(3000, 0)).GroupByKey().Count().ToStream().To("out"),
+                Stream(b, "a").Join(Stream(b, "b"), JoinValues, Within(3000, 0)).GroupByKey().Count().ToStream().To("out"),
             ["stream-stream-join-with-keys"] = b =>
-                Stream(b, "a").LeftJoin(Stream(b, "b"), (k, x, y) => $"{k}:{Both(x, y)}", Within(3000, 0)).To("out"),
+                Stream(b, "a").LeftJoin(Stream(b, "b"), (k, x, y) => $"{k}:{JoinValues(x, y)}", Within(3000, 0)).To("out"),
         };
         var kinds = new Dictionary<string, Func<KStream<string, string>, KStream<string, string>, JoinWindows, StreamJoined<string, string, string>?, string?, KStream<string, string>>>
         {
-            ["join"] = (one, other, windows, store, name) => one.Join(other, Both, windows, store, name),
-            ["left-join"] = (one, other, windows, store, name) => one.LeftJoin(other, Both, windows, store, name),
-            ["outer-join"] = (one, other, windows, store, name) => one.OuterJoin(other, Both, windows, store, name),
+            ["join"] = (one, other, windows, store, name) => one.Join(other, JoinValues, windows, store, name),
+            ["left-join"] = (one, other, windows, store, name) => one.LeftJoin(other, JoinValues, windows, store, name),
+            ["outer-join"] = (one, other, windows, store, name) => one.OuterJoin(other, JoinValues, windows, store, name),
         };
         foreach (var (kind, join) in kinds)
         {
@@ -109,25 +109,25 @@ internal static partial class JoinTopologies
     }
 
     /// <summary>Extracts a foreign key. The value 9 has none, and the key k4 never exists in the other table.</summary>
-    private static string? Foreign(string value) => value == "9" ? null : "k" + Number(value) % 5;
+    private static string? GetForeignKey(string value) => value == "9" ? null : "k" + Number(value) % 5;
 
-    private static string? Foreign(string key, string value) => Number(value) > 5 ? key : Foreign(value);
+    private static string? GetForeignKey(string key, string value) => Number(value) > 5 ? key : GetForeignKey(value);
 
     private static Dictionary<string, Action<StreamsBuilder>> ForeignKeys() => new()
     {
-        ["foreign-join"] = b => Table(b, "a").Join(Table(b, "b"), v => Foreign(v), Both).ToStream().To("out"),
-        ["foreign-left-join"] = b => Table(b, "a").LeftJoin(Table(b, "b"), v => Foreign(v), Both).ToStream().To("out"),
+        ["foreign-join"] = b => Table(b, "a").Join(Table(b, "b"), v => GetForeignKey(v), JoinValues).ToStream().To("out"),
+        ["foreign-left-join"] = b => Table(b, "a").LeftJoin(Table(b, "b"), v => GetForeignKey(v), JoinValues).ToStream().To("out"),
         ["foreign-join-by-key-and-value"] = b =>
-            Table(b, "a").Join(Table(b, "b"), (k, v) => Foreign(k, v), Both).ToStream().To("out"),
+            Table(b, "a").Join(Table(b, "b"), (k, v) => GetForeignKey(k, v), JoinValues).ToStream().To("out"),
         ["foreign-left-join-by-key-and-value"] = b =>
-            Table(b, "a").LeftJoin(Table(b, "b"), (k, v) => Foreign(k, v), Both).ToStream().To("out"),
+            Table(b, "a").LeftJoin(Table(b, "b"), (k, v) => GetForeignKey(k, v), JoinValues).ToStream().To("out"),
         ["foreign-join-named"] = b =>
-            Table(b, "a").Join(Table(b, "b"), v => Foreign(v), Both, name: "owners").ToStream().To("out"),
+            Table(b, "a").Join(Table(b, "b"), v => GetForeignKey(v), JoinValues, name: "owners").ToStream().To("out"),
         ["foreign-join-kept"] = b =>
-            Table(b, "a").Join(Table(b, "b"), v => Foreign(v), Both, "pairs").ToStream().To("out"),
+            Table(b, "a").Join(Table(b, "b"), v => GetForeignKey(v), JoinValues, "pairs").ToStream().To("out"),
         ["foreign-left-join-counted"] = b =>
             Table(b, "a")
-                .LeftJoin(Table(b, "b"), v => Foreign(v), Both)
+                .LeftJoin(Table(b, "b"), v => GetForeignKey(v), JoinValues)
                 .GroupBy((k, v) => (v, k))
                 .Count()
                 .ToStream()
@@ -135,17 +135,17 @@ internal static partial class JoinTopologies
         ["foreign-join-of-filtered"] = b =>
             Table(b, "a")
                 .Filter((_, v) => Number(v) > 2)
-                .Join(Table(b, "b").MapValues(v => v + "!"), v => Foreign(v), Both)
+                .Join(Table(b, "b").MapValues(v => v + "!"), v => GetForeignKey(v), JoinValues)
                 .ToStream()
                 .To("out"),
         ["foreign-join-with-itself"] = b =>
         {
             var a = Table(b, "a");
-            a.Join(a, v => Foreign(v), Both).ToStream().To("out");
+            a.Join(a, v => GetForeignKey(v), JoinValues).ToStream().To("out");
         },
         ["two-foreign-joins"] = b => Table(b, "a")
-            .Join(Table(b, "b"), v => Foreign(v), (x, y) => $"{(Number(x) + Number(y)) % 10}")
-            .LeftJoin(Table(b, "c"), v => Foreign(v), Both).ToStream().To("out"),
+            .Join(Table(b, "b"), v => GetForeignKey(v), (x, y) => $"{(Number(x) + Number(y)) % 10}")
+            .LeftJoin(Table(b, "c"), v => GetForeignKey(v), JoinValues).ToStream().To("out"),
     };
 
     private static Dictionary<string, Action<StreamsBuilder>> Versions() => new()
@@ -165,25 +165,25 @@ internal static partial class JoinTopologies
             .Reduce((x, y) => x + y, new Materialized<string, string> { Name = "sums", History = Ms(3000) })
             .ToStream()
             .To("out"),
-        ["versioned-table-table-join"] = b => Versioned(b, "a", 4000).Join(Table(b, "b"), Both).ToStream().To("out"),
+        ["versioned-table-table-join"] = b => Versioned(b, "a", 4000).Join(Table(b, "b"), JoinValues).ToStream().To("out"),
         ["versioned-table-table-left-join"] = b =>
-            Versioned(b, "a", 4000).LeftJoin(Table(b, "b"), Both).ToStream().To("out"),
+            Versioned(b, "a", 4000).LeftJoin(Table(b, "b"), JoinValues).ToStream().To("out"),
         ["versioned-table-table-outer-join"] = b =>
-            Versioned(b, "a", 4000).OuterJoin(Table(b, "b"), Both).ToStream().To("out"),
+            Versioned(b, "a", 4000).OuterJoin(Table(b, "b"), JoinValues).ToStream().To("out"),
         ["versioned-foreign-join"] = b =>
-            Versioned(b, "a", 4000).Join(Versioned(b, "b", 4000), v => Foreign(v), Both).ToStream().To("out"),
-        ["stream-versioned-join"] = b => Stream(b, "a").Join(Versioned(b, "b", 6000), Both).To("out"),
-        ["stream-versioned-left-join"] = b => Stream(b, "a").LeftJoin(Versioned(b, "b", 3000), Both).To("out"),
+            Versioned(b, "a", 4000).Join(Versioned(b, "b", 4000), v => GetForeignKey(v), JoinValues).ToStream().To("out"),
+        ["stream-versioned-join"] = b => Stream(b, "a").Join(Versioned(b, "b", 6000), JoinValues).To("out"),
+        ["stream-versioned-left-join"] = b => Stream(b, "a").LeftJoin(Versioned(b, "b", 3000), JoinValues).To("out"),
         ["stream-versioned-join-of-mapped"] = b =>
-            Stream(b, "a").LeftJoin(Versioned(b, "b", 9000).MapValues(v => v + "!"), Both).To("out"),
+            Stream(b, "a").LeftJoin(Versioned(b, "b", 9000).MapValues(v => v + "!"), JoinValues).To("out"),
         ["stream-versioned-join-with-grace"] = b =>
-            Stream(b, "a").Join(Versioned(b, "b", 6000), Both, grace: Ms(2000)).To("out"),
+            Stream(b, "a").Join(Versioned(b, "b", 6000), JoinValues, grace: Ms(2000)).To("out"),
         ["stream-versioned-left-join-with-grace"] = b =>
-            Stream(b, "a").LeftJoin(Versioned(b, "b", 6000), Both, "prices", Ms(2000)).To("out"),
+            Stream(b, "a").LeftJoin(Versioned(b, "b", 6000), JoinValues, "prices", Ms(2000)).To("out"),
         ["stream-versioned-join-with-grace-of-new-keys"] = b =>
             Stream(b, "a")
                 .SelectKey((_, v) => v is null ? "k0" : "k" + Number(v) % 4)
-                .Join(Versioned(b, "b", 6000), Both, grace: Ms(2000))
+                .Join(Versioned(b, "b", 6000), JoinValues, grace: Ms(2000))
                 .To("out"),
     };
 }

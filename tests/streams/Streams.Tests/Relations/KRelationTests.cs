@@ -26,7 +26,7 @@ public sealed class KRelationTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void An_aggregate_of_an_aggregate_takes_old_results_back(int seed) => Compare(
+    public void A_nested_aggregate_retracts_old_results(int seed) => Compare(
         seed,
         sales => sales.GroupBy(sale => sale.Amount).Count((_, count) => count)
             .GroupBy(count => count).Count((count, amounts) => $"{count} {amounts}"),
@@ -106,7 +106,7 @@ public sealed class KRelationTests
         {
             IsAtLeastOnce = isAtLeastOnce,
         };
-        var task = new StreamTask(builder.Build(), builder.Build().Nodes, context, ErrorHandling.Fails);
+        var task = new StreamTask(builder.Build(), builder.Build().Nodes, context, ErrorHandling.AlwaysFail);
         task.AddPartition(new("words", partition));
         task.Add(
             new ConsumedRecord<byte[], byte[]>(

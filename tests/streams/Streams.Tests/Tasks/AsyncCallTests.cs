@@ -8,10 +8,10 @@ namespace Milena.Streams.Tests.Tasks;
 public sealed class AsyncCallTests
 {
     /// <summary>The started calls in order, each with the source that completes it.</summary>
-    private readonly BlockingCollection<(string Value, TaskCompletionSource<string> End)> _begun = [];
+    private readonly BlockingCollection<(string Value, TaskCompletionSource<string> End)> _startedCalls = [];
 
     [Fact]
-    public void Records_of_one_key_are_called_for_one_after_the_other_and_others_overtake_them()
+    public void Calls_are_sequential_per_key_and_concurrent_across_keys()
     {
         using var task = Start(new AsyncCalls());
         task.Add("in", "a", "a1");
@@ -24,7 +24,7 @@ public sealed class AsyncCallTests
         begun["b1"].SetResult("B1");
         task.RunAfterNextCall();
         Assert.Equal([("out", "b", "B1")], task.Sent);
-        Assert.Empty(_begun);
+        Assert.Empty(_startedCalls);
 
         begun["a1"].SetResult("A1");
         task.RunAfterNextCall();
@@ -72,7 +72,7 @@ public sealed class AsyncCallTests
         var first = NextCall();
         var second = NextCall();
         Assert.Equal(0, task.Waiting);
-        Assert.Empty(_begun);
+        Assert.Empty(_startedCalls);
         first.End.SetResult("");
         task.RunAfterNextCall();
         Assert.Equal("c", NextCall().Value);
@@ -95,7 +95,7 @@ public sealed class AsyncCallTests
         Assert.False(task.Task.Process());
         var first = NextCall();
         var second = NextCall();
-        Assert.Empty(_begun);
+        Assert.Empty(_startedCalls);
 
         first.End.SetResult("");
         task.RunAfterNextCall();
@@ -111,7 +111,7 @@ public sealed class AsyncCallTests
     }
 
     [Fact]
-    public void A_call_that_fails_is_tried_again_after_twice_the_time_of_before()
+    public void A_failed_call_is_retried_with_exponential_backoff()
     {
         var calls = 0;
         using var driver = CreateDriver(
@@ -142,7 +142,7 @@ public sealed class AsyncCallTests
     }
 
     [Fact]
-    public void A_call_that_fails_for_good_stops_its_task_and_names_the_record()
+    public void A_non_retriable_failure_stops_the_task_and_names_the_record()
     {
         using var driver = CreateDriver(
             (_, _) => throw new IOException("the service is gone"),
@@ -154,7 +154,7 @@ public sealed class AsyncCallTests
     }
 
     [Fact]
-    public void A_record_whose_call_fails_goes_to_the_dead_letters_and_the_next_of_its_key_goes_on()
+    public void A_failed_record_is_dead_lettered_and_does_not_block_its_key()
     {
         var dead = new List<FailedRecord>();
         using var task = Start(
@@ -175,7 +175,7 @@ public sealed class AsyncCallTests
     }
 
     [Fact]
-    public void A_call_that_takes_too_long_has_failed()
+    public void A_slow_call_times_out()
     {
         var never = new TaskCompletionSource<string>();
         using var driver = CreateDriver(
@@ -185,7 +185,7 @@ public sealed class AsyncCallTests
     }
 
     [Fact]
-    public void Records_with_new_keys_from_a_service_are_counted_by_them()
+    public void Records_rekeyed_by_SelectAsync_are_grouped_by_the_new_key()
     {
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("in")
@@ -202,7 +202,7 @@ public sealed class AsyncCallTests
     }
 
     [Fact]
-    public void Limits_that_make_no_sense_are_refused()
+    public void Invalid_options_are_rejected()
     {
         var stream = new StreamsBuilder().Stream<string, string>("in");
         Assert.Throws<ArgumentOutOfRangeException>(
@@ -234,7 +234,7 @@ public sealed class AsyncCallTests
                 (value, _) =>
                 {
                     var end = new TaskCompletionSource<string>();
-                    _begun.Add((value, end));
+                    _startedCalls.Add((value, end));
                     return end.Task;
                 },
                 options),
@@ -245,7 +245,7 @@ public sealed class AsyncCallTests
 
     private (string Value, TaskCompletionSource<string> End) NextCall()
     {
-        if (!_begun.TryTake(out var call, Wait.Timeout))
+        if (!_startedCalls.TryTake(out var call, Wait.Timeout))
         {
             throw new TimeoutException("No call began.");
         }

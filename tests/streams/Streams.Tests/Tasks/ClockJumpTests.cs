@@ -21,7 +21,7 @@ public sealed class ClockJumpTests
     }
 
     [Fact]
-    public void Scheduled_actions_go_on_within_their_interval_however_the_clock_jumps()
+    public void Punctuation_keeps_its_interval_after_clock_jumps()
     {
         var topology = new Topology()
             .AddSource<string, string>("source", "in")
@@ -48,7 +48,7 @@ public sealed class ClockJumpTests
     }
 
     [Fact]
-    public void What_is_late_after_a_record_of_the_far_future_is_counted()
+    public void Records_dropped_after_a_far_future_timestamp_are_reported()
     {
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("in")
@@ -67,7 +67,7 @@ public sealed class ClockJumpTests
 
     /// <summary>The way to keep such a record from closing the windows of all others.</summary>
     [Fact]
-    public void A_timestamp_extractor_can_put_it_right()
+    public void A_timestamp_extractor_can_correct_a_far_future_timestamp()
     {
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(

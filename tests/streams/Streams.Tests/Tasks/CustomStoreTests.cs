@@ -6,7 +6,7 @@ namespace Milena.Streams.Tests.Tasks;
 public sealed class CustomStoreTests
 {
     [Fact]
-    public void The_map_has_each_change_and_the_changelog_fills_the_next_one()
+    public void A_custom_store_receives_all_changes_and_is_restored_from_the_changelog()
     {
         var maps = new List<IDiskMap>();
         var builder = new StreamsBuilder();
@@ -34,7 +34,7 @@ public sealed class CustomStoreTests
     }
 
     [Fact]
-    public void A_map_with_entries_is_refused_and_so_is_one_for_a_history()
+    public void A_custom_store_must_be_empty_and_unversioned()
     {
         var store = new Materialized<string, string>
         {

@@ -14,7 +14,7 @@ public sealed class ForeignKeyJoinTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void The_result_is_right_when_all_have_heard_of_all(bool isLeft)
+    public void The_join_converges_for_any_delivery_order(bool isLeft)
     {
         for (var seed = 1; seed <= 300; seed++)
         {
@@ -114,7 +114,7 @@ public sealed class ForeignKeyJoinTests
                         TimeProvider.System,
                         new Dictionary<string, IStateStore>(),
                         new DroppedRecords(NullLogger.Instance));
-                    var task = new StreamTask(topology, part.Nodes, context, ErrorHandling.Fails);
+                    var task = new StreamTask(topology, part.Nodes, context, ErrorHandling.AlwaysFail);
                     task.Open();
                     _tasks.Add(task);
                 }

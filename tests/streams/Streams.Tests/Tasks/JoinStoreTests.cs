@@ -16,7 +16,7 @@ public sealed class JoinStoreTests
     [InlineData("versioned-table-count")]
     [InlineData("stream-versioned-join")]
     [InlineData("stream-versioned-left-join-with-grace")]
-    public void What_a_join_keeps_survives_its_task(string topology)
+    public void Join_state_is_restored_from_changelogs(string topology)
     {
         var random = new Random(27);
         var inputs = Enumerable.Range(1, 200).Select(

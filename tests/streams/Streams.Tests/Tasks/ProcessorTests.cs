@@ -7,7 +7,7 @@ public sealed class ProcessorTests
     private static readonly DateTimeOffset Start = DateTimeOffset.FromUnixTimeSeconds(1000);
 
     [Fact]
-    public void An_action_that_is_scheduled_by_the_clock_is_called_until_it_is_ended()
+    public void Wall_clock_punctuation_fires_until_disposed()
     {
         IDisposable schedule = null!;
         using var driver = CreateDriver(
@@ -27,7 +27,7 @@ public sealed class ProcessorTests
     }
 
     [Fact]
-    public void An_action_that_is_scheduled_by_the_time_of_records_stands_still_with_them()
+    public void Stream_time_punctuation_advances_only_with_records()
     {
         using var driver = CreateDriver(
             processor => processor.SchedulePunctuation(TimeSpan.FromSeconds(10), PunctuationTime.Stream));
@@ -92,7 +92,7 @@ public sealed class ProcessorTests
     }
 
     [Fact]
-    public void Steps_that_do_not_fit_are_refused_where_they_are_added()
+    public void Invalid_topology_nodes_are_rejected_when_added()
     {
         var topology = new Topology().AddSource<string, long>("source", "in");
         Assert.Contains(
@@ -110,7 +110,7 @@ public sealed class ProcessorTests
     }
 
     [Fact]
-    public void Records_wait_for_late_changes_only_of_a_table_with_a_history()
+    public void A_join_grace_period_requires_a_versioned_table()
     {
         var builder = new StreamsBuilder();
         var stream = builder.Stream<string, string>("a");
@@ -123,7 +123,7 @@ public sealed class ProcessorTests
     }
 
     [Fact]
-    public void Records_of_one_time_meet_in_a_window_of_nothing()
+    public void A_zero_length_window_joins_records_with_equal_timestamps()
     {
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("a")

@@ -8,7 +8,7 @@ public sealed class RecordCacheTests
     /// stay wrong.
     /// </summary>
     [Fact]
-    public void The_topic_of_a_store_hears_of_a_change_after_all_others()
+    public void The_changelog_is_written_after_downstream_updates()
     {
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("votes")
@@ -39,7 +39,7 @@ public sealed class RecordCacheTests
     }
 
     [Fact]
-    public void Times_of_partitions_go_on_in_another_task()
+    public void Partition_times_are_restored_from_commit_metadata()
     {
         var seen = new List<long>();
         var builder = new StreamsBuilder();

@@ -28,7 +28,7 @@ public sealed class SharedSourceTopicTests
     }
 
     [Fact]
-    public void Readers_that_differ_are_refused_by_name()
+    public void Conflicting_sources_for_one_topic_are_rejected()
     {
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("words");

@@ -6,7 +6,7 @@ public sealed class SkippedRecordTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     /// <summary>Topologies that buffer a record and emit it later.</summary>
-    private static readonly Dictionary<string, Func<StreamsBuilder, KStream<string, string>>> Waiting = new()
+    private static readonly Dictionary<string, Func<StreamsBuilder, KStream<string, string>>> BufferingTopologies = new()
     {
         ["closed windows"] = b =>
             b.Stream<string, string>("in")
@@ -32,14 +32,14 @@ public sealed class SkippedRecordTests
                 grace: Second / 2),
     };
 
-    public static TheoryData<string> Names => [.. Waiting.Keys];
+    public static TheoryData<string> Names => [.. BufferingTopologies.Keys];
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void One_that_has_waited_takes_no_others_with_it(string waiting)
+    public void Skipping_a_failed_buffered_record_does_not_drop_other_records(string waiting)
     {
         var builder = new StreamsBuilder();
-        Waiting[waiting](builder).MapValues(RejectBadValue).To("out");
+        BufferingTopologies[waiting](builder).MapValues(RejectBadValue).To("out");
         var failed = new List<string>();
         using var task = new TestTask(
             builder.Build(),

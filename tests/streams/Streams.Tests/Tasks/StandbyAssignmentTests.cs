@@ -7,7 +7,7 @@ namespace Milena.Streams.Tests.Tasks;
 public sealed class StandbyAssignmentTests
 {
     [Fact]
-    public void Copies_lie_on_other_instances_as_evenly_as_can_be_and_stay_there()
+    public void Standbys_are_placed_on_other_instances_and_are_sticky()
     {
         for (var seed = 0; seed < 200; seed++)
         {
@@ -19,7 +19,7 @@ public sealed class StandbyAssignmentTests
             var before = names.ToDictionary(name => name, _ => new List<TaskId>());
             for (var round = 0; round < 2; round++)
             {
-                var plan = StandbyPlan.Of(
+                var plan = StandbyPlan.AssignCopies(
                     names.ToDictionary(
                         name => name,
                         name => (
@@ -42,10 +42,10 @@ public sealed class StandbyAssignmentTests
     }
 
     [Fact]
-    public void A_task_and_its_copies_lie_in_different_zones()
+    public void A_task_and_its_standbys_are_in_different_zones()
     {
         string[] names = ["a1", "a2", "a3", "b1", "b2", "c1"];
-        var plan = StandbyPlan.Of(
+        var plan = StandbyPlan.AssignCopies(
             names.Index().ToDictionary(
                 entry => entry.Item,
                 entry => ((IReadOnlySet<TaskId>)new HashSet<TaskId> { new(0, entry.Index) },
@@ -72,10 +72,10 @@ public sealed class StandbyAssignmentTests
     }
 
     [Fact]
-    public void Copies_stay_while_their_task_is_on_its_way_to_another_instance()
+    public void Standbys_are_kept_while_their_task_migrates()
     {
         TaskId[] tasks = [new(0, 0), new(0, 1), new(0, 2), new(0, 3)];
-        var plan = StandbyPlan.Of(
+        var plan = StandbyPlan.AssignCopies(
             new Dictionary<string, (IReadOnlySet<TaskId> Runs, IReadOnlySet<TaskId> Copies)>
             {
                 ["old"] = (new HashSet<TaskId>(tasks[..2]), new HashSet<TaskId>()),
@@ -87,7 +87,7 @@ public sealed class StandbyAssignmentTests
     }
 
     [Fact]
-    public void Tasks_without_an_owner_go_to_a_copy_and_shares_stay_as_large_as_they_were()
+    public void Unowned_tasks_go_to_a_standby_without_changing_task_counts()
     {
         var shares = new Dictionary<string, List<TopicPartition>>
         {
@@ -105,7 +105,7 @@ public sealed class StandbyAssignmentTests
     }
 
     [Fact]
-    public void Tasks_move_to_a_new_instance_when_their_copies_there_are_whole()
+    public void Tasks_move_to_a_new_instance_once_its_standbys_catch_up()
     {
         TopicPartition[] tasks = [new("0", 0), new("0", 1), new("0", 2), new("0", 3)];
         Dictionary<string, List<TopicPartition>> Shared(params TaskId[] copies)
@@ -125,7 +125,7 @@ public sealed class StandbyAssignmentTests
     }
 
     [Fact]
-    public void Instances_tell_of_their_address_and_copies()
+    public void Subscription_info_round_trips()
     {
         var info =
             new SubscriptionInfo("x", "http://here:1", [new TaskId(0, 12), new TaskId(3, 4)], [new TaskId(3, 4)]);

@@ -27,7 +27,7 @@ public sealed class TaskIdlingTests : IDisposable
     }
 
     [Fact]
-    public void Records_that_are_in_the_topic_are_waited_for_however_long_it_takes()
+    public void A_task_waits_indefinitely_for_a_lagging_partition()
     {
         var empty = new EmptyPartitions(TimeSpan.Zero, _clock);
         Assert.True(MayProceed(empty));
@@ -44,7 +44,7 @@ public sealed class TaskIdlingTests : IDisposable
     }
 
     [Fact]
-    public void Each_empty_partition_is_waited_for_as_long_as_the_options_say()
+    public void The_idle_timeout_applies_to_each_empty_partition()
     {
         var empty = new EmptyPartitions(10 * Second, _clock);
         Assert.False(MayProceed(empty));

@@ -28,7 +28,7 @@ internal sealed class TestTask : IOutput, IDisposable
             HoldsUpdates = heldBytes > 0,
             Watermarks = new Watermarks(hasWatermarks ? TimedTopic.FindAll(topology) : []),
         };
-        Task = new StreamTask(topology, topology.Nodes, context, errors ?? ErrorHandling.Fails);
+        Task = new StreamTask(topology, topology.Nodes, context, errors ?? ErrorHandling.AlwaysFail);
     }
 
     public StreamTask Task { get; }

@@ -11,7 +11,7 @@ public sealed class VersionedRestoreTests
     /// After a late record of its key, the latest value is written once more, and compaction leaves only that.
     /// </remarks>
     [Fact]
-    public void The_latest_value_of_a_key_is_there_though_it_is_older_than_the_history()
+    public void The_latest_value_is_restored_even_if_older_than_the_history_retention()
     {
         var versions = new Versions(historyMs: Hour);
         versions.Put("other"u8, "new"u8.ToArray(), 12 * Hour, isRestored: true);
@@ -23,7 +23,7 @@ public sealed class VersionedRestoreTests
 
     /// <remarks>The latest value is written again at the next commit, and Kafka Streams never does so.</remarks>
     [Fact]
-    public void A_late_record_takes_nothing_away_when_its_task_ended_before_it_committed()
+    public void An_uncommitted_late_record_does_not_replace_the_latest_value_on_restore()
     {
         var builder = new StreamsBuilder();
         builder.Table<string, string>(

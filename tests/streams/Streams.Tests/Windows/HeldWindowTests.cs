@@ -22,7 +22,7 @@ public sealed class HeldWindowTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Late_records_count_as_they_do_live(string kind) =>
+    public void A_held_watermark_does_not_change_how_late_records_are_counted(string kind) =>
         Assert.Equal(Run(kind, isHeld: false), Run(kind, isHeld: true));
 
     private static List<(string Topic, string? Key, string? Value)> Run(string kind, bool isHeld)

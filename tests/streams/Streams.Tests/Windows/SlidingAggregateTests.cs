@@ -7,7 +7,7 @@ public sealed class SlidingAggregateTests
     [Theory]
     [InlineData(0)]
     [InlineData(1_000_000)]
-    public void In_any_order_records_give_the_windows_of_the_definition(long originMs)
+    public void Sliding_windows_match_the_model_for_any_record_order(long originMs)
     {
         for (var seed = 0; seed < 200; seed++)
         {

@@ -12,7 +12,7 @@ public sealed class TaskMigrationTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_task_goes_on_elsewhere_from_its_changelogs(string topology)
+    public void A_migrated_task_resumes_from_its_changelogs(string topology)
     {
         var random = new Random(7);
         var time = 10_000L;
@@ -27,7 +27,7 @@ public sealed class TaskMigrationTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void What_is_committed_is_the_same_however_often_transactions_are_aborted(string topology)
+    public void Aborted_transactions_do_not_change_the_committed_output(string topology)
     {
         for (var seed = 0; seed < 5; seed++)
         {
@@ -74,7 +74,7 @@ public sealed class TaskMigrationTests
 
     [Theory]
     [MemberData(nameof(NamesWithoutSearches))]
-    public void Records_that_are_late_find_the_same_elsewhere(string topology)
+    public void Late_records_give_the_same_results_after_migration(string topology)
     {
         foreach (var seed in TestProfile.Seeds(usual: 6, nightly: 60))
         {

@@ -36,7 +36,7 @@ internal sealed class TaskRun : IOutput
             MaxWaitingBytes = 1 << 20,
         };
         _task = new StreamTask(
-            _topology, Subtopology.SplitTopology(_topology).Single().Nodes, context, ErrorHandling.Fails);
+            _topology, Subtopology.SplitTopology(_topology).Single().Nodes, context, ErrorHandling.AlwaysFail);
         foreach (var (topic, records) in before?.Changelogs ?? [])
         {
             var store = _task.Stores.Single(pair => topic == $"test-{pair.Key}-changelog").Value;

@@ -33,7 +33,7 @@ public sealed class WatermarkTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Results_are_those_of_records_that_come_live(string topology)
+    public void Results_after_a_watermark_jump_match_live_processing(string topology)
     {
         var live = Run(topology, isHeld: false);
         Assert.NotEmpty(live);
@@ -70,7 +70,7 @@ public sealed class WatermarkTests
 
         foreach (var watermark in task.Task.Context.Watermarks.All)
         {
-            watermark.Update(new WriterTimes(0, [Seconds * 1000]));
+            watermark.AddReport(new WriterTimes(0, [Seconds * 1000]));
         }
 
         task.Task.Punctuate();

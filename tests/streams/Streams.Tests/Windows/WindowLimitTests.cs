@@ -20,7 +20,7 @@ public sealed class WindowLimitTests
     }
 
     [Fact]
-    public void Nothing_waits_for_what_never_closes()
+    public void Emitting_on_close_requires_windows_that_close()
     {
         var group = Group(new StreamsBuilder());
         Assert.Throws<ArgumentException>(() => group.WindowedBy(new UnlimitedWindows(), EmitStrategy.OnWindowClose));
@@ -31,13 +31,13 @@ public sealed class WindowLimitTests
     }
 
     [Fact]
-    public void Results_of_open_windows_never_pass_for_the_last_ones() =>
+    public void UntilWindowCloses_rejects_EmitEarly() =>
         Assert.Throws<ArgumentException>(
             () => Suppressed.UntilWindowCloses(
                 new BufferConfig { MaxRecords = 10, WhenFull = BufferFullStrategy.EmitEarly }));
 
     [Fact]
-    public void A_store_that_would_forget_open_windows_is_refused()
+    public void A_retention_too_short_for_open_windows_is_rejected()
     {
         var group = Group(new StreamsBuilder());
         var brief = new Materialized<string, long> { Retention = Second };
@@ -122,7 +122,7 @@ public sealed class WindowLimitTests
     }
 
     [Fact]
-    public void Sessions_are_found_by_the_times_that_they_reach_into()
+    public void Fetch_returns_sessions_that_overlap_the_time_range()
     {
         var builder = new StreamsBuilder();
         Group(builder).WindowedBy(new SessionWindows(Second, TimeSpan.FromDays(1))).Count("visits");
@@ -142,7 +142,7 @@ public sealed class WindowLimitTests
     }
 
     [Fact]
-    public void Windows_reach_beyond_the_last_time_of_the_calendar()
+    public void Windows_near_the_maximum_timestamp_do_not_overflow()
     {
         var builder = new StreamsBuilder();
         Group(builder).WindowedBy(new SlidingWindows(Second)).Count().ToStream()
@@ -166,7 +166,7 @@ public sealed class WindowLimitTests
     }
 
     [Fact]
-    public void Entries_of_a_buffer_are_refused_wherever_they_are_cut()
+    public void Truncated_buffer_entries_are_rejected()
     {
         var entry = new BufferedChange(
             (new Model.TopicPartition("a", 3), 7), 1000, [KeyValuePair.Create("h", (byte[]?)[1])], [1, 2], [3], [4])

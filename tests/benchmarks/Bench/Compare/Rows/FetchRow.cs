@@ -8,7 +8,7 @@ internal sealed class FetchRow(string name, int maxBytes) : ClusterRow(name)
     private const int Partitions = 8;
     private const long TopicBytes = 300 * Megabyte;
 
-    private static readonly ProduceShape Filling =
+    private static readonly ProduceShape FillShape =
         new(Connections: Partitions, InFlight: 2, Records: 16, ValueBytes: 1000);
 
     public override bool Supports(string system, int nodes) => true;
@@ -17,7 +17,7 @@ internal sealed class FetchRow(string name, int maxBytes) : ClusterRow(name)
         MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
     {
         var topic = cluster.CreateTopic(Partitions);
-        topic.Produce(Filling, load => load.RunFor(TimeSpan.MaxValue, options.ScaleCount(TopicBytes)));
+        topic.Produce(FillShape, load => load.RunFor(TimeSpan.MaxValue, options.ScaleCount(TopicBytes)));
         cluster.SyncDisk();
         topic.Fetch(maxBytes, options.Duration / 2);
 

@@ -10,26 +10,26 @@ namespace Milena.Benchmarks.Nexmark;
 /// <summary>Nexmark's streams and queries on a Milena server, over PostgreSQL's protocol.</summary>
 internal sealed class AuctionSite(NpgsqlDataSource server, MilenaClient client)
 {
-    private const string Bid = """
+    private const string BidColumns = """
         id BIGINT, auction BIGINT, bidder BIGINT, price BIGINT, channel STRING, url STRING, date_time TIMESTAMP, extra STRING
         """;
 
-    private const string Topic = "VALUE_FORMAT='JSON', PARTITIONS=1, KAFKA_TOPIC";
+    private const string TopicOptionsPrefix = "VALUE_FORMAT='JSON', PARTITIONS=1, KAFKA_TOPIC";
 
     private static readonly string[] Sources =
     [
         $"""
         CREATE STREAM person (id BIGINT, name STRING, email STRING, credit_card STRING, city STRING, state STRING, date_time TIMESTAMP, extra STRING)
-        WITH ({Topic}='person', TIMESTAMP='date_time')
+        WITH ({TopicOptionsPrefix}='person', TIMESTAMP='date_time')
         """,
         $"""
         CREATE STREAM auction (id BIGINT, item_name STRING, description STRING, initial_bid BIGINT, reserve BIGINT, date_time TIMESTAMP,
             expires TIMESTAMP, seller BIGINT, category BIGINT, extra STRING)
-        WITH ({Topic}='auction', TIMESTAMP='date_time')
+        WITH ({TopicOptionsPrefix}='auction', TIMESTAMP='date_time')
         """,
-        $"CREATE STREAM bid ({Bid}) WITH ({Topic}='bid', TIMESTAMP='date_time')",
-        $"CREATE STREAM arriving_bid ({Bid}) WITH ({Topic}='bid')",
-        $"CREATE TABLE side (id BIGINT PRIMARY KEY, label STRING) WITH ({Topic}='side')",
+        $"CREATE STREAM bid ({BidColumns}) WITH ({TopicOptionsPrefix}='bid', TIMESTAMP='date_time')",
+        $"CREATE STREAM arriving_bid ({BidColumns}) WITH ({TopicOptionsPrefix}='bid')",
+        $"CREATE TABLE side (id BIGINT PRIMARY KEY, label STRING) WITH ({TopicOptionsPrefix}='side')",
     ];
 
     public static NpgsqlDataSource Connect(int port) => NpgsqlDataSource.Create(

@@ -18,7 +18,7 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
 {
     public const int Labels = 10_000;
 
-    private const int Round = 50;
+    private const int EventsPerRound = 50;
     private const int AuctionsPerRound = 3;
     private const int FirstId = 1000;
     private const int OpenAuctions = 100;
@@ -57,13 +57,13 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
             .ToArray();
 
         // On average, an auction lasts until OpenAuctions further ones have begun.
-        var meanDurationMs = (int)(1000L * OpenAuctions * Round / AuctionsPerRound / eventsPerSecond);
+        var meanDurationMs = (int)(1000L * OpenAuctions * EventsPerRound / AuctionsPerRound / eventsPerSecond);
         var persons = 0;
         var auctions = 0;
         for (var number = 0; number < count; number++)
         {
             var timeMs = Start.ToUnixTimeMilliseconds() + (1000L * number / eventsPerSecond);
-            yield return (number % Round) switch
+            yield return (number % EventsPerRound) switch
             {
                 0 => Event("person", Person(FirstId + persons++, timeMs)),
                 <= AuctionsPerRound => Event("auction", Auction(FirstId + auctions++, timeMs)),
@@ -101,7 +101,7 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
                 reserve = initialBid + Price(),
                 date_time = timeMs,
                 expires = timeMs + 1 + random.Next(2 * meanDurationMs),
-                seller = random.Next(4) > 0 ? Hot(persons) : PickRecentId(persons, ActivePersons),
+                seller = random.Next(4) > 0 ? GetHotId(persons) : PickRecentId(persons, ActivePersons),
                 category = random.Next(10, 15),
                 extra = Text(390),
             };
@@ -110,8 +110,8 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
         object Bid(int id, long timeMs)
         {
             var (channel, url) = Pick(random.Next(2) == 0 ? popular : rare);
-            var auction = random.Next(2) > 0 ? Hot(auctions) : PickRecentId(auctions, OpenAuctions);
-            var bidder = random.Next(4) > 0 ? Hot(persons) + 1 : PickRecentId(persons, ActivePersons);
+            var auction = random.Next(2) > 0 ? GetHotId(auctions) : PickRecentId(auctions, OpenAuctions);
+            var bidder = random.Next(4) > 0 ? GetHotId(persons) + 1 : PickRecentId(persons, ActivePersons);
             return new
             {
                 id,
@@ -138,7 +138,7 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
         T Pick<T>(T[] choices) => choices[random.Next(choices.Length)];
     }
 
-    private static int Hot(int known) => FirstId + ((known - 1) / HotPeriod * HotPeriod);
+    private static int GetHotId(int known) => FirstId + ((known - 1) / HotPeriod * HotPeriod);
 
     private static AuctionEvent Event(string stream, object value) =>
         new(stream, JsonSerializer.SerializeToUtf8Bytes(value, Json));

@@ -16,7 +16,7 @@ public sealed class ConsumerGroupOffsetTests
     };
 
     [Fact]
-    public void A_restart_of_the_consumers_does_not_cost_the_place_in_a_quiet_topic()
+    public void Offsets_of_an_idle_topic_expire_only_a_full_retention_period_after_the_last_member_leaves()
     {
         var consumer = new SimulatedConsumer(_harness, "group", "m1");
         consumer.Heartbeat();

@@ -10,13 +10,13 @@ public sealed class GroupAdminTests
     [Theory]
     [InlineData(9_999, ErrorCode.NonEmptyGroup)]
     [InlineData(10_000, ErrorCode.None)]
-    public void A_group_can_be_deleted_when_its_sessions_have_ended_although_their_timers_are_late(
+    public void DeleteGroups_treats_expired_sessions_as_ended_before_their_timers_fire(
         int silentMs, ErrorCode expected)
     {
-        Scenes.Stable(_harness, 2, _ => new GroupMemberClient(_harness) { SessionTimeoutMs = 10_000 });
+        Scenes.CreateStableGroup(_harness, 2, _ => new GroupMemberClient(_harness) { SessionTimeoutMs = 10_000 });
         _harness.AdvanceWithoutTimers(TimeSpan.FromMilliseconds(silentMs));
         var response = _harness.Send(new DeleteGroupsRequest { GroupsNames = ["group"] }, 2)
-            .Respond<DeleteGroupsResponse>();
+            .GetResponse<DeleteGroupsResponse>();
         Assert.Equal(expected, Assert.Single(response.Results).ErrorCode);
     }
 }

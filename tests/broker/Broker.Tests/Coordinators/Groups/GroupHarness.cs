@@ -17,7 +17,7 @@ internal sealed class Ticket(int number, IRequestMessage request, short apiKey, 
 
     public bool HasResponse => Response is not null;
 
-    public T Respond<T>()
+    public T GetResponse<T>()
         where T : class, IResponseMessage => Assert.IsType<T>(Response);
 }
 
@@ -178,7 +178,7 @@ internal sealed class GroupHarness
         _timers.Clear();
         _calls.Clear();
         _effects.Clear();
-        Live = Replayed(settings);
+        Live = CreateCoordinatorFromLog(settings);
         Assert.Equal(_replica.Snapshot(), Live.Snapshot());
         _recorded.Clear();
         foreach (var group in Live.Snapshot())
@@ -190,7 +190,7 @@ internal sealed class GroupHarness
         ApplyEffects();
     }
 
-    public GroupCoordinator Replayed(GroupSettings? settings = null)
+    public GroupCoordinator CreateCoordinatorFromLog(GroupSettings? settings = null)
     {
         var coordinator = CreateCoordinator(settings);
         _log.ReplayInto(coordinator);

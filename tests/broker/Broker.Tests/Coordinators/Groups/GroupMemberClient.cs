@@ -42,15 +42,15 @@ internal sealed class GroupMemberClient(GroupHarness harness, string group = "gr
     /// <summary>A dynamic member's two requests: the first gets the member id that the second one uses.</summary>
     public Ticket JoinWithNewId()
     {
-        var rejected = Join().Respond<JoinGroupResponse>();
+        var rejected = Join().GetResponse<JoinGroupResponse>();
         Assert.Equal(ErrorCode.MemberIdRequired, rejected.ErrorCode);
         MemberId = rejected.MemberId;
         return Join();
     }
 
-    public JoinGroupResponse TakeGeneration(Ticket join)
+    public JoinGroupResponse ApplyJoinResponse(Ticket join)
     {
-        var joined = join.Respond<JoinGroupResponse>();
+        var joined = join.GetResponse<JoinGroupResponse>();
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
         MemberId = joined.MemberId;
         Generation = joined.GenerationId;
@@ -82,7 +82,7 @@ internal sealed class GroupMemberClient(GroupHarness harness, string group = "gr
             GroupInstanceId = instanceId,
         },
         4)
-        .Respond<HeartbeatResponse>().ErrorCode;
+        .GetResponse<HeartbeatResponse>().ErrorCode;
 
     public ErrorCode Leave()
     {
@@ -92,7 +92,7 @@ internal sealed class GroupMemberClient(GroupHarness harness, string group = "gr
                 GroupId = group,
                 Members = [new() { MemberId = MemberId, GroupInstanceId = instanceId }],
             },
-            5).Respond<LeaveGroupResponse>();
+            5).GetResponse<LeaveGroupResponse>();
         return response.Members.Single().ErrorCode;
     }
 
@@ -103,7 +103,7 @@ internal sealed class GroupMemberClient(GroupHarness harness, string group = "gr
 
     public static string AssignmentOf(Ticket sync)
     {
-        var response = sync.Respond<SyncGroupResponse>();
+        var response = sync.GetResponse<SyncGroupResponse>();
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         return System.Text.Encoding.UTF8.GetString(response.Assignment.Span);
     }
@@ -157,7 +157,7 @@ internal static class Commits
                     },
                 ],
             },
-            version).Respond<OffsetCommitResponse>();
+            version).GetResponse<OffsetCommitResponse>();
         return response.Topics.Single().Partitions.Single().ErrorCode;
     }
 
@@ -173,7 +173,7 @@ internal static class Commits
             {
                 Groups = [new() { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [partition] }] }],
             },
-            9).Respond<OffsetFetchResponse>();
+            9).GetResponse<OffsetFetchResponse>();
         return response.Groups.Single().Topics.Single().Partitions.Single();
     }
 }
@@ -184,7 +184,7 @@ internal static class Scenes
     /// <summary>
     /// Creates a stable group. The first member is the leader. Each member's assignment bytes are its member id.
     /// </summary>
-    public static GroupMemberClient[] Stable(
+    public static GroupMemberClient[] CreateStableGroup(
         GroupHarness harness, int members, Func<int, GroupMemberClient>? make = null)
     {
         var clients = Enumerable.Range(0, members).Select(make ?? (_ => new GroupMemberClient(harness))).ToArray();
@@ -193,7 +193,7 @@ internal static class Scenes
         harness.AdvanceUntilResponse(joins);
         foreach (var (client, join) in clients.Zip(joins))
         {
-            client.TakeGeneration(join);
+            client.ApplyJoinResponse(join);
         }
 
         SyncAll(clients);

@@ -10,8 +10,8 @@ internal sealed class GroupModel
 {
     private readonly GroupHarness _harness;
     private readonly Dictionary<string, int> _generations = [];
-    private readonly Dictionary<string, int> _lives = [];
-    private readonly Dictionary<(string Group, int Life, int Generation, string Member), string> _shares = [];
+    private readonly Dictionary<string, int> _incarnations = [];
+    private readonly Dictionary<(string Group, int Life, int Generation, string Member), string> _assignments = [];
     private readonly Dictionary<(string Group, int Life, int Failovers, int Generation), string> _leaders = [];
     private readonly Dictionary<(string Group, int Partition), long> _offsets = [];
     private int _failovers;
@@ -24,7 +24,7 @@ internal sealed class GroupModel
 
     public int Generations { get; private set; }
 
-    public int Shares => _shares.Count;
+    public int AssignmentCount => _assignments.Count;
 
     public int Offsets => _offsets.Count;
 
@@ -34,9 +34,9 @@ internal sealed class GroupModel
             ? memberId[..memberId.IndexOf('-', StringComparison.Ordinal)]
             : memberId;
 
-    public static string ShareOf(string memberId, int generation) => $"{IdentityOf(memberId)}@{generation}";
+    public static string FormatAssignment(string memberId, int generation) => $"{IdentityOf(memberId)}@{generation}";
 
-    public void Committed(string group, int partition, long offset) => _offsets[(group, partition)] = offset;
+    public void RecordCommit(string group, int partition, long offset) => _offsets[(group, partition)] = offset;
 
     /// <summary>To be called after every step.</summary>
     public void Check()
@@ -45,7 +45,7 @@ internal sealed class GroupModel
         foreach (var removedGroup in _generations.Keys.Except(snapshot.Keys).ToArray())
         {
             _generations.Remove(removedGroup);
-            _lives[removedGroup] = GetIncarnation(removedGroup) + 1;
+            _incarnations[removedGroup] = GetIncarnation(removedGroup) + 1;
             Assert.True(
                 _offsets.Keys.All(key => key.Group != removedGroup),
                 $"CommittedOffsetsAreKept: {removedGroup} was removed with offsets in it.");
@@ -101,11 +101,11 @@ internal sealed class GroupModel
     {
         // Empty if the leader did not know of the member.
         Assert.True(
-            assignment.Length == 0 || assignment == ShareOf(memberId, generation),
+            assignment.Length == 0 || assignment == FormatAssignment(memberId, generation),
             $"NobodyHoldsAnothersShare: {memberId} {assignment}");
         var key = (group, GetIncarnation(group), generation, IdentityOf(memberId));
         Assert.True(
-            _shares.TryAdd(key, assignment) || _shares[key] == assignment, $"OneShareForEachMemberAndGeneration: {key}: {assignment}");
+            _assignments.TryAdd(key, assignment) || _assignments[key] == assignment, $"OneShareForEachMemberAndGeneration: {key}: {assignment}");
     }
 
     private void CheckGeneration(GroupSnapshot group)
@@ -127,5 +127,5 @@ internal sealed class GroupModel
         Assert.True(group.State != GroupState.Empty || memberIds.Length == 0, "AnEmptyGroupHasNoMembers");
     }
 
-    private int GetIncarnation(string group) => _lives.GetValueOrDefault(group);
+    private int GetIncarnation(string group) => _incarnations.GetValueOrDefault(group);
 }

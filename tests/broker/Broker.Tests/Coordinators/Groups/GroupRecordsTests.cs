@@ -21,7 +21,7 @@ public sealed class GroupRecordsTests
         coordinator.Replay(record.Key, record.Value, RecordTime);
 
     [Fact]
-    public void What_a_Kafka_broker_recorded_is_understood()
+    public void Records_written_by_Kafka_can_be_replayed()
     {
         var records = ReferenceRecords();
         Assert.Equal(5, records.Count);
@@ -47,7 +47,7 @@ public sealed class GroupRecordsTests
     }
 
     [Fact]
-    public void The_same_story_gives_the_records_that_Kafka_wrote()
+    public void The_same_requests_produce_the_same_records_as_Kafka()
     {
         var reference = ReferenceRecords();
         var harness = new GroupHarness();
@@ -60,7 +60,7 @@ public sealed class GroupRecordsTests
         };
         var join = client.JoinWithNewId();
         harness.AdvanceUntilResponse(join);
-        client.TakeGeneration(join);
+        client.ApplyJoinResponse(join);
         client.Sync((client.MemberId, "share"));
         client.Commit("orders", 0, 100);
         client.Commit("orders", 0, 12_024);
@@ -89,7 +89,7 @@ public sealed class GroupRecordsTests
     }
 
     [Fact]
-    public void Offsets_of_very_old_brokers_are_read()
+    public void Legacy_offset_commit_records_can_be_replayed()
     {
         var coordinator = NewCoordinator();
         var key = GroupHarness.Encode(new LegacyOffsetCommitKey { Group = "old", Topic = "orders", Partition = 2 }, 0);
@@ -100,7 +100,7 @@ public sealed class GroupRecordsTests
     }
 
     [Fact]
-    public void Records_of_other_protocols_are_counted_and_passed_over()
+    public void Unknown_record_types_are_counted_and_skipped()
     {
         var coordinator = NewCoordinator();
         coordinator.Replay([0, 99, 0, 1, (byte)'g'], [0, 0, 0, 0, 0, 1], RecordTime);
@@ -109,7 +109,7 @@ public sealed class GroupRecordsTests
     }
 
     [Fact]
-    public void Every_truncation_of_a_record_is_counted_and_harmless()
+    public void Truncated_records_are_counted_as_malformed_and_skipped()
     {
         foreach (var (key, value) in ReferenceRecords())
         {
@@ -130,7 +130,7 @@ public sealed class GroupRecordsTests
     }
 
     [Fact]
-    public void Values_of_a_version_to_come_are_passed_over()
+    public void Values_with_a_future_version_are_skipped()
     {
         var (key, value) = ReferenceRecords()[0];
         value![1] = 9;
@@ -140,7 +140,7 @@ public sealed class GroupRecordsTests
     }
 
     [Fact]
-    public void Tombstones_remove_what_they_name()
+    public void Tombstones_delete_offsets_and_groups()
     {
         var coordinator = NewCoordinator();
         var records = ReferenceRecords();
@@ -164,6 +164,6 @@ public sealed class GroupRecordsTests
     [InlineData("readers", 50, 28)]
     [InlineData("my-group", 50, 12)]
     [InlineData("polygenelubricants", 50, 0)]
-    public void A_group_belongs_to_the_partition_that_Java_says(string group, int partitions, int expected) =>
+    public void PartitionFor_matches_the_Java_implementation(string group, int partitions, int expected) =>
         Assert.Equal(expected, GroupCoordinator.PartitionFor(group, partitions));
 }

@@ -25,7 +25,7 @@ public sealed class HostileRequestTests
     [InlineData(2)]
     [InlineData(3)]
     [Trait("Set", "Full")]
-    public void Any_request_in_any_version_is_taken(int seed)
+    public void Random_requests_in_every_version_get_a_response_and_keep_the_log_consistent(int seed)
     {
         var random = new Random(seed);
         var settings = new GroupSettings
@@ -58,7 +58,7 @@ public sealed class HostileRequestTests
         Assert.All(
             harness.Tickets,
             ticket => Assert.True(ticket.HasResponse, $"{ticket.Request.GetType().Name} has no response."));
-        Assert.Equal(harness.Live.Snapshot(), harness.Replayed().Snapshot());
+        Assert.Equal(harness.Live.Snapshot(), harness.CreateCoordinatorFromLog().Snapshot());
         Assert.True(harness.Log.Count > 100, "Hardly anything was recorded: the requests were too wild to matter.");
     }
 
@@ -73,7 +73,7 @@ public sealed class HostileRequestTests
             6 or 7 => CreateInRandomVersion(9, CreateCommit, lowest: 2),
             8 => CreateInRandomVersion(9, CreateFetch, lowest: 1),
             9 => (CreateOffsetDelete(), 0),
-            10 => CreateInRandomVersion(6, _ => new DescribeGroupsRequest { Groups = Many(PickGroupId) }),
+            10 => CreateInRandomVersion(6, _ => new DescribeGroupsRequest { Groups = CreateRandomList(PickGroupId) }),
             _ => CreateDeleteOrList(),
         };
 
@@ -85,7 +85,7 @@ public sealed class HostileRequestTests
             GroupInstanceId = PickInstanceId(version, firstVersion: 3),
             ProtocolType = PickWordOrNull(),
             ProtocolName = PickWordOrNull(),
-            Assignments = Many(
+            Assignments = CreateRandomList(
                 () => new SyncGroupRequest.SyncGroupRequestAssignment
                 {
                     MemberId = PickMemberId(),
@@ -112,7 +112,7 @@ public sealed class HostileRequestTests
             {
                 GroupId = PickGroupId(),
                 MemberId = "",
-                Members = Many(
+                Members = CreateRandomList(
                     () => new LeaveGroupRequest.MemberIdentity
                     {
                         MemberId = PickMemberId(),
@@ -124,10 +124,10 @@ public sealed class HostileRequestTests
         private OffsetDeleteRequest CreateOffsetDelete() => new()
         {
             GroupId = PickGroupId(),
-            Topics = Many(() => new OffsetDeleteRequest.OffsetDeleteRequestTopic
+            Topics = CreateRandomList(() => new OffsetDeleteRequest.OffsetDeleteRequestTopic
             {
                 Name = PickWord(),
-                Partitions = Many(
+                Partitions = CreateRandomList(
                     () => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = Pick(Numbers) }),
             }),
         };
@@ -136,7 +136,7 @@ public sealed class HostileRequestTests
         {
             if (random.Next(3) == 0)
             {
-                return CreateInRandomVersion(2, _ => new DeleteGroupsRequest { GroupsNames = Many(PickGroupId) });
+                return CreateInRandomVersion(2, _ => new DeleteGroupsRequest { GroupsNames = CreateRandomList(PickGroupId) });
             }
 
             return CreateInRandomVersion(5, CreateListGroups);
@@ -144,8 +144,8 @@ public sealed class HostileRequestTests
 
         private ListGroupsRequest CreateListGroups(short version)
         {
-            var states = version >= 4 ? Many(PickWord) : [];
-            var types = version >= 5 ? Many(PickWord) : [];
+            var states = version >= 4 ? CreateRandomList(PickWord) : [];
+            var types = version >= 5 ? CreateRandomList(PickWord) : [];
             return new() { StatesFilter = states, TypesFilter = types };
         }
 
@@ -157,7 +157,7 @@ public sealed class HostileRequestTests
             MemberId = random.Next(2) == 0 ? "" : PickMemberId(),
             GroupInstanceId = PickInstanceId(version, firstVersion: 5),
             ProtocolType = PickProtocolType(),
-            Protocols = Many(CreateProtocol),
+            Protocols = CreateRandomList(CreateProtocol),
         };
 
         private JoinGroupRequest.JoinGroupRequestProtocol CreateProtocol() => new()
@@ -173,10 +173,10 @@ public sealed class HostileRequestTests
             MemberId = PickMemberId(),
             GroupInstanceId = PickInstanceId(version, firstVersion: 7),
             RetentionTimeMs = version <= 4 ? Pick(LongNumbers) : -1,
-            Topics = Many(() => new OffsetCommitRequest.OffsetCommitRequestTopic
+            Topics = CreateRandomList(() => new OffsetCommitRequest.OffsetCommitRequestTopic
             {
                 Name = PickWord(),
-                Partitions = Many(() => new OffsetCommitRequest.OffsetCommitRequestPartition
+                Partitions = CreateRandomList(() => new OffsetCommitRequest.OffsetCommitRequestPartition
                 {
                     PartitionIndex = Pick(Numbers),
                     CommittedOffset = Pick(LongNumbers),
@@ -190,7 +190,7 @@ public sealed class HostileRequestTests
         {
             if (version >= 8)
             {
-                return new() { Groups = Many(CreateFetchGroup) };
+                return new() { Groups = CreateRandomList(CreateFetchGroup) };
             }
 
             return new()
@@ -198,10 +198,10 @@ public sealed class HostileRequestTests
                 GroupId = PickGroupId(),
                 Topics = version >= 2 && random.Next(2) == 0
                     ? null
-                    : Many(() => new OffsetFetchRequest.OffsetFetchRequestTopic
+                    : CreateRandomList(() => new OffsetFetchRequest.OffsetFetchRequestTopic
                     {
                         Name = PickWord(),
-                        PartitionIndexes = Many(() => Pick(Numbers)),
+                        PartitionIndexes = CreateRandomList(() => Pick(Numbers)),
                     }),
             };
         }
@@ -209,10 +209,10 @@ public sealed class HostileRequestTests
         private OffsetFetchRequest.OffsetFetchRequestGroup CreateFetchGroup() => new()
         {
             GroupId = PickGroupId(),
-            Topics = random.Next(2) == 0 ? null : Many(() => new OffsetFetchRequest.OffsetFetchRequestTopics
+            Topics = random.Next(2) == 0 ? null : CreateRandomList(() => new OffsetFetchRequest.OffsetFetchRequestTopics
             {
                 Name = PickWord(),
-                PartitionIndexes = Many(() => Pick(Numbers)),
+                PartitionIndexes = CreateRandomList(() => Pick(Numbers)),
             }),
         };
 
@@ -230,7 +230,7 @@ public sealed class HostileRequestTests
 
         private T Pick<T>(T[] from) => from[random.Next(from.Length)];
 
-        private List<T> Many<T>(Func<T> make) => [.. Enumerable.Range(0, random.Next(4)).Select(_ => make())];
+        private List<T> CreateRandomList<T>(Func<T> make) => [.. Enumerable.Range(0, random.Next(4)).Select(_ => make())];
 
         private string PickGroupId() => random.Next(8) == 0 ? PickWord() : $"group-{random.Next(3)}";
 

@@ -134,7 +134,7 @@ internal sealed class LossyMember(GroupHarness harness, string protocol, string 
                 _ => [new() { TopicId = TestCluster.IdOf(Topic), Partitions = owned }],
             },
         };
-        var response = harness.Send(request, 1).Respond<ConsumerGroupHeartbeatResponse>();
+        var response = harness.Send(request, 1).GetResponse<ConsumerGroupHeartbeatResponse>();
         var assignment = response.Assignment?.TopicPartitions.SelectMany(topic => topic.Partitions);
         return new Response(response.ErrorCode, response.MemberEpoch, response.HeartbeatIntervalMs, assignment);
     }
@@ -148,7 +148,7 @@ internal sealed class LossyMember(GroupHarness harness, string protocol, string 
             MemberEpoch = _epoch,
             SubscribedTopicNames = sendsAll ? [Topic] : null,
         };
-        var response = harness.Send(request, 1).Respond<ShareGroupHeartbeatResponse>();
+        var response = harness.Send(request, 1).GetResponse<ShareGroupHeartbeatResponse>();
         var assignment = response.Assignment?.TopicPartitions.SelectMany(topic => topic.Partitions);
         return new Response(response.ErrorCode, response.MemberEpoch, response.HeartbeatIntervalMs, assignment);
     }
@@ -170,7 +170,7 @@ internal sealed class LossyMember(GroupHarness harness, string protocol, string 
             request.WarmupTasks = [];
         }
 
-        var response = harness.Send(request, 0).Respond<StreamsGroupHeartbeatResponse>();
+        var response = harness.Send(request, 0).GetResponse<StreamsGroupHeartbeatResponse>();
         var assignment = response.ActiveTasks?.SelectMany(tasks => tasks.Partitions);
         return new Response(response.ErrorCode, response.MemberEpoch, response.HeartbeatIntervalMs, assignment);
     }

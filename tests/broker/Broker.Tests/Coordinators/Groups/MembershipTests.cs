@@ -23,13 +23,13 @@ public sealed class MembershipTests
             }
         }
 
-        return _harness.Send(request, version).Respond<LeaveGroupResponse>();
+        return _harness.Send(request, version).GetResponse<LeaveGroupResponse>();
     }
 
     [Fact]
-    public void A_heartbeat_keeps_the_session_and_silence_ends_it()
+    public void Heartbeats_renew_the_session_and_a_silent_member_times_out()
     {
-        var clients = Scenes.Stable(_harness, 2);
+        var clients = Scenes.CreateStableGroup(_harness, 2);
         for (var second = 0; second < 60; second += 5)
         {
             _harness.Advance(TimeSpan.FromSeconds(5));
@@ -50,7 +50,7 @@ public sealed class MembershipTests
     [Fact]
     public void Heartbeats_set_no_timers()
     {
-        var client = Scenes.Stable(_harness, 1)[0];
+        var client = Scenes.CreateStableGroup(_harness, 1)[0];
         var before = _harness.TimerCalls;
         for (var index = 0; index < 1_000; index++)
         {
@@ -61,9 +61,9 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_commit_keeps_the_session()
+    public void An_offset_commit_renews_the_session()
     {
-        var client = Scenes.Stable(_harness, 1)[0];
+        var client = Scenes.CreateStableGroup(_harness, 1)[0];
         for (var second = 0; second < 60; second += 9)
         {
             _harness.Advance(TimeSpan.FromSeconds(9));
@@ -77,10 +77,10 @@ public sealed class MembershipTests
     [InlineData(4)]
     public void A_heartbeat_has_the_same_errors_in_every_version(short version)
     {
-        var client = Scenes.Stable(_harness, 1)[0];
+        var client = Scenes.CreateStableGroup(_harness, 1)[0];
         ErrorCode Send(string group, string memberId, int generation) => _harness.Send(
             new HeartbeatRequest { GroupId = group, MemberId = memberId, GenerationId = generation },
-            version).Respond<HeartbeatResponse>().ErrorCode;
+            version).GetResponse<HeartbeatResponse>().ErrorCode;
         Assert.Equal(ErrorCode.None, Send("group", client.MemberId, 1));
         Assert.Equal(ErrorCode.InvalidGroupId, Send("", client.MemberId, 1));
         Assert.Equal(ErrorCode.UnknownMemberId, Send("other", client.MemberId, 1));
@@ -91,9 +91,9 @@ public sealed class MembershipTests
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
-    public void Before_version_3_one_member_leaves_and_its_error_stands_at_the_top(short version)
+    public void LeaveGroup_before_version_3_returns_the_member_error_at_the_top_level(short version)
     {
-        var clients = Scenes.Stable(_harness, 2);
+        var clients = Scenes.CreateStableGroup(_harness, 2);
         Assert.Equal(ErrorCode.UnknownMemberId, Leave(version, ("stranger", null)).ErrorCode);
         Assert.Equal(GroupState.Stable, _harness.Group("group").State);
         Assert.Equal(ErrorCode.None, Leave(version, (clients[1].MemberId, null)).ErrorCode);
@@ -105,7 +105,7 @@ public sealed class MembershipTests
     [InlineData(5)]
     public void Members_that_leave_together_each_get_a_response(short version)
     {
-        var clients = Scenes.Stable(_harness, 3);
+        var clients = Scenes.CreateStableGroup(_harness, 3);
         var response = Leave(
             version, (clients[0].MemberId, null), ("stranger", null), (clients[2].MemberId, null), ("", "nobody"));
         Assert.Equal(ErrorCode.None, response.ErrorCode);
@@ -113,25 +113,25 @@ public sealed class MembershipTests
             [ErrorCode.None, ErrorCode.UnknownMemberId, ErrorCode.None, ErrorCode.UnknownMemberId],
             response.Members.Select(member => member.ErrorCode));
         Assert.Equal(ErrorCode.RebalanceInProgress, clients[1].Heartbeat());
-        Assert.Equal(clients[1].MemberId, clients[1].TakeGeneration(clients[1].Join()).Leader);
+        Assert.Equal(clients[1].MemberId, clients[1].ApplyJoinResponse(clients[1].Join()).Leader);
     }
 
     [Fact]
-    public void Leaving_an_unknown_group_is_an_error_of_each_member_and_an_empty_id_one_at_the_top()
+    public void LeaveGroup_reports_an_unknown_group_per_member_and_an_empty_group_id_at_the_top_level()
     {
         var unknown = Leave(5, ("a", null), ("b", "instance"));
         Assert.Equal(ErrorCode.None, unknown.ErrorCode);
         Assert.All(unknown.Members, member => Assert.Equal(ErrorCode.UnknownMemberId, member.ErrorCode));
         Assert.Equal(ErrorCode.UnknownMemberId, Leave(1, ("a", null)).ErrorCode);
         var empty = _harness.Send(new LeaveGroupRequest { GroupId = "", Members = [new() { MemberId = "a" }] }, 5)
-            .Respond<LeaveGroupResponse>();
+            .GetResponse<LeaveGroupResponse>();
         Assert.Equal(ErrorCode.InvalidGroupId, empty.ErrorCode);
     }
 
     [Fact]
     public void The_last_member_that_leaves_empties_the_group_in_a_new_generation()
     {
-        var client = Scenes.Stable(_harness, 1)[0];
+        var client = Scenes.CreateStableGroup(_harness, 1)[0];
         Assert.Equal(ErrorCode.None, client.Leave());
         var group = _harness.Group("group");
         Assert.Equal((GroupState.Empty, 2), (group.State, group.Generation));
@@ -140,50 +140,50 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_member_id_that_was_handed_out_can_be_given_back()
+    public void LeaveGroup_releases_a_pending_member_id()
     {
         var client = new GroupMemberClient(_harness);
-        client.MemberId = client.Join().Respond<JoinGroupResponse>().MemberId;
+        client.MemberId = client.Join().GetResponse<JoinGroupResponse>().MemberId;
         Assert.Equal(ErrorCode.None, client.Leave());
-        Assert.Equal(ErrorCode.UnknownMemberId, client.Join().Respond<JoinGroupResponse>().ErrorCode);
+        Assert.Equal(ErrorCode.UnknownMemberId, client.Join().GetResponse<JoinGroupResponse>().ErrorCode);
     }
 
     [Fact]
-    public void A_member_that_leaves_while_it_joins_gets_a_response_and_the_others_go_on()
+    public void Leaving_fails_the_pending_join_of_the_member_and_the_rebalance_continues()
     {
-        var clients = Scenes.Stable(_harness, 2);
+        var clients = Scenes.CreateStableGroup(_harness, 2);
         var leaving = clients[0].Join();
         var staying = clients[1].Join();
         Assert.True(staying.HasResponse);
-        Assert.Equal(2, clients[1].TakeGeneration(staying).GenerationId);
-        clients[0].TakeGeneration(leaving);
+        Assert.Equal(2, clients[1].ApplyJoinResponse(staying).GenerationId);
+        clients[0].ApplyJoinResponse(leaving);
         var again = clients[0].Join();
         Assert.True(again.HasResponse);
         clients[0].Topics = ["other"];
         var parked = clients[0].Join();
         Assert.False(parked.HasResponse);
         Assert.Equal(ErrorCode.None, clients[0].Leave());
-        Assert.Equal(ErrorCode.UnknownMemberId, parked.Respond<JoinGroupResponse>().ErrorCode);
-        Assert.Equal(clients[1].MemberId, clients[1].TakeGeneration(clients[1].Join()).Leader);
+        Assert.Equal(ErrorCode.UnknownMemberId, parked.GetResponse<JoinGroupResponse>().ErrorCode);
+        Assert.Equal(clients[1].MemberId, clients[1].ApplyJoinResponse(clients[1].Join()).Leader);
     }
 
     [Fact]
     public void A_member_dropped_while_it_waits_for_its_assignment_gets_a_response()
     {
-        var clients = Scenes.Stable(_harness, 2);
+        var clients = Scenes.CreateStableGroup(_harness, 2);
         var first = clients[0].Join();
         var second = clients[1].Join();
-        clients[0].TakeGeneration(first);
-        clients[1].TakeGeneration(second);
+        clients[0].ApplyJoinResponse(first);
+        clients[1].ApplyJoinResponse(second);
         var waiting = clients[1].Sync();
         Assert.Equal(ErrorCode.None, Leave(5, (clients[1].MemberId, null)).Members.Single().ErrorCode);
-        Assert.Equal(ErrorCode.UnknownMemberId, waiting.Respond<SyncGroupResponse>().ErrorCode);
+        Assert.Equal(ErrorCode.UnknownMemberId, waiting.GetResponse<SyncGroupResponse>().ErrorCode);
     }
 
     [Fact]
     public void Stale_timers_do_nothing()
     {
-        var client = Scenes.Stable(_harness, 1)[0];
+        var client = Scenes.CreateStableGroup(_harness, 1)[0];
         var before = _harness.Group("group");
         foreach (var kind in new[] { "group-session", "group-join", "group-sync", "group-unheard-of" })
         {
@@ -197,9 +197,9 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void After_a_failover_members_go_on_and_those_that_are_silent_are_dropped()
+    public void After_a_failover_active_members_stay_and_silent_members_time_out()
     {
-        var clients = Scenes.Stable(_harness, 2);
+        var clients = Scenes.CreateStableGroup(_harness, 2);
         _harness.FailOver();
         Assert.Equal(ErrorCode.None, clients[0].Heartbeat());
         Assert.Equal(ErrorCode.None, clients[1].Heartbeat());

@@ -17,7 +17,7 @@ public sealed class OffsetExpiryTests
     private bool Exists(string group) => _harness.Live.Snapshot().Any(snapshot => snapshot.GroupId == group);
 
     [Fact]
-    public void Offsets_of_a_consumer_without_a_group_expire_after_their_commit()
+    public void Offsets_of_a_standalone_consumer_expire_one_retention_period_after_their_commit()
     {
         Commits.Send(_harness, "simple", "orders", 0, 1);
         _harness.Advance(Retention / 2);
@@ -33,7 +33,7 @@ public sealed class OffsetExpiryTests
     [Fact]
     public void Offsets_of_a_group_expire_after_the_last_member_left()
     {
-        var client = Scenes.Stable(_harness, 1)[0];
+        var client = Scenes.CreateStableGroup(_harness, 1)[0];
         client.Commit("orders", 0, 5);
         for (var minute = 0; minute < 120; minute++)
         {
@@ -53,10 +53,10 @@ public sealed class OffsetExpiryTests
     }
 
     [Fact]
-    public void A_group_with_members_loses_the_offsets_of_topics_that_nobody_subscribes_to()
+    public void Offsets_of_unsubscribed_topics_expire_while_the_group_has_members()
     {
         var client =
-            Scenes.Stable(_harness, 1, _ => new GroupMemberClient(_harness) { SessionTimeoutMs = 1_800_000 })[0];
+            Scenes.CreateStableGroup(_harness, 1, _ => new GroupMemberClient(_harness) { SessionTimeoutMs = 1_800_000 })[0];
         client.Commit("orders", 0, 5);
         client.Commit("payments", 0, 6);
         for (var minutes = 0; minutes < 70; minutes += 10)
@@ -70,7 +70,7 @@ public sealed class OffsetExpiryTests
     }
 
     [Fact]
-    public void A_commit_that_names_its_retention_time_expires_by_it()
+    public void The_retention_time_in_a_commit_request_overrides_the_default()
     {
         Commits.Send(_harness, "simple", "orders", 0, 1, 2, retentionTimeMs: 60_000);
         Commits.Send(_harness, "simple", "orders", 1, 1, 2, retentionTimeMs: long.MaxValue);
@@ -83,7 +83,7 @@ public sealed class OffsetExpiryTests
     }
 
     [Fact]
-    public void An_empty_group_without_offsets_is_removed_but_not_while_a_member_id_waits()
+    public void An_empty_group_without_offsets_is_removed_once_it_has_no_pending_members()
     {
         new GroupMemberClient(_harness) { SessionTimeoutMs = 900_000 }.Join();
         _harness.Advance(CheckInterval);
@@ -112,7 +112,7 @@ public sealed class OffsetExpiryTests
     }
 
     [Fact]
-    public void Offsets_of_a_deleted_topic_go_with_it_and_those_of_its_namesake_stay()
+    public void Deleting_a_topic_keeps_the_offsets_of_a_recreated_topic_with_the_same_name()
     {
         var former = Guid.NewGuid();
         var current = Guid.NewGuid();
@@ -144,7 +144,7 @@ public sealed class OffsetExpiryTests
             .Select(index => new OffsetCommitRequest.OffsetCommitRequestPartition { PartitionIndex = index });
         var response = _harness.Send(
             new OffsetCommitRequest { GroupId = "simple", Topics = [new() { Name = "orders", Partitions = [.. all] }] },
-            8).Respond<OffsetCommitResponse>();
+            8).GetResponse<OffsetCommitResponse>();
         Assert.All(response.Topics.Single().Partitions, partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
     }
 }

@@ -35,17 +35,17 @@ public sealed class OffsetTests
             {
                 Groups = [new() { GroupId = "simple", Topics = [new() { TopicId = id, PartitionIndexes = [0, 1] }] }],
             },
-            10).Respond<OffsetFetchResponse>();
+            10).GetResponse<OffsetFetchResponse>();
         var topic = response.Groups.Single().Topics.Single();
         Assert.Equal(id, topic.TopicId);
         Assert.Equal([7, -1], topic.Partitions.Select(partition => partition.CommittedOffset));
         var all = _harness.Send(new OffsetFetchRequest { Groups = [new() { GroupId = "simple", Topics = null }] }, 10)
-            .Respond<OffsetFetchResponse>();
+            .GetResponse<OffsetFetchResponse>();
         Assert.Equal(id, all.Groups.Single().Topics.Single().TopicId);
     }
 
     [Fact]
-    public void An_offset_of_a_deleted_topic_is_not_that_of_its_namesake()
+    public void A_recreated_topic_does_not_inherit_committed_offsets()
     {
         _harness.TopicIds["orders"] = Guid.NewGuid();
         Commits.Send(_harness, "simple", "orders", 0, 7);
@@ -54,7 +54,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void The_record_carries_the_topic_id_and_one_with_its_own_expiry_does_not()
+    public void Commit_records_use_version_4_unless_the_request_has_a_retention_time()
     {
         _harness.TopicIds["orders"] = Guid.NewGuid();
         Commits.Send(_harness, "simple", "orders", 0, 7);
@@ -69,7 +69,7 @@ public sealed class OffsetTests
     [InlineData(2)]
     [InlineData(5)]
     [InlineData(7)]
-    public void Before_version_8_a_fetch_is_of_one_group(short version)
+    public void OffsetFetch_before_version_8_reads_a_single_group(short version)
     {
         Commits.Send(_harness, "simple", "orders", 0, 7);
         var response = _harness.Send(
@@ -82,7 +82,7 @@ public sealed class OffsetTests
                     new() { Name = "unknown", PartitionIndexes = [1] },
                 ],
             },
-            version).Respond<OffsetFetchResponse>();
+            version).GetResponse<OffsetFetchResponse>();
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         Assert.Equal(["orders", "unknown"], response.Topics.Select(topic => topic.Name));
         Assert.Equal(
@@ -96,7 +96,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void No_list_of_topics_means_all_and_an_empty_one_none()
+    public void OffsetFetch_returns_all_topics_for_a_null_list_and_none_for_an_empty_list()
     {
         Commits.Send(_harness, "simple", "orders", 1, 7);
         Commits.Send(_harness, "simple", "payments", 0, 8);
@@ -110,21 +110,21 @@ public sealed class OffsetTests
                 ],
                 RequireStable = true,
             },
-            9).Respond<OffsetFetchResponse>();
+            9).GetResponse<OffsetFetchResponse>();
         var all = Fetch(null);
         Assert.Equal(["simple", "unknown"], all.Groups.Select(group => group.GroupId));
         Assert.Equal(["orders", "payments"], all.Groups[0].Topics.Select(topic => topic.Name));
         Assert.Empty(all.Groups[1].Topics);
         Assert.Empty(Fetch([]).Groups[0].Topics);
         var single = _harness.Send(new OffsetFetchRequest { GroupId = "simple", Topics = null }, 7)
-            .Respond<OffsetFetchResponse>();
+            .GetResponse<OffsetFetchResponse>();
         Assert.Equal(2, single.Topics.Count);
     }
 
     [Fact]
-    public void A_member_commits_with_its_generation_and_others_do_not()
+    public void A_commit_to_an_active_group_requires_a_known_member_and_the_current_generation()
     {
-        var client = Scenes.Stable(_harness, 1)[0];
+        var client = Scenes.CreateStableGroup(_harness, 1)[0];
         Assert.Equal(ErrorCode.None, client.Commit("orders", 0, 5));
         Assert.Equal(5, Commits.Fetch(_harness, "group", "orders", 0));
         Assert.Equal(
@@ -144,20 +144,20 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void A_commit_is_taken_while_members_rejoin_but_not_while_the_assignment_is_awaited()
+    public void Commits_are_accepted_in_PreparingRebalance_and_rejected_in_CompletingRebalance()
     {
-        var clients = Scenes.Stable(_harness, 2);
+        var clients = Scenes.CreateStableGroup(_harness, 2);
         var joins = new[] { clients[0].Join() };
         Assert.Equal(ErrorCode.None, clients[1].Commit("orders", 0, 5));
         joins = [joins[0], clients[1].Join()];
-        clients[0].TakeGeneration(joins[0]);
+        clients[0].ApplyJoinResponse(joins[0]);
         Assert.Equal(ErrorCode.RebalanceInProgress, clients[0].Commit("orders", 0, 6));
     }
 
     [Theory]
     [InlineData(8, ErrorCode.IllegalGeneration)]
     [InlineData(9, ErrorCode.GroupIdNotFound)]
-    public void A_generation_of_an_unknown_group_is_refused(short version, ErrorCode expected)
+    public void A_commit_with_a_generation_is_rejected_for_an_unknown_group(short version, ErrorCode expected)
     {
         Assert.Equal(
             expected, Commits.Send(_harness, "unknown", "orders", 0, 6, version, generation: 1, memberId: "m"));
@@ -167,7 +167,7 @@ public sealed class OffsetTests
     [Fact]
     public void Once_the_group_is_empty_an_administrator_may_set_its_offsets()
     {
-        var client = Scenes.Stable(_harness, 1)[0];
+        var client = Scenes.CreateStableGroup(_harness, 1)[0];
         client.Leave();
         Assert.Equal(ErrorCode.None, Commits.Send(_harness, "group", "orders", 0, 99));
         Assert.Equal(ErrorCode.UnknownMemberId, client.Commit("orders", 0, 1));
@@ -207,7 +207,7 @@ public sealed class OffsetTests
                     },
                 ],
             },
-            8).Respond<OffsetCommitResponse>();
+            8).GetResponse<OffsetCommitResponse>();
         Assert.Equal(
             [ErrorCode.OffsetMetadataTooLarge, ErrorCode.None],
             response.Topics.Single().Partitions.Select(partition => partition.ErrorCode));
@@ -226,7 +226,7 @@ public sealed class OffsetTests
                 GroupId = "simple",
                 Topics = [new() { Name = "orders", Partitions = [.. partitions] }],
             },
-            8).Respond<OffsetCommitResponse>();
+            8).GetResponse<OffsetCommitResponse>();
         Assert.All(
             response.Topics.Single().Partitions,
             partition => Assert.Equal(ErrorCode.InvalidCommitOffsetSize, partition.ErrorCode));
@@ -234,18 +234,18 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void A_group_id_that_could_not_be_stored_is_refused() =>
+    public void A_group_id_too_long_to_store_is_rejected() =>
         Assert.Equal(ErrorCode.InvalidGroupId, Commits.Send(_harness, new string('g', 32_001), "orders", 0, 4));
 
     [Fact]
-    public void An_empty_group_id_may_commit_as_it_always_could()
+    public void An_empty_group_id_can_commit_for_backward_compatibility()
     {
         Assert.Equal(ErrorCode.None, Commits.Send(_harness, "", "orders", 0, 4));
         Assert.Equal(4, Commits.Fetch(_harness, "", "orders", 0));
     }
 
     [Fact]
-    public void Leader_epochs_are_kept_and_a_negative_one_is_none()
+    public void Leader_epochs_are_stored_and_negative_ones_become_minus_one()
     {
         _harness.Send(
             new OffsetCommitRequest
@@ -279,12 +279,12 @@ public sealed class OffsetTests
                     Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Partition }],
                 })],
             },
-            0).Respond<OffsetDeleteResponse>();
+            0).GetResponse<OffsetDeleteResponse>();
 
     [Fact]
-    public void Offsets_of_topics_that_members_subscribe_to_are_kept()
+    public void OffsetDelete_rejects_subscribed_topics()
     {
-        var client = Scenes.Stable(_harness, 1)[0];
+        var client = Scenes.CreateStableGroup(_harness, 1)[0];
         client.Commit("orders", 0, 5);
         client.Commit("payments", 0, 6);
         var response = DeleteOffsets("group", ("orders", 0), ("payments", 0), ("payments", 1));
@@ -301,20 +301,20 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void A_consumer_group_whose_subscriptions_cannot_be_read_may_be_subscribed_to_anything()
+    public void OffsetDelete_treats_all_topics_as_subscribed_if_a_subscription_is_malformed()
     {
-        Scenes.Stable(_harness, 1, _ => new GroupMemberClient(_harness) { Metadata = [0, 3, 0x7F, 0xFF, 0xFF, 0xFF] });
+        Scenes.CreateStableGroup(_harness, 1, _ => new GroupMemberClient(_harness) { Metadata = [0, 3, 0x7F, 0xFF, 0xFF, 0xFF] });
         Assert.Equal(
             ErrorCode.GroupSubscribedToTopic,
             DeleteOffsets("group", ("payments", 0)).Topics.Single().Partitions.Single().ErrorCode);
     }
 
     [Fact]
-    public void Deleting_offsets_has_errors_of_the_group()
+    public void OffsetDelete_returns_group_level_errors()
     {
         Assert.Equal(ErrorCode.InvalidGroupId, DeleteOffsets("").ErrorCode);
         Assert.Equal(ErrorCode.GroupIdNotFound, DeleteOffsets("unknown").ErrorCode);
-        Scenes.Stable(_harness, 1, _ => new GroupMemberClient(_harness) { ProtocolType = "connect" });
+        Scenes.CreateStableGroup(_harness, 1, _ => new GroupMemberClient(_harness) { ProtocolType = "connect" });
         Assert.Equal(ErrorCode.NonEmptyGroup, DeleteOffsets("group", ("orders", 0)).ErrorCode);
     }
 }

@@ -17,7 +17,7 @@ public sealed class RandomizedGroupTests
     /// </summary>
     private static readonly TimeSpan SettlesWithin = TimeSpan.FromSeconds(80);
 
-    private static readonly (int ClientCount, int MaxSize)[] Crowds =
+    private static readonly (int ClientCount, int MaxSize)[] GroupSizes =
         [
             (8, int.MaxValue), (8, int.MaxValue), (3, int.MaxValue), (20, int.MaxValue), (8, 4), (12, 2),
             (1, int.MaxValue), (30, 16),
@@ -27,9 +27,9 @@ public sealed class RandomizedGroupTests
     public static TheoryData<int, int, int> Runs()
     {
         var runs = new TheoryData<int, int, int>();
-        foreach (var seed in TestProfile.Seeds(usual: Crowds.Length, nightly: 25 * Crowds.Length))
+        foreach (var seed in TestProfile.Seeds(usual: GroupSizes.Length, nightly: 25 * GroupSizes.Length))
         {
-            var (clientCount, maxSize) = Crowds[(seed - 1) % Crowds.Length];
+            var (clientCount, maxSize) = GroupSizes[(seed - 1) % GroupSizes.Length];
             runs.Add(seed, clientCount, maxSize);
         }
 
@@ -38,7 +38,7 @@ public sealed class RandomizedGroupTests
 
     [Theory]
     [MemberData(nameof(Runs))]
-    public void Whatever_clients_do_the_invariants_hold(int seed, int clientCount, int maxSize)
+    public void Invariants_hold_under_random_client_actions_and_failovers(int seed, int clientCount, int maxSize)
     {
         var random = new Random(seed);
         var harness = new GroupHarness(new GroupSettings { MaxSize = maxSize }, seed);
@@ -74,7 +74,7 @@ public sealed class RandomizedGroupTests
         harness.Advance(TimeSpan.FromHours(2));
         Assert.True(harness.Tickets.All(ticket => ticket.HasResponse), "EachRequestIsAnswered");
         Assert.All(harness.Live.Snapshot(), group => Assert.Equal(GroupState.Empty, group.State));
-        Assert.Equal(harness.Live.Snapshot(), harness.Replayed().Snapshot());
+        Assert.Equal(harness.Live.Snapshot(), harness.CreateCoordinatorFromLog().Snapshot());
         model.CheckOffsets();
         Assert.True(model.Generations > 10, $"Only {model.Generations} generations: the clients did next to nothing.");
         Assert.True(model.Offsets > 0, "Nothing was committed.");
@@ -87,7 +87,7 @@ public sealed class RandomizedGroupTests
     {
         var groups = clients.GroupBy(client => client.Group).ToList();
         bool AreSettled() =>
-            groups.TrueForAll(group => group.Count(client => client.HoldsShare) == Math.Min(group.Count(), maxSize));
+            groups.TrueForAll(group => group.Count(client => client.HasAssignment) == Math.Min(group.Count(), maxSize));
         var until = harness.Now + SettlesWithin;
         while (!AreSettled())
         {
@@ -96,7 +96,7 @@ public sealed class RandomizedGroupTests
                 $"GroupsGetStable: {string.Join(", ", harness.Live.Snapshot().Select(group => $"{group.GroupId} {group.State}"))}");
             foreach (var client in clients)
             {
-                client.Behave();
+                client.ActNormally();
                 model.Check();
             }
 

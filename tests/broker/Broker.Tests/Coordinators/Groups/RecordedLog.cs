@@ -36,7 +36,7 @@ internal sealed class RecordedLog : IDiskErrorSink
         {
             var listener = new Listener();
             ReplayInto(listener);
-            return listener.Heard;
+            return listener.ReplayedRecords;
         }
     }
 
@@ -69,9 +69,9 @@ internal sealed class RecordedLog : IDiskErrorSink
 
     private sealed class Listener : ICoordinator
     {
-        public List<(byte[] Key, byte[]? Value)> Heard { get; } = [];
+        public List<(byte[] Key, byte[]? Value)> ReplayedRecords { get; } = [];
 
-        public void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime) => Heard.Add((key, value));
+        public void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime) => ReplayedRecords.Add((key, value));
 
         public void Loaded(DateTimeOffset now, CoordinatorEffects effects) => throw new NotSupportedException();
 

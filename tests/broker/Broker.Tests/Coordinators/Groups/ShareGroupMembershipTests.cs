@@ -18,7 +18,7 @@ public sealed class ShareGroupMembershipTests
         _coordinator = new GroupCoordinator(new GroupSettings(), Guid.NewGuid, () => _cluster);
 
     [Fact]
-    public void A_member_that_missed_a_response_is_notified_of_its_partitions_when_it_says_all_again()
+    public void A_full_heartbeat_after_a_lost_response_returns_the_assignment_again()
     {
         var joined = Heartbeat(0, "a");
         FinishCall();
@@ -30,7 +30,7 @@ public sealed class ShareGroupMembershipTests
     }
 
     [Fact]
-    public void A_group_is_deleted_after_the_states_of_its_partitions()
+    public void A_share_group_is_deleted_only_after_its_partition_states_are_deleted()
     {
         Heartbeat(0, "a");
         FinishCall();

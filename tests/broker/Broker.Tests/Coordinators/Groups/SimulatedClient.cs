@@ -14,13 +14,13 @@ internal sealed class SimulatedClient(
 
     private GroupMemberClient _member = CreateMember(harness, random, group, instanceId);
     private Ticket? _pending;
-    private List<string>? _toAssign;
+    private List<string>? _memberIdsToAssign;
     private bool _isStable;
 
     public string Group => group;
 
     /// <summary>Whether the client has received an assignment, and has not been told to rejoin since.</summary>
-    public bool HoldsShare => _isStable;
+    public bool HasAssignment => _isStable;
 
     /// <summary>Performs one random action, which may be a crash.</summary>
     public void Act()
@@ -31,19 +31,19 @@ internal sealed class SimulatedClient(
         }
         else
         {
-            Behave(lowestDraw: 0);
+            ReceiveOrSend(lowestDraw: 0);
         }
     }
 
     /// <summary>Performs one action other than crashing, leaving or changing the subscription.</summary>
-    public void Behave() => Behave(lowestDraw: FirstRoutineDraw);
+    public void ActNormally() => ReceiveOrSend(lowestDraw: FirstRoutineDraw);
 
-    private void Behave(int lowestDraw)
+    private void ReceiveOrSend(int lowestDraw)
     {
         if (_pending is { HasResponse: true } responded)
         {
             _pending = null;
-            TakeResponse(responded);
+            HandleResponse(responded);
         }
         else if (_pending is null)
         {
@@ -56,7 +56,7 @@ internal sealed class SimulatedClient(
     {
         _member = CreateMember(harness, random, group, instanceId);
         _pending = null;
-        _toAssign = null;
+        _memberIdsToAssign = null;
         _isStable = false;
     }
 
@@ -82,7 +82,7 @@ internal sealed class SimulatedClient(
         if (!_isStable)
         {
             _pending = _member.Sync(
-                [.. (_toAssign ?? []).Select(id => (id, GroupModel.ShareOf(id, _member.Generation)))]);
+                [.. (_memberIdsToAssign ?? []).Select(id => (id, GroupModel.FormatAssignment(id, _member.Generation)))]);
             return;
         }
 
@@ -101,7 +101,7 @@ internal sealed class SimulatedClient(
                 var error = _member.Commit("orders", partition, offset);
                 if (error == ErrorCode.None)
                 {
-                    model.Committed(group, partition, offset);
+                    model.RecordCommit(group, partition, offset);
                 }
 
                 HandleError(error);
@@ -112,14 +112,14 @@ internal sealed class SimulatedClient(
         }
     }
 
-    private void TakeResponse(Ticket responded)
+    private void HandleResponse(Ticket responded)
     {
         if (responded.Response is JoinGroupResponse joined)
         {
             if (joined.ErrorCode == ErrorCode.None)
             {
-                _member.TakeGeneration(responded);
-                _toAssign = joined.SkipAssignment || joined.Leader != joined.MemberId
+                _member.ApplyJoinResponse(responded);
+                _memberIdsToAssign = joined.SkipAssignment || joined.Leader != joined.MemberId
                     ? null
                     : [.. joined.Members.Select(member => member.MemberId)];
                 _isStable = false;
@@ -170,7 +170,7 @@ internal sealed class SimulatedClient(
     {
         _member.Generation = -1;
         _isStable = false;
-        _toAssign = null;
+        _memberIdsToAssign = null;
         _pending = _member.Join();
     }
 
@@ -178,7 +178,7 @@ internal sealed class SimulatedClient(
     {
         _member.Generation = -1;
         _isStable = false;
-        _toAssign = null;
+        _memberIdsToAssign = null;
         if (error != ErrorCode.IllegalGeneration)
         {
             _member.MemberId = "";

@@ -15,7 +15,7 @@ public sealed class SyncGroupTests
         _harness.AdvanceUntilResponse(joins);
         foreach (var (client, join) in clients.Zip(joins))
         {
-            client.TakeGeneration(join);
+            client.ApplyJoinResponse(join);
         }
 
         return clients;
@@ -38,11 +38,11 @@ public sealed class SyncGroupTests
         }
 
         change?.Invoke(request);
-        return _harness.Send(request, version).Respond<SyncGroupResponse>();
+        return _harness.Send(request, version).GetResponse<SyncGroupResponse>();
     }
 
     [Fact]
-    public void Followers_wait_for_the_leader_and_everybody_gets_its_share()
+    public void Followers_get_their_assignments_once_the_leader_syncs()
     {
         var clients = JoinWithoutSync(3);
         var second = clients[1].Sync();
@@ -50,14 +50,14 @@ public sealed class SyncGroupTests
         var first = clients[0].Sync(clients.Select((client, index) => (client.MemberId, $"share {index}")).ToArray());
         Assert.Equal("share 0", GroupMemberClient.AssignmentOf(first));
         Assert.Equal("share 1", GroupMemberClient.AssignmentOf(second));
-        Assert.Equal("consumer", second.Respond<SyncGroupResponse>().ProtocolType);
-        Assert.Equal("range", second.Respond<SyncGroupResponse>().ProtocolName);
+        Assert.Equal("consumer", second.GetResponse<SyncGroupResponse>().ProtocolType);
+        Assert.Equal("range", second.GetResponse<SyncGroupResponse>().ProtocolName);
         Assert.Equal(GroupState.Stable, _harness.Group("group").State);
         Assert.Equal("share 2", GroupMemberClient.AssignmentOf(clients[2].Sync()));
     }
 
     [Fact]
-    public void A_member_that_the_leader_forgot_gets_an_empty_share_and_strangers_are_ignored()
+    public void Members_omitted_by_the_leader_get_an_empty_assignment_and_unknown_members_are_ignored()
     {
         var clients = JoinWithoutSync(2);
         var second = clients[1].Sync();
@@ -94,7 +94,7 @@ public sealed class SyncGroupTests
     [InlineData(0)]
     [InlineData(2)]
     [InlineData(-1)]
-    public void Another_generation_is_refused(int generation)
+    public void A_wrong_generation_is_rejected(int generation)
     {
         var client = JoinWithoutSync(1)[0];
         Assert.Equal(
@@ -102,7 +102,7 @@ public sealed class SyncGroupTests
     }
 
     [Fact]
-    public void Another_protocol_is_refused_and_version_5_must_name_it()
+    public void Version_5_rejects_a_wrong_or_missing_protocol()
     {
         var client = JoinWithoutSync(1)[0];
         Assert.Equal(
@@ -115,20 +115,20 @@ public sealed class SyncGroupTests
     }
 
     [Fact]
-    public void During_the_joining_there_is_nothing_to_sync()
+    public void SyncGroup_in_PreparingRebalance_fails_with_RebalanceInProgress()
     {
-        var clients = Scenes.Stable(_harness, 2);
+        var clients = Scenes.CreateStableGroup(_harness, 2);
         clients[0].Join();
         Assert.Equal(ErrorCode.RebalanceInProgress, Sync(clients[1], 5).ErrorCode);
     }
 
     [Fact]
-    public void A_new_member_sends_those_who_wait_for_their_share_back_to_the_joining()
+    public void A_new_member_makes_pending_syncs_fail_with_RebalanceInProgress()
     {
         var clients = JoinWithoutSync(2);
         var waiting = clients[1].Sync();
         new GroupMemberClient(_harness).JoinWithNewId();
-        Assert.Equal(ErrorCode.RebalanceInProgress, waiting.Respond<SyncGroupResponse>().ErrorCode);
+        Assert.Equal(ErrorCode.RebalanceInProgress, waiting.GetResponse<SyncGroupResponse>().ErrorCode);
     }
 
     [Fact]
@@ -141,7 +141,7 @@ public sealed class SyncGroupTests
         _harness.AdvanceUntilResponse(joins);
         foreach (var (client, join) in clients.Zip(joins))
         {
-            client.TakeGeneration(join);
+            client.ApplyJoinResponse(join);
         }
 
         var sync = clients[0].Sync((clients[0].MemberId, "all"));
@@ -163,9 +163,9 @@ public sealed class SyncGroupTests
             _harness.Advance(TimeSpan.FromSeconds(5));
         }
 
-        Assert.Equal(ErrorCode.RebalanceInProgress, waiting.Respond<SyncGroupResponse>().ErrorCode);
+        Assert.Equal(ErrorCode.RebalanceInProgress, waiting.GetResponse<SyncGroupResponse>().ErrorCode);
         Assert.Equal(ErrorCode.UnknownMemberId, clients[0].Heartbeat());
-        Assert.Equal(clients[1].MemberId, clients[1].TakeGeneration(clients[1].Join()).Leader);
+        Assert.Equal(clients[1].MemberId, clients[1].ApplyJoinResponse(clients[1].Join()).Leader);
     }
 
     [Fact]
@@ -174,7 +174,7 @@ public sealed class SyncGroupTests
         var clients = JoinWithoutSync(2);
         var first = clients[1].Sync();
         var second = clients[1].Sync();
-        Assert.Equal(ErrorCode.RebalanceInProgress, first.Respond<SyncGroupResponse>().ErrorCode);
+        Assert.Equal(ErrorCode.RebalanceInProgress, first.GetResponse<SyncGroupResponse>().ErrorCode);
         clients[0].Sync((clients[1].MemberId, "mine"));
         Assert.Equal("mine", GroupMemberClient.AssignmentOf(second));
     }
@@ -186,11 +186,11 @@ public sealed class SyncGroupTests
         var client = new GroupMemberClient(harness);
         var join = client.JoinWithNewId();
         harness.Advance(TimeSpan.FromSeconds(3));
-        client.TakeGeneration(join);
+        client.ApplyJoinResponse(join);
         var sync = client.Sync((client.MemberId, new string('x', 2_000)));
-        Assert.Equal(ErrorCode.UnknownServerError, sync.Respond<SyncGroupResponse>().ErrorCode);
+        Assert.Equal(ErrorCode.UnknownServerError, sync.GetResponse<SyncGroupResponse>().ErrorCode);
         Assert.Equal(GroupState.PreparingRebalance, harness.Group("group").State);
-        client.TakeGeneration(client.Join());
+        client.ApplyJoinResponse(client.Join());
         Assert.Equal("all", GroupMemberClient.AssignmentOf(client.Sync((client.MemberId, "all"))));
     }
 }

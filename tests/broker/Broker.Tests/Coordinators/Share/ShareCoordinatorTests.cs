@@ -20,19 +20,19 @@ public sealed class ShareCoordinatorTests
     public ShareCoordinatorTests() => _coordinator = new ShareCoordinator(_settings);
 
     [Fact]
-    public void A_state_that_a_group_has_begun_is_not_restarted_by_a_request_that_comes_late()
+    public void A_late_duplicate_initialize_request_does_not_reset_the_state()
     {
         Assert.Equal(ErrorCode.None, Initialize(stateEpoch: 1, startOffset: -1));
         Assert.Equal(ErrorCode.None, Write(leaderEpoch: 0, 100).ErrorCode);
         Assert.Equal(ErrorCode.None, Initialize(stateEpoch: 1, startOffset: -1));
-        Assert.Equal((1, 100), Summary());
+        Assert.Equal((1, 100), ReadEpochAndStartOffset());
     }
 
     [Fact]
-    public void States_are_made_written_read_and_deleted()
+    public void Share_state_can_be_initialized_written_read_and_deleted()
     {
         Assert.Equal(ErrorCode.InvalidRequest, Write(leaderEpoch: 0, 5).ErrorCode);
-        Assert.Equal((0, -1), Summary());
+        Assert.Equal((0, -1), ReadEpochAndStartOffset());
         Assert.Equal(ErrorCode.None, Initialize(stateEpoch: 1, startOffset: 5));
         for (var round = 0; round < 10; round++)
         {
@@ -48,23 +48,23 @@ public sealed class ShareCoordinatorTests
         Assert.Equal(
             new StateBatch(14, 18, DeliveryStates.Acknowledged, 1),
             new(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
-        Assert.Equal((1, 14), Summary());
+        Assert.Equal((1, 14), ReadEpochAndStartOffset());
         // The read with leader epoch 3 has fenced the previous leader.
         Assert.Equal(ErrorCode.FencedLeaderEpoch, Write(leaderEpoch: 2, 15).ErrorCode);
         Assert.Equal(ErrorCode.FencedLeaderEpoch, Read(leaderEpoch: 2).ErrorCode);
         Assert.Equal(ErrorCode.FencedStateEpoch, Initialize(stateEpoch: 0, startOffset: 0));
-        Ask<DeleteShareGroupStateResponse>(
+        SendRequest<DeleteShareGroupStateResponse>(
             new DeleteShareGroupStateRequest
             {
                 GroupId = "g",
                 Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0 }] }],
             });
-        Assert.Equal((0, -1), Summary());
+        Assert.Equal((0, -1), ReadEpochAndStartOffset());
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public void The_log_is_shortened_to_what_its_states_need()
+    public void The_pruned_log_still_restores_the_full_state()
     {
         Initialize(stateEpoch: 0, startOffset: 0);
         for (var offset = 0; offset < 1_100; offset++)
@@ -89,7 +89,7 @@ public sealed class ShareCoordinatorTests
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Set", "Full")]
-    public void Merged_batches_say_of_each_offset_what_was_written_last(int seed)
+    public void Merged_batches_hold_the_last_written_state_of_each_offset(int seed)
     {
         var random = new Random(seed);
         var merged = new List<StateBatch>();
@@ -133,7 +133,7 @@ public sealed class ShareCoordinatorTests
     }
 
     [Fact]
-    public void The_key_of_a_share_partition_is_read_back()
+    public void A_share_partition_id_round_trips_through_its_coordinator_key()
     {
         var id = new SharePartitionId("a:group", Topic, 12);
         Assert.True(SharePartitionId.TryParse(id.CoordinatorKey, out var read));
@@ -142,7 +142,7 @@ public sealed class ShareCoordinatorTests
     }
 
     private ErrorCode Initialize(int stateEpoch, long startOffset) =>
-        Ask<InitializeShareGroupStateResponse>(new InitializeShareGroupStateRequest
+        SendRequest<InitializeShareGroupStateResponse>(new InitializeShareGroupStateRequest
         {
             GroupId = "g",
             Topics =
@@ -157,7 +157,7 @@ public sealed class ShareCoordinatorTests
 
     private WriteShareGroupStateResponse.PartitionResult Write(
         int leaderEpoch, long startOffset, params StateBatch[] batches) =>
-            Ask<WriteShareGroupStateResponse>(new WriteShareGroupStateRequest
+            SendRequest<WriteShareGroupStateResponse>(new WriteShareGroupStateRequest
             {
                 GroupId = "g",
                 Topics =
@@ -191,15 +191,15 @@ public sealed class ShareCoordinatorTests
             }).Results[0].Partitions[0];
 
     private ReadShareGroupStateResponse.PartitionResult Read(int leaderEpoch) =>
-        Ask<ReadShareGroupStateResponse>(new ReadShareGroupStateRequest
+        SendRequest<ReadShareGroupStateResponse>(new ReadShareGroupStateRequest
         {
             GroupId = "g",
             Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0, LeaderEpoch = leaderEpoch }] }],
         }).Results[0].Partitions[0];
 
-    private (int StateEpoch, long StartOffset) Summary()
+    private (int StateEpoch, long StartOffset) ReadEpochAndStartOffset()
     {
-        var summary = Ask<ReadShareGroupStateSummaryResponse>(new ReadShareGroupStateSummaryRequest
+        var summary = SendRequest<ReadShareGroupStateSummaryResponse>(new ReadShareGroupStateSummaryRequest
         {
             GroupId = "g",
             Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0 }] }],
@@ -211,7 +211,7 @@ public sealed class ShareCoordinatorTests
     /// Sends a request, then verifies that a new coordinator restores the same state from the log. At every fifth
     /// record, the new coordinator takes over.
     /// </summary>
-    private TResponse Ask<TResponse>(IRequestMessage request)
+    private TResponse SendRequest<TResponse>(IRequestMessage request)
         where TResponse : IResponseMessage
     {
         _coordinator.Handle(new CoordinatorRequest(request, 1, "", "", new object()), _now, _effects);

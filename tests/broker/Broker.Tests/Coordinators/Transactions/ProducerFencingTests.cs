@@ -14,14 +14,14 @@ public sealed class ProducerFencingTests
     public ProducerFencingTests()
     {
         _producer = new SimulatedProducer(_coordinator, "payer", bumps: true);
-        _producer.Initiate();
+        _producer.InitProducerId();
     }
 
     [Theory]
     [InlineData(0)]
     [InlineData(LastEpoch - 1)]
     [InlineData(LastEpoch)]
-    public void After_a_transaction_that_they_left_open(short epoch)
+    public void A_producer_can_continue_after_bumping_its_epoch_with_an_open_transaction(short epoch)
     {
         AdvanceToEpoch(epoch);
         Assert.True(_producer.Write("orders", 0));
@@ -34,11 +34,11 @@ public sealed class ProducerFencingTests
     [Theory]
     [InlineData(0)]
     [InlineData(LastEpoch)]
-    public void With_a_transaction_that_ends_before_the_last_one_has_ended_everywhere(short epoch)
+    public void A_producer_can_end_a_transaction_before_the_markers_of_the_previous_one_are_written(short epoch)
     {
         AdvanceToEpoch(epoch);
         Assert.True(_producer.Write("orders", 0));
-        _coordinator.DeliversAtOnce = false;
+        _coordinator.DeliversMarkersImmediately = false;
         Assert.Equal(ErrorCode.None, _producer.End(commit: true));
         Assert.Equal(ErrorCode.None, _producer.End(commit: false));
         Assert.True(Assert.Single(_coordinator.Partitions.Records).IsCommitted);
@@ -53,7 +53,7 @@ public sealed class ProducerFencingTests
     [InlineData(true, false, LastEpoch - 1)]
     [InlineData(true, true, LastEpoch)]
     [InlineData(true, false, LastEpoch)]
-    public void After_a_coordinator_that_died_before_it_responded(bool bumps, bool leavesOpen, short epoch)
+    public void A_producer_is_not_fenced_when_the_coordinator_crashes_during_its_epoch_bump(bool bumps, bool leavesOpen, short epoch)
     {
         var producer = bumps ? _producer : new SimulatedProducer(_coordinator, "payer of the first version", bumps);
         Initiate(producer, bumps, epoch);
@@ -80,13 +80,13 @@ public sealed class ProducerFencingTests
     [InlineData(true, LastEpoch - 2)]
     [InlineData(true, LastEpoch - 1)]
     [InlineData(true, LastEpoch)]
-    public void And_an_earlier_one_does_not_although_the_coordinator_has_moved(bool bumps, short epoch)
+    public void A_replaced_producer_stays_fenced_after_a_coordinator_failover(bool bumps, short epoch)
     {
         var producer = bumps ? _producer : new SimulatedProducer(_coordinator, "payer of the first version", bumps);
         Initiate(producer, bumps, epoch);
         producer.BumpEpoch();
         Assert.True(producer.Write("orders", 0));
-        new SimulatedProducer(_coordinator, bumps ? "payer" : "payer of the first version", bumps).Initiate();
+        new SimulatedProducer(_coordinator, bumps ? "payer" : "payer of the first version", bumps).InitProducerId();
         _coordinator.FailOver();
         producer.BumpEpoch();
         Assert.True(producer.IsFenced);
@@ -100,7 +100,7 @@ public sealed class ProducerFencingTests
         }
         else
         {
-            producer.Initiate();
+            producer.InitProducerId();
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
     /// <summary>A token by which tests identify the current transaction.</summary>
     public object Transaction { get; private set; } = new();
 
-    public void Initiate()
+    public void InitProducerId()
     {
         var request = new InitProducerIdRequest { TransactionalId = transactionalId, TransactionTimeoutMs = TimeoutMs };
         var result = RetryUntilResponse(

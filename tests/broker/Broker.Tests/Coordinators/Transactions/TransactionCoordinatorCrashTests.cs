@@ -16,11 +16,11 @@ public sealed class TransactionCoordinatorCrashTests
     [InlineData(true, Crash.Pending)]
     public void A_crash_at_any_write_changes_nothing_that_a_client_sees(bool bumps, Crash crash)
     {
-        var writes = Run(bumps, crash, at: int.MaxValue);
+        var writes = RunScenario(bumps, crash, at: int.MaxValue);
         Assert.InRange(writes, 10, 100);
         for (var at = 1; at <= writes; at++)
         {
-            Run(bumps, crash, at);
+            RunScenario(bumps, crash, at);
         }
     }
 
@@ -29,12 +29,12 @@ public sealed class TransactionCoordinatorCrashTests
     /// and then lets its own transaction time out. The coordinator crashes at log write number <paramref name="at"/>.
     /// </summary>
     /// <returns>The number of log writes.</returns>
-    private static int Run(bool usesTransactionV2, Crash crash, int at)
+    private static int RunScenario(bool usesTransactionV2, Crash crash, int at)
     {
-        var coordinator = new TransactionHarness { DeliversAtOnce = false };
+        var coordinator = new TransactionHarness { DeliversMarkersImmediately = false };
         coordinator.NextCrash = () => coordinator.Writes == at ? crash : Crash.None;
         var first = new SimulatedProducer(coordinator, "payer", usesTransactionV2);
-        first.Initiate();
+        first.InitProducerId();
         var committed = Write(first);
         Assert.Equal(ErrorCode.None, first.End(commit: true));
         var aborted = Write(first);
@@ -43,7 +43,7 @@ public sealed class TransactionCoordinatorCrashTests
         Assert.Equal(ErrorCode.None, first.End(commit: true));
         var leftOpen = Write(first);
         var successor = new SimulatedProducer(coordinator, "payer", usesTransactionV2);
-        successor.Initiate();
+        successor.InitProducerId();
         Assert.Equal(ErrorCode.ProducerFenced, first.End(commit: true));
         var timedOut = Write(successor);
         coordinator.Advance(TimeSpan.FromMinutes(2));
@@ -75,10 +75,10 @@ public sealed class TransactionCoordinatorCrashTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Whatever_producers_do_each_transaction_is_read_as_a_whole_or_not_at_all(int seed)
+    public void Transactions_stay_atomic_under_random_producer_actions_and_crashes(int seed)
     {
         var random = new Random(seed);
-        var coordinator = new TransactionHarness { DeliversAtOnce = false };
+        var coordinator = new TransactionHarness { DeliversMarkersImmediately = false };
         coordinator.NextCrash = () => random.Next(30) switch { 0 => Crash.Lost, 1 => Crash.Pending, _ => Crash.None };
         // The outcome of each transaction whose EndTxn succeeded. All other transactions must end up aborted.
         var acknowledgedOutcomes = new Dictionary<object, bool>();
@@ -90,7 +90,7 @@ public sealed class TransactionCoordinatorCrashTests
                 case < 3 or _ when producers.Count < 3:
                     var added =
                         new SimulatedProducer(coordinator, $"payer-{random.Next(2)}", bumps: random.Next(2) == 0);
-                    added.Initiate();
+                    added.InitProducerId();
                     producers.Add(added);
                     break;
                 case < 3:

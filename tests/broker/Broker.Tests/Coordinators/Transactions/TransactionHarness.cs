@@ -56,7 +56,7 @@ internal sealed class TransactionHarness
     /// <summary>
     /// Whether transaction markers reach the partitions immediately. If false, call <see cref="DeliverMarkers"/>.
     /// </summary>
-    public bool DeliversAtOnce { get; set; } = true;
+    public bool DeliversMarkersImmediately { get; set; } = true;
 
     public int Writes { get; private set; }
 
@@ -72,7 +72,7 @@ internal sealed class TransactionHarness
             Now,
             _effects);
         ApplyEffects();
-        while (!response.IsGiven && !response.IsLost)
+        while (!response.HasResponse && !response.IsLost)
         {
             if (_calls.Count > 0)
             {
@@ -140,7 +140,7 @@ internal sealed class TransactionHarness
     {
         public IResponseMessage? Response { get; set; }
 
-        public bool IsGiven => Response is not null;
+        public bool HasResponse => Response is not null;
 
         public bool IsLost { get; set; }
     }
@@ -176,7 +176,7 @@ internal sealed class TransactionHarness
         foreach (var (replyTo, response) in _effects.Replies)
         {
             var result = (ReplySlot)replyTo;
-            Assert.False(result.IsGiven, "A request gets two responses.");
+            Assert.False(result.HasResponse, "A request gets two responses.");
             result.Response = response;
         }
 
@@ -188,7 +188,7 @@ internal sealed class TransactionHarness
             Assert.Equal(_replica.Snapshot(), Live.Snapshot());
         }
 
-        if (DeliversAtOnce)
+        if (DeliversMarkersImmediately)
         {
             DeliverMarkers();
         }

@@ -21,7 +21,7 @@ public sealed class AlterConfigsTests
         Images.Config(Topic, "retention.ms", "5"), Images.Config(Topic, "cleanup.policy", "delete"));
 
     [Fact]
-    public void Incremental_changes_touch_what_they_name()
+    public void Incremental_changes_set_delete_and_append_configs()
     {
         var (error, image) = Alter(
             Topic,
@@ -33,7 +33,7 @@ public sealed class AlterConfigsTests
     }
 
     [Fact]
-    public void Members_of_a_list_come_once_and_go()
+    public void Append_adds_no_duplicates_and_Subtract_removes_list_items()
     {
         Assert.Equal(
             "delete", Alter(Topic, ("cleanup.policy", Append, "delete")).Image.ConfigOf(Topic)["cleanup.policy"]);
@@ -46,7 +46,7 @@ public sealed class AlterConfigsTests
     }
 
     [Fact]
-    public void A_value_that_is_there_already_writes_nothing()
+    public void An_unchanged_value_writes_no_record()
     {
         var decision = AlterConfigsDecision.Decide(
             Image, Request(Topic, ("retention.ms", Set, "5"), ("retention.bytes", Delete, null)), Decisions.Context());
@@ -85,7 +85,7 @@ public sealed class AlterConfigsTests
 
     [Theory]
     [MemberData(nameof(Rejected))]
-    public void What_cannot_hold_is_refused(
+    public void An_invalid_change_is_rejected(
         ConfigResourceType type, string resource, string name, sbyte operation, string? value, ErrorCode error)
     {
         var (actual, image) = Alter(new ConfigResource(type, resource), (name, operation, value));
@@ -94,7 +94,7 @@ public sealed class AlterConfigsTests
     }
 
     [Fact]
-    public void One_wrong_change_stops_all_changes_of_its_resource_and_of_no_other()
+    public void An_invalid_change_rejects_all_changes_to_its_resource_but_not_to_others()
     {
         var request = Request(Topic, ("retention.bytes", Set, "7"), ("retention.ms", Set, "soon"));
         request.Resources.Add(Request(ConfigResource.AllBrokers, ("log.retention.ms", Set, "9")).Resources[0]);
@@ -106,7 +106,7 @@ public sealed class AlterConfigsTests
     }
 
     [Fact]
-    public void A_key_or_a_resource_twice_is_refused()
+    public void Duplicate_keys_and_duplicate_resources_are_rejected()
     {
         Assert.Equal(
             ErrorCode.InvalidRequest, Alter(Topic, ("retention.ms", Set, "1"), ("retention.ms", Set, "2")).Error);
@@ -127,7 +127,7 @@ public sealed class AlterConfigsTests
     }
 
     [Fact]
-    public void Two_settings_are_checked_against_what_is_already_set()
+    public void A_new_value_is_validated_against_related_existing_settings()
     {
         var image = Image.Apply(Images.Config(Topic, "min.compaction.lag.ms", "100"));
         var decision = AlterConfigsDecision.Decide(
@@ -141,7 +141,7 @@ public sealed class AlterConfigsTests
     [InlineData("1", Delete, null, ErrorCode.InvalidConfig)]
     [InlineData("", Delete, null, ErrorCode.InvalidConfig)]
     [InlineData("", Set, "3", ErrorCode.None)]
-    public void With_eligible_leaders_all_brokers_go_by_one_number_that_has_to_be_in_sync(
+    public void With_eligible_leader_replicas_min_insync_replicas_must_stay_set_cluster_wide(
         string broker, sbyte operation, string? value, ErrorCode expected)
     {
         var request = Request(
@@ -166,7 +166,7 @@ public sealed class AlterConfigsTests
     [InlineData("leader.replication.throttled.rate")]
     [InlineData("follower.replication.throttled.rate")]
     [InlineData("replica.alter.log.dirs.io.max.bytes.per.second")]
-    public void A_limit_of_replication_is_set_while_a_broker_runs_and_taken_back(string name)
+    public void Replication_throttles_can_be_set_and_deleted_only_dynamically(string name)
     {
         Assert.NotNull(StaticSettings.Check(name, "1000"));
         Assert.Equal(ErrorCode.InvalidRequest, Alter(ConfigResource.Broker(1), (name, Set, "-1")).Error);
@@ -184,7 +184,7 @@ public sealed class AlterConfigsTests
     }
 
     [Fact]
-    public void The_older_form_replaces_everything_that_is_set()
+    public void Legacy_AlterConfigs_replaces_all_configs_of_a_resource()
     {
         var request = new AlterConfigsRequest
         {
@@ -209,7 +209,7 @@ public sealed class AlterConfigsTests
     }
 
     [Fact]
-    public void The_older_form_refuses_a_resource_that_comes_twice()
+    public void Legacy_AlterConfigs_rejects_a_duplicate_resource()
     {
         AlterConfigsRequest.AlterConfigsResource Resource(string value) =>
             new()

@@ -21,7 +21,7 @@ public sealed class BrokerAndProducerIdTests
     }
 
     [Fact]
-    public void A_new_cluster_keeps_eligible_leaders_and_one_number_that_has_to_be_in_sync()
+    public void A_new_cluster_enables_eligible_leader_replicas_and_a_cluster_wide_min_insync_replicas()
     {
         var context = Decisions.Context(new StaticSettings([new("min.insync.replicas", "2")]));
         var image = Images.Of(
@@ -42,7 +42,7 @@ public sealed class BrokerAndProducerIdTests
     [Theory]
     [InlineData(30, ErrorCode.None)]
     [InlineData(29, ErrorCode.UnsupportedVersion)]
-    public void A_broker_without_code_for_a_level_in_force_is_refused(short highest, ErrorCode expected)
+    public void A_broker_must_support_the_finalized_feature_levels(short highest, ErrorCode expected)
     {
         var image = Images.Of(new FeatureLevelRecord { Name = "metadata.version", FeatureLevel = 30 });
         var request = Request();
@@ -54,7 +54,7 @@ public sealed class BrokerAndProducerIdTests
     [InlineData("node1", 4053, true, ErrorCode.None)]
     [InlineData("node9", 4053, false, ErrorCode.None)]
     [InlineData("node9", 4053, true, ErrorCode.DuplicateBrokerRegistration)]
-    public void A_second_process_with_the_id_of_a_living_one_is_refused(
+    public void A_second_registration_from_another_address_is_rejected_while_the_broker_is_reachable(
         string host, ushort port, bool livesStill, ErrorCode expected)
     {
         var first = Request("node1", 4053);
@@ -70,7 +70,7 @@ public sealed class BrokerAndProducerIdTests
     [InlineData(true, true, ErrorCode.InvalidRegistration)]
     [InlineData(true, false, ErrorCode.None)]
     [InlineData(false, true, ErrorCode.None)]
-    public void A_broker_with_an_emptied_disk_is_not_taken_for_the_last_complete_copy(
+    public void A_broker_with_a_wiped_disk_cannot_register_while_it_is_the_last_ISR_member(
         bool hasNewDirectories, bool isLastInSync, ErrorCode expected)
     {
         var image = Images.Of([.. Register(MetadataImage.Empty, Request()).Records])
@@ -106,7 +106,7 @@ public sealed class BrokerAndProducerIdTests
     [Theory]
     [InlineData(true, false)]
     [InlineData(false, true)]
-    public void A_broker_that_the_others_do_not_see_is_not_let_in(bool isSeen, bool staysFenced)
+    public void An_unreachable_broker_stays_fenced(bool isSeen, bool staysFenced)
     {
         var image = Images.Of(Images.Broker(1, fenced: true));
         var context = Decisions.Context() with { IsReachable = _ => isSeen };
@@ -116,7 +116,7 @@ public sealed class BrokerAndProducerIdTests
     }
 
     [Fact]
-    public void A_broker_that_is_away_leaves_every_isr_that_has_another_member()
+    public void A_fenced_broker_leaves_every_ISR_that_has_another_member()
     {
         var image = ThreeBrokers();
         Assert.Equal((true, true), SendHeartbeat(ref image, new() { BrokerId = 1, WantFence = true }));
@@ -129,7 +129,7 @@ public sealed class BrokerAndProducerIdTests
     [Theory]
     [InlineData("true")]
     [InlineData("True")]
-    public void The_last_of_an_isr_stays_in_it_and_nobody_else_leads_unless_the_topic_asks_for_that(string yes)
+    public void The_last_ISR_member_is_replaced_only_if_unclean_election_is_enabled(string yes)
     {
         var image = ThreeBrokers();
         SendHeartbeat(ref image, new() { BrokerId = 2, WantFence = true });
@@ -144,7 +144,7 @@ public sealed class BrokerAndProducerIdTests
     }
 
     [Fact]
-    public void A_broker_that_shuts_down_gives_its_leaders_away_first_and_is_not_chosen_again()
+    public void Controlled_shutdown_moves_leadership_and_excludes_the_broker_from_elections()
     {
         var image = ThreeBrokers();
         var decision = BrokerHeartbeatDecision.Decide(
@@ -159,7 +159,7 @@ public sealed class BrokerAndProducerIdTests
     [Theory]
     [InlineData(7, 0)]
     [InlineData(1, 5)]
-    public void A_beat_of_nobody_or_of_an_incarnation_before_changes_nothing(int broker, long epoch)
+    public void A_heartbeat_with_an_unknown_broker_id_or_wrong_epoch_is_rejected(int broker, long epoch)
     {
         var decision = BrokerHeartbeatDecision.Decide(
             ThreeBrokers(), new() { BrokerId = broker, BrokerEpoch = epoch, WantFence = true }, Decisions.Context());
@@ -168,7 +168,7 @@ public sealed class BrokerAndProducerIdTests
     }
 
     [Fact]
-    public void A_broker_is_forgotten_by_request_and_leads_nothing_then()
+    public void UnregisterBroker_removes_the_broker_and_its_leadership()
     {
         var image = ThreeBrokers();
         var decision = UnregisterBrokerDecision.Decide(image, new() { BrokerId = 1 }, Decisions.Context());

@@ -19,7 +19,7 @@ public sealed class ClusterBootstrapTests
     [InlineData("3.7", "", 19, 0, 0, 0)]
     [InlineData("3.3", "", 7, 0, 0, 0)]
     [InlineData(null, "share.version=0, transaction.version=1,kraft.version=1", 30, 1, 1, 0)]
-    public void A_new_cluster_takes_the_levels_of_a_release_and_those_named_beside_it(
+    public void A_new_cluster_uses_the_feature_levels_of_a_release_with_explicit_overrides(
         string? release, string features, int metadata, int transactions, int eligibleLeaders, int shares)
     {
         var context = Decisions.Context() with { InitialFeatures = InitialFeatures.Choose(release, features) };
@@ -50,12 +50,12 @@ public sealed class ClusterBootstrapTests
     [InlineData(null, "no.such.version=1", "none of the features")]
     [InlineData(null, "metadata.version=20", "The release chooses")]
     [InlineData("3.9", "eligible.leader.replicas.version=1", "4.0-IV1")]
-    public void Levels_that_cannot_be_are_refused(string? release, string features, string reason) =>
+    public void Invalid_releases_and_feature_levels_are_rejected(string? release, string features, string reason) =>
         Assert.Contains(
             reason, Assert.Throws<FormatException>(() => InitialFeatures.Choose(release, features)).Message);
 
     [Fact]
-    public void A_directory_keeps_its_node_id_and_no_other_gets_an_id_that_is_or_was_in_use()
+    public void Assigned_node_ids_are_stable_per_directory_and_never_reused()
     {
         var image = Images.Of(
             Images.Broker(1001), Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1001, 1002));
@@ -79,7 +79,7 @@ public sealed class ClusterBootstrapTests
     }
 
     [Fact]
-    public void A_controller_that_takes_the_request_for_a_node_id_as_a_registration_refuses_it()
+    public void A_node_id_request_is_rejected_if_handled_as_a_broker_registration()
     {
         var decision = RegisterBrokerDecision.Decide(
             MetadataImage.Empty, NodeIdDecision.Request(Images.Orders), Decisions.Context(), 42, "cluster");

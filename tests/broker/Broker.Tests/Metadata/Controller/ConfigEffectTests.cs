@@ -34,14 +34,14 @@ public sealed class ConfigEffectTests
     [InlineData("share.renew.acknowledge.enable", "FALSE", "false")]
     [InlineData("errors.deadletterqueue.copy.record.enable", " True", "true")]
     [InlineData("consumer.session.timeout.ms", " +50000 ", "50000")]
-    public void A_value_is_stored_in_the_spelling_that_its_readers_expect(string name, string given, string stored)
+    public void Values_are_normalized_before_they_are_stored(string name, string given, string stored)
     {
         var group = new ConfigResource(ConfigResourceType.Group, "readers");
         Assert.Equal(stored, SetConfig(MetadataImage.Empty, group, name, given).Image.ConfigOf(group)[name]);
     }
 
     [Fact]
-    public void A_name_that_earlier_versions_do_not_know_is_set_for_all_brokers_only_after_their_upgrade()
+    public void A_cluster_wide_listener_limit_requires_all_brokers_to_be_upgraded()
     {
         var upgraded = Images.Broker(1);
         upgraded.Features = [new() { Name = AlterConfigsDecision.ListenerLimitsFeature, MaxSupportedVersion = 1 }];
@@ -55,7 +55,7 @@ public sealed class ConfigEffectTests
     [Theory]
     [InlineData(false, ErrorCode.InvalidConfig)]
     [InlineData(true, ErrorCode.None)]
-    public void A_topic_gets_a_key_index_only_when_no_earlier_broker_is_registered(bool isUpgraded, ErrorCode expected)
+    public void A_key_index_requires_all_registered_brokers_to_be_upgraded(bool isUpgraded, ErrorCode expected)
     {
         var first = Images.Broker(1);
         var second = Images.Broker(2, fenced: true);
@@ -84,7 +84,7 @@ public sealed class ConfigEffectTests
     [InlineData(TopicNames.ConsumerOffsets, "min.insync.replicas", "3", "3")]
     [InlineData(TopicNames.TransactionState, "transaction.state.log.min.isr", "3", "3")]
     [InlineData(TopicNames.ShareGroupState, "share.coordinator.state.topic.min.isr", "3", "3")]
-    public void An_internal_topic_that_has_grown_gets_the_configured_minimum_of_replicas(
+    public void An_internal_topic_gets_the_configured_min_ISR_once_it_has_enough_replicas(
         string topic, string setting, string value, string expected)
     {
         var image = Images.WithBrokers((1, null), (2, null), (3, null))

@@ -21,35 +21,35 @@ public sealed class ControllerActorTests : TestKit
 
     public ControllerActorTests()
         : base("akka { loglevel = off, test { startup-timeout = 3m, default-timeout = 3m } }") =>
-        _controller = Controller(OneBroker, epoch: 3);
+        _controller = StartController(OneBroker, epoch: 3);
 
     [Fact]
-    public async Task It_responds_when_the_decision_is_committed_and_not_before()
+    public async Task The_controller_responds_only_after_the_decision_is_committed()
     {
-        var reply = Ask(Create("orders"));
-        await _log.AppendedAsync();
+        var reply = Ask(CreateTopicRequest("orders"));
+        await _log.WaitForAppendAsync();
         // A rejection also waits, until the state on which it was decided has been committed.
-        var second = Ask(Create("orders"));
-        await IdentifyAsync();
+        var second = Ask(CreateTopicRequest("orders"));
+        await DrainMailboxAsync();
         Assert.False(reply.IsCompleted);
         Assert.False(second.IsCompleted);
         _controller.Tell(new ControllerActor.Applied(Commit()));
-        Assert.Equal(ErrorCode.None, (await CreatedAsync(reply)).ErrorCode);
-        Assert.Equal(ErrorCode.TopicAlreadyExists, (await CreatedAsync(second)).ErrorCode);
+        Assert.Equal(ErrorCode.None, (await GetTopicResultAsync(reply)).ErrorCode);
+        Assert.Equal(ErrorCode.TopicAlreadyExists, (await GetTopicResultAsync(second)).ErrorCode);
         Assert.Single(_log.Batches);
     }
 
     [Fact]
-    public async Task It_decides_on_its_own_latest_image_while_commits_are_outstanding()
+    public async Task Decisions_take_uncommitted_earlier_decisions_into_account()
     {
-        var replies = Enumerable.Range(0, 10).Select(_ => Ask(Create("orders"))).ToList();
+        var replies = Enumerable.Range(0, 10).Select(_ => Ask(CreateTopicRequest("orders"))).ToList();
         var ids = new[] { Ask(Allocate()), Ask(Allocate()) };
-        await IdentifyAsync();
+        await DrainMailboxAsync();
         _controller.Tell(new ControllerActor.Applied(Commit()));
         var errors = new List<ErrorCode>();
         foreach (var reply in replies)
         {
-            errors.Add((await CreatedAsync(reply)).ErrorCode);
+            errors.Add((await GetTopicResultAsync(reply)).ErrorCode);
         }
 
         Assert.Equal([ErrorCode.None, .. Enumerable.Repeat(ErrorCode.TopicAlreadyExists, 9)], errors);
@@ -63,56 +63,56 @@ public sealed class ControllerActorTests : TestKit
     }
 
     [Fact]
-    public async Task Responses_come_only_as_far_as_the_commit_reaches()
+    public async Task Only_requests_up_to_the_committed_offset_get_a_response()
     {
-        var first = Ask(Create("a"));
-        var second = Ask(Create("b"));
-        await IdentifyAsync();
+        var first = Ask(CreateTopicRequest("a"));
+        var second = Ask(CreateTopicRequest("b"));
+        await DrainMailboxAsync();
         _controller.Tell(new ControllerActor.Applied(Commit(batches: 1)));
-        await CreatedAsync(first);
-        await IdentifyAsync();
+        await GetTopicResultAsync(first);
+        await DrainMailboxAsync();
         Assert.False(second.IsCompleted);
         _controller.Tell(new ControllerActor.Applied(Commit()));
-        await CreatedAsync(second);
+        await GetTopicResultAsync(second);
     }
 
     [Fact]
-    public async Task A_failed_append_fails_all_that_wait_and_ends_the_controller()
+    public async Task A_failed_append_fails_all_pending_requests_and_stops_the_controller()
     {
         Watch(_controller);
-        var waiting = Ask(Create("a"));
-        await _log.AppendedAsync();
+        var waiting = Ask(CreateTopicRequest("a"));
+        await _log.WaitForAppendAsync();
         _log.Failure = new NotControllerException("The quorum is in epoch 4, not 3.");
-        var rejected = Ask(Create("b"));
+        var rejected = Ask(CreateTopicRequest("b"));
         await Assert.ThrowsAsync<NotControllerException>(() => rejected.InTime());
         await Assert.ThrowsAsync<NotControllerException>(() => waiting.InTime());
         await ExpectTerminatedAsync(_controller, Wait.Timeout);
     }
 
     [Fact]
-    public async Task An_unexpected_failure_of_the_log_ends_the_controller_too_and_does_not_restart_it_on_an_old_image()
+    public async Task An_unexpected_log_exception_stops_the_controller_instead_of_restarting_it()
     {
         Watch(_controller);
         _log.Failure = new InvalidOperationException("A bug.");
-        await Assert.ThrowsAsync<InvalidOperationException>(() => Ask(Create("a")).InTime());
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Ask(CreateTopicRequest("a")).InTime());
         await ExpectTerminatedAsync(_controller, Wait.Timeout);
     }
 
     [Fact]
-    public async Task A_request_that_nobody_can_decide_fails_alone()
+    public async Task An_unsupported_request_fails_without_affecting_other_requests()
     {
         await Assert.ThrowsAsync<InvalidOperationException>(() => Ask(new FetchRequest()).InTime());
-        var reply = Ask(Create("a"));
-        await IdentifyAsync();
+        var reply = Ask(CreateTopicRequest("a"));
+        await DrainMailboxAsync();
         _controller.Tell(new ControllerActor.Applied(Commit()));
-        await CreatedAsync(reply);
+        await GetTopicResultAsync(reply);
     }
 
     [Fact]
-    public async Task Losing_the_leadership_fails_what_is_not_committed()
+    public async Task Losing_leadership_fails_uncommitted_requests()
     {
-        var waiting = Ask(Create("a"));
-        await _log.AppendedAsync();
+        var waiting = Ask(CreateTopicRequest("a"));
+        await _log.WaitForAppendAsync();
         Sys.Stop(_controller);
         await Assert.ThrowsAsync<NotControllerException>(() => waiting.InTime());
     }
@@ -120,55 +120,55 @@ public sealed class ControllerActorTests : TestKit
     [Fact]
     public async Task A_new_controller_starts_from_the_committed_image()
     {
-        var lost = Ask(Create("a"));
-        await _log.AppendedAsync();
+        var lost = Ask(CreateTopicRequest("a"));
+        await _log.WaitForAppendAsync();
         Sys.Stop(_controller);
         await Assert.ThrowsAsync<NotControllerException>(() => lost.InTime());
         _log.Truncate();
-        var next = Controller(OneBroker, epoch: 4);
+        var next = StartController(OneBroker, epoch: 4);
         _log.Epoch = 4;
-        var reply = Ask(Create("a"), next);
-        await _log.AppendedAsync();
+        var reply = Ask(CreateTopicRequest("a"), next);
+        await _log.WaitForAppendAsync();
         next.Tell(new ControllerActor.Applied(Commit()));
-        Assert.Equal(ErrorCode.None, (await CreatedAsync(reply)).ErrorCode);
+        Assert.Equal(ErrorCode.None, (await GetTopicResultAsync(reply)).ErrorCode);
     }
 
     [Fact]
-    public async Task Without_a_controller_the_client_says_so_and_with_one_it_gives_its_response()
+    public async Task ControllerClient_throws_without_a_controller_and_otherwise_returns_the_response_or_times_out()
     {
         var client = new ControllerClient();
         await Assert.ThrowsAsync<NotControllerException>(
-            () => client.RequestAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout));
+            () => client.RequestAsync<CreateTopicsResponse>(CreateTopicRequest("a"), Wait.Timeout));
         client.Controller = _controller;
-        var response = client.RequestAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout);
-        await _log.AppendedAsync();
+        var response = client.RequestAsync<CreateTopicsResponse>(CreateTopicRequest("a"), Wait.Timeout);
+        await _log.WaitForAppendAsync();
         _controller.Tell(new ControllerActor.Applied(Commit()));
         Assert.Equal("a", Assert.Single((await response).Topics).Name);
         await Assert.ThrowsAsync<TimeoutException>(
-            () => client.RequestAsync<CreateTopicsResponse>(Create("b"), TimeSpan.FromMilliseconds(1)));
+            () => client.RequestAsync<CreateTopicsResponse>(CreateTopicRequest("b"), TimeSpan.FromMilliseconds(1)));
     }
 
     [Fact]
-    public async Task A_request_to_a_controller_that_has_ended_does_not_wait_for_its_timeout()
+    public async Task A_request_to_a_stopped_controller_fails_immediately()
     {
         var client = new ControllerClient { Controller = _controller };
         _controller.Tell(PoisonPill.Instance);
         await Assert.ThrowsAsync<NotControllerException>(
-            () => client.RequestAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout));
+            () => client.RequestAsync<CreateTopicsResponse>(CreateTopicRequest("a"), Wait.Timeout));
     }
 
     [Fact]
-    public async Task It_empties_a_broker_of_its_own_accord_on_its_latest_image()
+    public async Task BalanceReplicas_drains_a_broker_based_on_the_latest_uncommitted_image()
     {
         var image = Images.WithBrokers((1, null), (2, null))
             .Apply(
-                Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2), Clusters.Leaving(1));
+                Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2), Clusters.DecommissionRecord(1));
         var reported = new RecordingLog();
         var log = new ScriptedLog(image.Offset + 1);
         var controller = Sys.ActorOf(
             ControllerActor.Props(log, image, Decisions.Context() with { Logger = reported }, "cluster", epoch: 3));
         controller.Tell(ControllerActor.BalanceReplicas.Instance);
-        await log.AppendedAsync();
+        await log.WaitForAppendAsync();
         var change = Assert.IsType<PartitionChangeRecord>(Assert.Single(Assert.Single(log.Batches)));
         Assert.Equal((2, "2,1"), (change.Leader, string.Join(',', change.Replicas!)));
         controller.Tell(ControllerActor.BalanceReplicas.Instance);
@@ -178,12 +178,12 @@ public sealed class ControllerActorTests : TestKit
         Assert.EndsWith("(controller epoch 3)", reported.Lines.Single());
     }
 
-    private static CreateTopicsRequest Create(string name) =>
+    private static CreateTopicsRequest CreateTopicRequest(string name) =>
         new() { Topics = [new() { Name = name, NumPartitions = 1, ReplicationFactor = 1 }] };
 
     private static AllocateProducerIdsRequest Allocate() => new() { BrokerId = 1, BrokerEpoch = 0 };
 
-    private IActorRef Controller(MetadataImage image, int epoch) =>
+    private IActorRef StartController(MetadataImage image, int epoch) =>
         Sys.ActorOf(ControllerActor.Props(_log, image, Decisions.Context(), "cluster", epoch));
 
     private Task<IResponseMessage> Ask(IRequestMessage request, IActorRef? controller = null)
@@ -193,11 +193,11 @@ public sealed class ControllerActorTests : TestKit
         return reply.Task;
     }
 
-    private static async Task<CreateTopicsResponse.CreatableTopicResult> CreatedAsync(Task<IResponseMessage> reply) =>
+    private static async Task<CreateTopicsResponse.CreatableTopicResult> GetTopicResultAsync(Task<IResponseMessage> reply) =>
         Assert.Single(((CreateTopicsResponse)await reply.InTime()).Topics);
 
     /// <summary>Returns when the controller has handled all that it was sent before.</summary>
-    private Task<ActorIdentity> IdentifyAsync() => _controller.Ask<ActorIdentity>(new Identify(null), Wait.Timeout);
+    private Task<ActorIdentity> DrainMailboxAsync() => _controller.Ask<ActorIdentity>(new Identify(null), Wait.Timeout);
 
     /// <summary>Builds the image that results from committing the first <paramref name="batches"/> batches.</summary>
     private MetadataImage Commit(int batches = int.MaxValue) =>
@@ -264,7 +264,7 @@ public sealed class ControllerActorTests : TestKit
             return EndOffset - 1;
         }
 
-        public async Task AppendedAsync() =>
+        public async Task WaitForAppendAsync() =>
             Assert.True(await _appended.WaitAsync(Wait.Timeout), "Waited for an append.");
 
         public void Truncate()

@@ -40,7 +40,7 @@ public sealed class ControllerInvariantTests
     }
 
     [Fact]
-    public void An_epoch_that_does_not_fence_is_reported()
+    public void A_missing_epoch_bump_is_reported()
     {
         AssertViolates("needsNewEpoch", Change(new() { Replicas = [1, 2] }));
 
@@ -66,7 +66,7 @@ public sealed class ControllerInvariantTests
     }
 
     [Fact]
-    public void A_partition_that_was_inconsistent_in_the_log_may_still_change()
+    public void A_change_to_an_already_inconsistent_partition_is_not_reported()
     {
         var inherited = Cluster.Apply(Change(new() { Isr = [1, 2, 4] }));
         Assert.Empty(FindViolations(inherited, [Change(new() { Leader = 2 })]));

@@ -30,13 +30,13 @@ public sealed class ControllerLinkTests : TestKit
         _localClient.Link = _link = Sys.ActorOf(ControllerLink.Props(_localStore, TimeProvider.System));
     }
 
-    private Address There => new("akka", Sys.Name);
+    private Address RemoteAddress => new("akka", Sys.Name);
 
     [Fact]
-    public async Task A_response_comes_once_this_node_has_applied_what_it_speaks_of()
+    public async Task A_response_is_delivered_only_after_the_local_node_has_applied_its_records()
     {
         _remoteClient.Controller = TestActor;
-        _link.Tell(new ControllerLink.ControllerAt(There));
+        _link.Tell(new ControllerLink.ControllerAt(RemoteAddress));
         var response = _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
         var decide = await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout);
         Assert.Equal(
@@ -55,20 +55,20 @@ public sealed class ControllerLinkTests : TestKit
     }
 
     [Fact]
-    public async Task Without_a_controller_it_is_said_so_at_once()
+    public async Task A_request_fails_immediately_without_a_controller()
     {
         await Assert.ThrowsAsync<NotControllerException>(
             () => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
-        _link.Tell(new ControllerLink.ControllerAt(There));
+        _link.Tell(new ControllerLink.ControllerAt(RemoteAddress));
         await Assert.ThrowsAsync<NotControllerException>(
             () => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
     }
 
     [Fact]
-    public async Task Who_waits_when_the_controller_changes_is_reported()
+    public async Task Pending_requests_fail_when_the_controller_changes()
     {
         _remoteClient.Controller = TestActor;
-        _link.Tell(new ControllerLink.ControllerAt(There));
+        _link.Tell(new ControllerLink.ControllerAt(RemoteAddress));
         var response = _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
         await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout);
         _link.Tell(new ControllerLink.ControllerAt(null));
@@ -76,10 +76,10 @@ public sealed class ControllerLinkTests : TestKit
     }
 
     [Fact]
-    public async Task A_decision_that_failed_is_no_reason_to_ask_again()
+    public async Task An_exception_in_a_decision_is_reported_as_a_non_retriable_failure()
     {
         _remoteClient.Controller = TestActor;
-        _link.Tell(new ControllerLink.ControllerAt(There));
+        _link.Tell(new ControllerLink.ControllerAt(RemoteAddress));
         var response = _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
         (await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout)).Reply.SetException(new ArgumentException("a bug"));
         Assert.Contains("a bug", (await Assert.ThrowsAsync<InvalidOperationException>(() => response)).Message);
@@ -87,21 +87,21 @@ public sealed class ControllerLinkTests : TestKit
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task A_controller_that_ends_with_the_request_unread_is_none()
+    public async Task A_request_fails_with_NotController_if_the_controller_stops_before_handling_it()
     {
         var ending = Sys.ActorOf(Akka.TestKit.TestActors.BlackHoleActor.Props);
         _remoteClient.Controller = ending;
-        _link.Tell(new ControllerLink.ControllerAt(There));
+        _link.Tell(new ControllerLink.ControllerAt(RemoteAddress));
         ending.Tell(PoisonPill.Instance);
         await Assert.ThrowsAsync<NotControllerException>(
             () => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
     }
 
     [Fact]
-    public async Task A_request_that_cannot_be_sent_fails_alone()
+    public async Task An_unserializable_request_fails_without_affecting_other_requests()
     {
         _remoteClient.Controller = TestActor;
-        _link.Tell(new ControllerLink.ControllerAt(There));
+        _link.Tell(new ControllerLink.ControllerAt(RemoteAddress));
         var other = _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
         var broken = new CreateTopicsRequest { Topics = [null!] };
         await Assert.ThrowsAsync<InvalidOperationException>(
@@ -115,10 +115,10 @@ public sealed class ControllerLinkTests : TestKit
     [Theory]
     [InlineData(67, 99)]
     [InlineData(999, 0)]
-    public async Task A_request_of_another_version_is_refused_in_words(short apiKey, short version)
+    public async Task An_unknown_API_or_version_is_rejected_with_a_reason(short apiKey, short version)
     {
         _remoteClient.Controller = TestActor;
-        var gateway = Sys.ActorSelection(new RootActorPath(There) / "user" / ControllerGateway.Name);
+        var gateway = Sys.ActorSelection(new RootActorPath(RemoteAddress) / "user" / ControllerGateway.Name);
         var response = await gateway.Ask<ControllerResponse>(
             new ControllerRequest(3, apiKey, version, new byte[] { 1 }), Wait.Timeout);
         Assert.Equal((3, ControllerOutcome.Failed), (response.Id, response.Outcome));
@@ -126,7 +126,7 @@ public sealed class ControllerLinkTests : TestKit
     }
 
     [Fact]
-    public void The_bytes_between_nodes_stay_as_they_are()
+    public void The_wire_format_is_stable()
     {
         var serializer = new ControllerMessageSerializer((ExtendedActorSystem)Sys);
         AssertBytes(

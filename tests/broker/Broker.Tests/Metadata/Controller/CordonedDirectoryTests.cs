@@ -11,52 +11,52 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 /// </summary>
 public sealed class CordonedDirectoryTests
 {
-    private static readonly Guid OnlyOf1 = new(1, 1, 0, new byte[8]);
-    private static readonly Guid FirstOf2 = new(2, 1, 0, new byte[8]);
-    private static readonly Guid SecondOf2 = new(2, 2, 0, new byte[8]);
-    private static readonly Guid OnlyOf3 = new(3, 1, 0, new byte[8]);
+    private static readonly Guid Broker1Dir = new(1, 1, 0, new byte[8]);
+    private static readonly Guid Broker2Dir1 = new(2, 1, 0, new byte[8]);
+    private static readonly Guid Broker2Dir2 = new(2, 2, 0, new byte[8]);
+    private static readonly Guid Broker3Dir = new(3, 1, 0, new byte[8]);
 
     [Fact]
-    public void A_broker_says_which_of_its_directories_are_cordoned_and_once_is_enough()
+    public void Heartbeats_update_the_cordoned_directories_only_when_they_change()
     {
-        var image = SendHeartbeat(Brokers(), 2, FirstOf2);
-        Assert.Equal([FirstOf2], image.Brokers[2].CordonedDirectories.AsEnumerable());
+        var image = SendHeartbeat(Brokers(), 2, Broker2Dir1);
+        Assert.Equal([Broker2Dir1], image.Brokers[2].CordonedDirectories.AsEnumerable());
         Assert.False(image.Brokers[2].IsCordoned);
-        Assert.Equal(image.Offset, SendHeartbeat(image, 2, FirstOf2).Offset);
+        Assert.Equal(image.Offset, SendHeartbeat(image, 2, Broker2Dir1).Offset);
         // A heartbeat that omits CordonedLogDirs, as that of a leaving broker does, changes nothing.
         var silent = new BrokerHeartbeatRequest { BrokerId = 2, BrokerEpoch = image.Brokers[2].Epoch };
         Assert.Empty(BrokerHeartbeatDecision.Decide(image, silent, Decisions.Context()).Records);
-        image = SendHeartbeat(image, 2, SecondOf2, FirstOf2);
+        image = SendHeartbeat(image, 2, Broker2Dir2, Broker2Dir1);
         Assert.True(image.Brokers[2].IsCordoned);
         Assert.Empty(SendHeartbeat(image, 2).Brokers[2].CordonedDirectories);
     }
 
     [Fact]
-    public void A_broker_is_let_in_and_what_it_has_cordoned_is_known_in_one_decision()
+    public void One_heartbeat_unfences_a_broker_and_records_its_cordoned_directories()
     {
         var image = Brokers().Apply(Images.Broker(3, fenced: true));
         var request = new BrokerHeartbeatRequest
         {
             BrokerId = 3,
             BrokerEpoch = image.Brokers[3].Epoch,
-            CordonedLogDirs = [OnlyOf3],
+            CordonedLogDirs = [Broker3Dir],
         };
         image = image.Apply([.. BrokerHeartbeatDecision.Decide(image, request, Decisions.Context()).Records]);
         Assert.Equal((false, true), (image.Brokers[3].Fenced, image.Brokers[3].IsCordoned));
     }
 
     [Fact]
-    public void What_is_cordoned_is_in_snapshots_and_a_new_incarnation_says_it_again()
+    public void Cordoned_directories_survive_a_snapshot_and_are_reset_by_a_new_registration()
     {
-        var image = SendHeartbeat(Brokers(), 2, SecondOf2);
+        var image = SendHeartbeat(Brokers(), 2, Broker2Dir2);
         Assert.Equal(
-            [SecondOf2],
+            [Broker2Dir2],
             Images.Of([.. Milena.Metadata.Snapshots.ImageRecords.Of(image)]).Brokers[2].CordonedDirectories.AsEnumerable());
         Assert.Empty(image.Apply(Images.Broker(2)).Brokers[2].CordonedDirectories);
     }
 
     [Fact]
-    public void Below_the_level_that_knows_of_it_nothing_is_cordoned()
+    public void Cordoning_requires_a_metadata_version_that_supports_it()
     {
         var image = Brokers()
             .Apply(new FeatureLevelRecord
@@ -64,23 +64,23 @@ public sealed class CordonedDirectoryTests
                 Name = Features.MetadataVersionName,
                 FeatureLevel = Features.CordonedDirectoriesVersion - 1,
             });
-        Assert.Equal(image.Offset, SendHeartbeat(image, 1, OnlyOf1).Offset);
+        Assert.Equal(image.Offset, SendHeartbeat(image, 1, Broker1Dir).Offset);
         Assert.Equal(ErrorCode.InvalidConfig, SetCordonedDirectories(image, ConfigResource.Broker(1), "*"));
         Assert.Equal(ErrorCode.None, SetCordonedDirectories(Brokers(), ConfigResource.Broker(1), "*"));
     }
 
     [Fact]
-    public void Directories_are_of_one_broker_and_not_of_all() =>
+    public void Cordoned_directories_cannot_be_set_cluster_wide() =>
         Assert.Equal(ErrorCode.InvalidRequest, SetCordonedDirectories(Brokers(), ConfigResource.AllBrokers, "*"));
 
     [Fact]
-    public void New_topics_and_partitions_go_to_brokers_that_take_replicas()
+    public void New_topics_and_partitions_avoid_cordoned_brokers()
     {
-        var image = SendHeartbeat(SendHeartbeat(Brokers(), 3, OnlyOf3), 2, FirstOf2);
+        var image = SendHeartbeat(SendHeartbeat(Brokers(), 3, Broker3Dir), 2, Broker2Dir1);
         var (_, created) = CreateTopic(ref image, new() { Name = "orders", NumPartitions = 30, ReplicationFactor = 2 });
         Assert.Equal(ErrorCode.None, created);
         Assert.Equal([1, 2], BrokersOf(image, "orders"));
-        image = SendHeartbeat(image, 2, FirstOf2, SecondOf2);
+        image = SendHeartbeat(image, 2, Broker2Dir1, Broker2Dir2);
         Assert.Equal(
             ErrorCode.None,
             CreateTopic(ref image, new() { Name = "single", NumPartitions = 3, ReplicationFactor = 1 }).Error);
@@ -99,24 +99,24 @@ public sealed class CordonedDirectoryTests
     }
 
     [Fact]
-    public void A_broker_is_cordoned_when_the_last_directory_that_took_replicas_fails()
+    public void A_broker_becomes_cordoned_when_its_last_uncordoned_directory_fails()
     {
-        var image = SendHeartbeat(Brokers(), 2, FirstOf2);
+        var image = SendHeartbeat(Brokers(), 2, Broker2Dir1);
         var failed = new BrokerHeartbeatRequest
         {
             BrokerId = 2,
             BrokerEpoch = image.Brokers[2].Epoch,
-            OfflineLogDirs = [SecondOf2],
-            CordonedLogDirs = [FirstOf2]
+            OfflineLogDirs = [Broker2Dir2],
+            CordonedLogDirs = [Broker2Dir1]
         };
         image = image.Apply([.. BrokerHeartbeatDecision.Decide(image, failed, Decisions.Context()).Records]);
         Assert.True(image.Brokers[2].IsCordoned);
     }
 
     [Fact]
-    public void Who_names_a_cordoned_broker_is_notified_that_the_assignment_is_wrong()
+    public void A_manual_assignment_to_a_cordoned_broker_is_rejected()
     {
-        var image = SendHeartbeat(Brokers(), 3, OnlyOf3);
+        var image = SendHeartbeat(Brokers(), 3, Broker3Dir);
         var (message, created) = CreateTopic(
             ref image,
             new()
@@ -141,10 +141,10 @@ public sealed class CordonedDirectoryTests
     }
 
     [Fact]
-    public void What_a_cordoned_broker_holds_stays_there_as_long_as_it_is_wanted()
+    public void A_cordoned_broker_can_keep_its_existing_replicas()
     {
         var image = Brokers().Apply(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2));
-        image = SendHeartbeat(image, 1, OnlyOf1);
+        image = SendHeartbeat(image, 1, Broker1Dir);
         Assert.Equal(1, image.FindTopic("orders")!.Partitions[0].Leader);
         Assert.Equal(ErrorCode.None, Reassign(ref image, 3, 1));
         Assert.Equal([3, 1, 2], image.FindTopic("orders")!.Partitions[0].Replicas.AsEnumerable());
@@ -152,9 +152,9 @@ public sealed class CordonedDirectoryTests
     }
 
     [Fact]
-    public void Internal_topics_grow_onto_brokers_that_take_replicas()
+    public void Internal_topics_add_replicas_only_on_uncordoned_brokers()
     {
-        var image = SendHeartbeat(Brokers(), 1, OnlyOf1).Apply(
+        var image = SendHeartbeat(Brokers(), 1, Broker1Dir).Apply(
             Images.Topic(TopicNames.ConsumerOffsets, Images.Orders),
             Images.Partition(Images.Orders, 0, 2),
             Images.Partition(Images.Orders, 1, 1));
@@ -168,7 +168,7 @@ public sealed class CordonedDirectoryTests
     /// <summary>Brokers 1 to 3 at the latest metadata version. Broker 2 has two log directories.</summary>
     private static MetadataImage Brokers() => Images.WithBrokers((1, null), (2, null), (3, null)).Apply(
         new FeatureLevelRecord { Name = Features.MetadataVersionName, FeatureLevel = Features.MetadataVersion },
-        new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2, SecondOf2] });
+        new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [Broker2Dir1, Broker2Dir2] });
 
     private static MetadataImage SendHeartbeat(MetadataImage image, int broker, params Guid[] cordoned)
     {

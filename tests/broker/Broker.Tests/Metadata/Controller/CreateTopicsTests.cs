@@ -8,14 +8,14 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 
 public sealed class CreateTopicsTests
 {
-    private static readonly MetadataImage Three = Images.WithBrokers((1, null), (2, null), (3, null));
+    private static readonly MetadataImage ThreeBrokers = Images.WithBrokers((1, null), (2, null), (3, null));
 
     [Fact]
-    public void An_assignment_to_brokers_that_are_all_away_is_refused_because_nobody_would_ever_lead()
+    public void An_assignment_to_only_fenced_brokers_is_rejected()
     {
         var topic = Topic("orders", -1, -1);
         topic.Assignments = [new() { PartitionIndex = 0, BrokerIds = [3] }];
-        var decision = Decide(Three.Apply(new BrokerRegistrationChangeRecord { BrokerId = 3, Fenced = 1 }), topic);
+        var decision = Decide(ThreeBrokers.Apply(new BrokerRegistrationChangeRecord { BrokerId = 3, Fenced = 1 }), topic);
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, Response(decision).Topics[0].ErrorCode);
         Assert.Empty(decision.Records);
     }
@@ -30,10 +30,10 @@ public sealed class CreateTopicsTests
             ReplicationFactor = 2,
             Configs = [new() { Name = "retention.ms", Value = "5" }],
         };
-        var decision = Decide(Three, request);
+        var decision = Decide(ThreeBrokers, request);
         var result = Assert.Single(Response(decision).Topics);
         Assert.Equal((ErrorCode.None, 4, (short)2), (result.ErrorCode, result.NumPartitions, result.ReplicationFactor));
-        var image = Three.Apply([.. decision.Records]);
+        var image = ThreeBrokers.Apply([.. decision.Records]);
         var topic = image.FindTopic("orders")!;
         Assert.Equal(result.TopicId, topic.Id);
         Assert.Equal(4, topic.Partitions.Length);
@@ -48,7 +48,7 @@ public sealed class CreateTopicsTests
     {
         var settings = new StaticSettings([new("num.partitions", "6"), new("default.replication.factor", "3")]);
         var decision = CreateTopicsDecision.Decide(
-            Three, Request(Topic("orders", -1, -1)), Decisions.Context(settings));
+            ThreeBrokers, Request(Topic("orders", -1, -1)), Decisions.Context(settings));
         Assert.Equal(
             (6, (short)3),
             (Response(decision).Topics[0].NumPartitions, Response(decision).Topics[0].ReplicationFactor));
@@ -72,9 +72,9 @@ public sealed class CreateTopicsTests
 
     [Theory]
     [MemberData(nameof(Rejected))]
-    public void What_Kafka_refuses_is_refused(string name, int partitions, int replicationFactor, ErrorCode error)
+    public void Invalid_topics_are_rejected_with_the_same_errors_as_in_Kafka(string name, int partitions, int replicationFactor, ErrorCode error)
     {
-        var image = Three.Apply(Images.Topic("orders.eu", Images.Orders), Images.Partition(Images.Orders, 0, 1));
+        var image = ThreeBrokers.Apply(Images.Topic("orders.eu", Images.Orders), Images.Partition(Images.Orders, 0, 1));
         var decision = Decide(image, Topic(name, partitions, (short)replicationFactor));
         var result = Assert.Single(Response(decision).Topics);
         Assert.Equal(error, result.ErrorCode);
@@ -85,7 +85,7 @@ public sealed class CreateTopicsTests
     [Fact]
     public void Brokers_that_are_fenced_or_leaving_get_no_replicas()
     {
-        var image = Three.Apply(
+        var image = ThreeBrokers.Apply(
             new BrokerRegistrationChangeRecord { BrokerId = 1, Fenced = 1 },
             new BrokerRegistrationChangeRecord { BrokerId = 2, InControlledShutdown = 1 });
         Assert.Equal(
@@ -104,31 +104,31 @@ public sealed class CreateTopicsTests
             Topic("twice", 1, 1),
             Topic("a.b", 1, 1),
             Topic("a_b", 1, 1));
-        var decision = CreateTopicsDecision.Decide(Three, request, Decisions.Context());
+        var decision = CreateTopicsDecision.Decide(ThreeBrokers, request, Decisions.Context());
         Assert.Equal(
             [("good", ErrorCode.None), ("twice", ErrorCode.InvalidRequest), ("bad name",
                 ErrorCode.InvalidTopicException), ("a.b", ErrorCode.None),
                 ("a_b", ErrorCode.InvalidTopicException)],
             Response(decision).Topics.Select(topic => (topic.Name, topic.ErrorCode)));
-        Assert.Equal(["a.b", "good"], Three.Apply([.. decision.Records]).TopicsByName.Keys.Order());
+        Assert.Equal(["a.b", "good"], ThreeBrokers.Apply([.. decision.Records]).TopicsByName.Keys.Order());
     }
 
     [Fact]
-    public void A_request_is_bounded_as_a_whole()
+    public void The_partition_limit_applies_to_the_whole_request()
     {
         var decision = CreateTopicsDecision.Decide(
-            Three, Request(Topic("a", 6000, 1), Topic("b", 6000, 1), Topic("c", 4000, 1)), Decisions.Context());
+            ThreeBrokers, Request(Topic("a", 6000, 1), Topic("b", 6000, 1), Topic("c", 4000, 1)), Decisions.Context());
         Assert.Equal(
             [ErrorCode.None, ErrorCode.PolicyViolation, ErrorCode.None],
             Response(decision).Topics.Select(topic => topic.ErrorCode));
     }
 
     [Fact]
-    public void Validating_only_responds_and_writes_nothing()
+    public void ValidateOnly_returns_the_result_without_writing_records()
     {
         var request = Request(Topic("orders", 3, 1));
         request.ValidateOnly = true;
-        var decision = CreateTopicsDecision.Decide(Three, request, Decisions.Context());
+        var decision = CreateTopicsDecision.Decide(ThreeBrokers, request, Decisions.Context());
         Assert.Equal(
             (ErrorCode.None, 3), (Response(decision).Topics[0].ErrorCode, Response(decision).Topics[0].NumPartitions));
         Assert.Empty(decision.Records);
@@ -144,7 +144,7 @@ public sealed class CreateTopicsTests
     {
         var topic = Topic("orders", 1, 1);
         topic.Configs = [new() { Name = name, Value = value }];
-        Assert.Equal(ErrorCode.InvalidConfig, Response(Decide(Three, topic)).Topics[0].ErrorCode);
+        Assert.Equal(ErrorCode.InvalidConfig, Response(Decide(ThreeBrokers, topic)).Topics[0].ErrorCode);
     }
 
     [Fact]
@@ -152,18 +152,18 @@ public sealed class CreateTopicsTests
     {
         var twice = Topic("orders", 1, 1);
         twice.Configs = [new() { Name = "retention.ms", Value = "1" }, new() { Name = "retention.ms", Value = "2" }];
-        Assert.Equal(ErrorCode.InvalidConfig, Response(Decide(Three, twice)).Topics[0].ErrorCode);
+        Assert.Equal(ErrorCode.InvalidConfig, Response(Decide(ThreeBrokers, twice)).Topics[0].ErrorCode);
         var conflict = Topic("orders", 1, 1);
         conflict.Configs =
         [
             new() { Name = "min.compaction.lag.ms", Value = "10" },
             new() { Name = "max.compaction.lag.ms", Value = "5" },
         ];
-        Assert.Equal(ErrorCode.InvalidConfig, Response(Decide(Three, conflict)).Topics[0].ErrorCode);
+        Assert.Equal(ErrorCode.InvalidConfig, Response(Decide(ThreeBrokers, conflict)).Topics[0].ErrorCode);
     }
 
     [Fact]
-    public void A_manual_assignment_is_taken_as_it_is()
+    public void A_manual_assignment_is_used_unchanged()
     {
         var topic = Topic("orders", -1, -1);
         topic.Assignments =
@@ -171,7 +171,7 @@ public sealed class CreateTopicsTests
             new() { PartitionIndex = 1, BrokerIds = [3, 1] },
             new() { PartitionIndex = 0, BrokerIds = [2, 3] },
         ];
-        var image = Three.Apply(new BrokerRegistrationChangeRecord { BrokerId = 3, Fenced = 1 });
+        var image = ThreeBrokers.Apply(new BrokerRegistrationChangeRecord { BrokerId = 3, Fenced = 1 });
         var partitions = image.Apply([.. Decide(image, topic).Records]).FindTopic("orders")!.Partitions;
         Assert.Equal(["2 3", "3 1"], partitions.Select(partition => string.Join(' ', partition.Replicas)));
         // A fenced broker is a replica, and neither in sync nor the leader.
@@ -201,7 +201,7 @@ public sealed class CreateTopicsTests
                 (ids, index) =>
                     new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = index, BrokerIds = [.. ids] })
         ];
-        Assert.Equal(error, Response(Decide(Three, topic)).Topics[0].ErrorCode);
+        Assert.Equal(error, Response(Decide(ThreeBrokers, topic)).Topics[0].ErrorCode);
         foreach (var assignment in topic.Assignments)
         {
             assignment.PartitionIndex++;
@@ -209,7 +209,7 @@ public sealed class CreateTopicsTests
 
         if (error == ErrorCode.InvalidReplicaAssignment)
         {
-            Assert.Equal(error, Response(Decide(Three, topic)).Topics[0].ErrorCode);
+            Assert.Equal(error, Response(Decide(ThreeBrokers, topic)).Topics[0].ErrorCode);
         }
     }
 

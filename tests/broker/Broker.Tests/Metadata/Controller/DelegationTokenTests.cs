@@ -27,7 +27,7 @@ public sealed class DelegationTokenTests
     private MetadataImage _image = Images.Of(CreateBrokerWithKey(1));
 
     [Fact]
-    public void No_token_is_made_while_a_broker_lacks_the_key_or_cannot_read_it()
+    public void Creating_a_token_requires_token_support_on_every_broker()
     {
         var rejected = TokenDecisions.Create(
             Images.Of(CreateBrokerWithKey(1), Images.Broker(2)), Request, CreateContextAt(0));
@@ -37,7 +37,7 @@ public sealed class DelegationTokenTests
     }
 
     [Fact]
-    public void A_token_is_renewed_up_to_its_lifetime_is_found_in_a_snapshot_and_is_removed_when_it_has_expired()
+    public void A_token_can_be_renewed_up_to_its_max_lifetime_survives_a_snapshot_and_expires()
     {
         var created = ApplyDecision<CreateDelegationTokenResponse>(
             TokenDecisions.Create(_image, Request, CreateContextAt(0)));

@@ -8,20 +8,20 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 /// <summary>What the controller knows of brokers' log directories, and what it does when one is offline.</summary>
 public sealed class DirectoryAssignmentTests
 {
-    private static readonly Guid OnlyOf1 = new(1, 1, 0, new byte[8]);
-    private static readonly Guid FirstOf2 = new(2, 1, 0, new byte[8]);
-    private static readonly Guid SecondOf2 = new(2, 2, 0, new byte[8]);
-    private static readonly Guid OnlyOf3 = new(3, 1, 0, new byte[8]);
+    private static readonly Guid Broker1Dir = new(1, 1, 0, new byte[8]);
+    private static readonly Guid Broker2Dir1 = new(2, 1, 0, new byte[8]);
+    private static readonly Guid Broker2Dir2 = new(2, 2, 0, new byte[8]);
+    private static readonly Guid Broker3Dir = new(3, 1, 0, new byte[8]);
 
     [Fact]
-    public void A_new_replica_is_known_to_lie_in_the_one_directory_that_its_broker_has()
+    public void A_new_replica_gets_a_directory_only_if_its_broker_has_exactly_one()
     {
         var record = PartitionAssignment.NewPartition(Brokers(), Images.Orders, 0, [1, 2]);
-        Assert.Equal([OnlyOf1, DirectoryIds.Unassigned], record.Directories);
+        Assert.Equal([Broker1Dir, DirectoryIds.Unassigned], record.Directories);
     }
 
     [Fact]
-    public void A_move_keeps_where_replicas_lie_that_stay()
+    public void A_reassignment_preserves_the_directories_of_remaining_replicas()
     {
         var image = CreateAssignedImage();
         var request = new AlterPartitionReassignmentsRequest
@@ -32,7 +32,7 @@ public sealed class DirectoryAssignmentTests
             [.. AlterPartitionReassignmentsDecision.Decide(image, request, Decisions.Context()).Records]);
         var partition = image.FindTopic("orders")!.Partitions[0];
         Assert.Equal([3, 2, 1], partition.Replicas.AsEnumerable());
-        Assert.Equal([OnlyOf3, FirstOf2, OnlyOf1], partition.Directories.AsEnumerable());
+        Assert.Equal([Broker3Dir, Broker2Dir1, Broker1Dir], partition.Directories.AsEnumerable());
         var expandIsr = new AlterPartitionRequest
         {
             BrokerId = 1,
@@ -47,25 +47,25 @@ public sealed class DirectoryAssignmentTests
         };
         expandIsr.BrokerEpoch = image.Brokers[1].Epoch;
         image = image.Apply([.. AlterPartitionDecision.Decide(image, expandIsr, Decisions.Context()).Records]);
-        Assert.Equal([OnlyOf3, FirstOf2], image.FindTopic("orders")!.Partitions[0].Directories.AsEnumerable());
+        Assert.Equal([Broker3Dir, Broker2Dir1], image.FindTopic("orders")!.Partitions[0].Directories.AsEnumerable());
     }
 
     [Fact]
-    public void A_broker_says_where_its_replicas_lie_and_once_is_enough()
+    public void AssignReplicasToDirs_records_directories_and_is_idempotent()
     {
         var image = Topics();
-        Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.None)], Assign(ref image, 2, (SecondOf2, 0), (FirstOf2, 1)));
+        Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.None)], Assign(ref image, 2, (Broker2Dir2, 0), (Broker2Dir1, 1)));
         Assert.Equal(
-            [SecondOf2, FirstOf2, DirectoryIds.Unassigned],
+            [Broker2Dir2, Broker2Dir1, DirectoryIds.Unassigned],
             image.FindTopic("orders")!.Partitions.Select(partition => partition.DirectoryOf(2)));
         Assert.Equal([(1, 0, "1,2"), (2, 0, "2,1"), (1, 0, "1")], DescribeLeaders(image));
         var epochBeforeRepeat = image.FindTopic("orders")!.Partitions[0].PartitionEpoch;
-        Assign(ref image, 2, (SecondOf2, 0));
+        Assign(ref image, 2, (Broker2Dir2, 0));
         Assert.Equal(epochBeforeRepeat, image.FindTopic("orders")!.Partitions[0].PartitionEpoch);
     }
 
     [Fact]
-    public void An_unclean_election_gives_up_what_lay_in_directories_that_are_gone_everywhere()
+    public void An_unclean_election_starts_empty_only_if_all_replicas_are_known_to_be_lost()
     {
         var lostDirectory = new Guid(9, 9, 0, new byte[8]);
         var image = Brokers().Apply(
@@ -84,7 +84,7 @@ public sealed class DirectoryAssignmentTests
             ((ElectLeadersResponse)decision.Response).ReplicaElectionResults[0].PartitionResult.Select(
                 result => result.ErrorCode));
         var partition = image.Apply([.. decision.Records]).FindTopic("orders")!.Partitions[0];
-        Assert.Equal((1, OnlyOf1, lostDirectory), (partition.Leader, partition.DirectoryOf(1), partition.DirectoryOf(3)));
+        Assert.Equal((1, Broker1Dir, lostDirectory), (partition.Leader, partition.DirectoryOf(1), partition.DirectoryOf(3)));
         Assert.Equal([1], partition.Isr.AsEnumerable());
 
         PartitionRecord Lost(int index, params int[] replicas)
@@ -97,7 +97,7 @@ public sealed class DirectoryAssignmentTests
     }
 
     [Fact]
-    public void What_does_not_fit_is_refused_one_by_one()
+    public void Invalid_directory_assignments_are_rejected_individually()
     {
         var image = Topics();
         Assert.Equal(
@@ -107,8 +107,8 @@ public sealed class DirectoryAssignmentTests
                 (7, ErrorCode.UnknownTopicOrPartition),
                 (0, ErrorCode.InvalidRequest),
             ],
-            Assign(ref image, 2, (FirstOf2, 0), (FirstOf2, 2), (FirstOf2, 7), (SecondOf2, 0)));
-        var request = Request(image, 2, (FirstOf2, 0));
+            Assign(ref image, 2, (Broker2Dir1, 0), (Broker2Dir1, 2), (Broker2Dir1, 7), (Broker2Dir2, 0)));
+        var request = Request(image, 2, (Broker2Dir1, 0));
         request.Directories[0].Topics[0].TopicId = Images.Payments;
         Assert.Equal(
             ErrorCode.UnknownTopicId,
@@ -120,15 +120,15 @@ public sealed class DirectoryAssignmentTests
     }
 
     [Fact]
-    public void A_directory_that_fails_costs_what_lies_in_it_and_others_lead_there()
+    public void Replicas_in_a_failed_directory_lose_leadership_and_cannot_rejoin_the_ISR()
     {
         var image = CreateAssignedImage();
-        Assert.False(SendHeartbeat(ref image, 2, SecondOf2).IsFenced);
-        Assert.Equal([FirstOf2], image.Brokers[2].LogDirectories.AsEnumerable());
+        Assert.False(SendHeartbeat(ref image, 2, Broker2Dir2).IsFenced);
+        Assert.Equal([Broker2Dir1], image.Brokers[2].LogDirectories.AsEnumerable());
         Assert.Equal([(1, 0, "1,2"), (1, 1, "1"), (1, 0, "1")], DescribeLeaders(image));
         Assert.Empty(
             BrokerHeartbeatDecision.Decide(
-                image, new() { BrokerId = 2, OfflineLogDirs = [SecondOf2] }, Decisions.Context()).Records);
+                image, new() { BrokerId = 2, OfflineLogDirs = [Broker2Dir2] }, Decisions.Context()).Records);
         var rejoinIsr = new AlterPartitionRequest
         {
             BrokerId = 1,
@@ -156,48 +156,48 @@ public sealed class DirectoryAssignmentTests
     }
 
     [Fact]
-    public void The_only_complete_copy_stays_in_sync_in_a_directory_that_is_offline_and_leads_again_when_it_comes_back()
+    public void The_last_ISR_member_stays_in_the_ISR_while_its_directory_is_offline_and_leads_when_it_returns()
     {
         var image = CreateAssignedImage()
             .Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Isr = [2] });
-        SendHeartbeat(ref image, 2, SecondOf2);
+        SendHeartbeat(ref image, 2, Broker2Dir2);
         Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], DescribeLeaders(image));
         // Broker 2 is not elected when it returns without the failed directory.
         image = image.Apply(
-            Images.Broker(2, fenced: true), new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2] });
+            Images.Broker(2, fenced: true), new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [Broker2Dir1] });
         SendHeartbeat(ref image, 2);
         Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], DescribeLeaders(image));
         image = image.Apply(
             Images.Broker(2, fenced: true),
-            new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2, SecondOf2] });
+            new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [Broker2Dir1, Broker2Dir2] });
         SendHeartbeat(ref image, 2);
         Assert.Equal([(1, 0, "1,2"), (2, 2, "2"), (1, 0, "1")], DescribeLeaders(image));
     }
 
     [Fact]
-    public void A_broker_whose_last_directory_fails_is_fenced_and_not_let_in()
+    public void A_broker_whose_last_directory_fails_stays_fenced()
     {
         var image = CreateAssignedImage();
-        Assert.True(SendHeartbeat(ref image, 2, FirstOf2, SecondOf2).IsFenced);
+        Assert.True(SendHeartbeat(ref image, 2, Broker2Dir1, Broker2Dir2).IsFenced);
         Assert.True(image.Brokers[2].Fenced);
         Assert.Equal([(1, 0, "1"), (1, 1, "1"), (1, 0, "1")], DescribeLeaders(image));
-        Assert.True(SendHeartbeat(ref image, 2, FirstOf2, SecondOf2).IsFenced);
+        Assert.True(SendHeartbeat(ref image, 2, Broker2Dir1, Broker2Dir2).IsFenced);
         Assert.True(image.Brokers[2].Fenced);
     }
 
     [Fact]
-    public void A_replica_that_turns_out_to_lie_in_a_failed_directory_leads_nothing_until_it_lies_elsewhere()
+    public void A_replica_assigned_to_a_failed_directory_cannot_lead_until_it_is_assigned_to_a_healthy_one()
     {
         var image = Topics();
-        SendHeartbeat(ref image, 2, SecondOf2);
+        SendHeartbeat(ref image, 2, Broker2Dir2);
         Assert.Equal([(1, 0, "1,2"), (2, 0, "2,1"), (1, 0, "1")], DescribeLeaders(image));
-        Assert.Equal([(1, ErrorCode.None)], Assign(ref image, 2, (SecondOf2, 1)));
+        Assert.Equal([(1, ErrorCode.None)], Assign(ref image, 2, (Broker2Dir2, 1)));
         Assert.Equal([(1, 0, "1,2"), (1, 1, "1"), (1, 0, "1")], DescribeLeaders(image));
         image = image.Apply(
             new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Isr = [2], Leader = 2 });
         Assign(ref image, 2, (DirectoryIds.Lost, 0));
         Assert.Equal((-1, 2, "2"), DescribeLeaders(image).First());
-        Assign(ref image, 2, (FirstOf2, 0));
+        Assign(ref image, 2, (Broker2Dir1, 0));
         Assert.Equal((2, 3, "2"), DescribeLeaders(image).First());
     }
 
@@ -206,17 +206,17 @@ public sealed class DirectoryAssignmentTests
     /// directory, and must copy from broker 1.
     /// </summary>
     [Fact]
-    public void A_replica_that_restarts_is_not_eligible()
+    public void A_replica_recreated_in_another_directory_is_not_an_eligible_leader()
     {
         var image = Brokers().Apply(
             new FeatureLevelRecord { Name = Features.EligibleLeadersName, FeatureLevel = 1 },
             Images.Config(ConfigResource.AllBrokers, "min.insync.replicas", "2"),
             Images.Topic("orders", Images.Orders),
             Images.Partition(Images.Orders, 0, 1, 2));
-        Assign(ref image, 2, (SecondOf2, 0));
-        SendHeartbeat(ref image, 2, SecondOf2);
+        Assign(ref image, 2, (Broker2Dir2, 0));
+        SendHeartbeat(ref image, 2, Broker2Dir2);
         Assert.Equal([2], image.FindTopic("orders")!.Partitions[0].EligibleLeaderReplicas.AsEnumerable());
-        Assign(ref image, 2, (FirstOf2, 0));
+        Assign(ref image, 2, (Broker2Dir1, 0));
         image = image.Apply(
         [
             .. BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 1, WantFence = true }, Decisions.Context())
@@ -227,7 +227,7 @@ public sealed class DirectoryAssignmentTests
 
     /// <summary>Brokers 1 to 3; the second has two directories.</summary>
     private static MetadataImage Brokers() => Images.WithBrokers((1, null), (2, null), (3, null))
-        .Apply(new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2, SecondOf2] });
+        .Apply(new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [Broker2Dir1, Broker2Dir2] });
 
     /// <summary>
     /// Three partitions: two with brokers 1 and 2, led by one each, and one that broker 1 holds alone.
@@ -242,8 +242,8 @@ public sealed class DirectoryAssignmentTests
     private static MetadataImage CreateAssignedImage()
     {
         var image = Topics();
-        Assign(ref image, 2, (FirstOf2, 0), (SecondOf2, 1));
-        Assign(ref image, 1, (OnlyOf1, 0), (OnlyOf1, 1), (OnlyOf1, 2));
+        Assign(ref image, 2, (Broker2Dir1, 0), (Broker2Dir2, 1));
+        Assign(ref image, 1, (Broker1Dir, 0), (Broker1Dir, 1), (Broker1Dir, 2));
         return image;
     }
 

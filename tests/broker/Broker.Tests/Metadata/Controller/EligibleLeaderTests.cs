@@ -22,7 +22,7 @@ public sealed class EligibleLeaderTests
     private PartitionRegistration Partition => _image.FindTopic("orders")!.Partitions[0];
 
     [Fact]
-    public void Who_leaves_is_eligible_when_too_few_are_left_in_sync()
+    public void A_replica_joins_the_ELR_when_the_ISR_shrinks_below_the_minimum()
     {
         Fence(3);
         Assert.Equal("isr 1,2 elr - last - leader 1/0", State);
@@ -31,14 +31,14 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void A_leader_that_goes_on_alone_leaves_all_others_eligible()
+    public void Shrinking_the_ISR_to_the_leader_moves_all_followers_to_the_ELR()
     {
         AlterIsr(1);
         Assert.Equal("isr 1 elr 2,3 last - leader 1/0", State);
     }
 
     [Fact]
-    public void Nobody_is_eligible_any_more_when_enough_are_in_sync()
+    public void The_ELR_is_cleared_when_the_ISR_reaches_the_minimum()
     {
         AlterIsr(1);
         AlterIsr(1, 3);
@@ -46,7 +46,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void Who_is_eligible_leads_when_nobody_in_sync_can()
+    public void An_ELR_member_is_elected_when_no_ISR_member_is_available()
     {
         AlterIsr(1);
         Fence(3);
@@ -56,7 +56,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void Who_is_in_sync_leads_before_who_is_only_eligible()
+    public void Elections_prefer_ISR_members_to_ELR_members()
     {
         Configure("min.insync.replicas", "3");
         AlterIsr(1, 3);
@@ -66,7 +66,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void An_isr_becomes_empty_and_the_first_eligible_one_that_comes_leads()
+    public void With_an_empty_ISR_the_first_unfenced_ELR_member_is_elected()
     {
         FenceAll();
         Assert.Equal("isr - elr 2,1 last 1 leader -1/1", State);
@@ -80,7 +80,7 @@ public sealed class EligibleLeaderTests
     [InlineData(32, "isr - elr 2,1 last 1 leader -1/1")]
     [InlineData(31, "isr - elr 1 last 1 leader -1/1")]
     [InlineData(-1, "isr - elr 1 last 1 leader -1/1")]
-    public void A_broker_is_eligible_on_only_if_its_last_incarnation_closed_its_logs(
+    public void A_restarted_broker_stays_in_the_ELR_only_after_a_clean_shutdown(
         long previousEpoch, string expected)
     {
         FenceAll();
@@ -89,7 +89,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void A_broker_that_closed_its_logs_and_comes_back_without_one_of_their_directories_is_not_eligible()
+    public void A_broker_that_lost_a_directory_leaves_the_ELR_despite_a_clean_shutdown()
     {
         FenceAll();
         Register(2, previousEpoch: 32, hasWipedDisk: true);
@@ -97,7 +97,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void A_broker_that_comes_back_without_having_closed_its_logs_leaves_the_isr_for_who_is_eligible()
+    public void After_an_unclean_restart_of_the_leader_an_ELR_member_takes_over()
     {
         AlterIsr(1);
         Register(1, previousEpoch: -1);
@@ -107,7 +107,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void A_broker_that_closed_its_logs_and_comes_back_unnoticed_leaves_the_isr_and_is_eligible()
+    public void A_cleanly_restarted_broker_that_was_never_fenced_moves_from_the_ISR_to_the_ELR()
     {
         AlterIsr(1, 2);
         Register(1, previousEpoch: 31);
@@ -117,7 +117,7 @@ public sealed class EligibleLeaderTests
     [Theory]
     [InlineData(1, 2, 3)]
     [InlineData(3, 2, 1)]
-    public void When_all_come_back_without_having_closed_their_logs_the_last_to_lead_leads(
+    public void After_unclean_restarts_of_all_brokers_the_last_known_leader_is_elected(
         int first, int second, int third)
     {
         foreach (var broker in new[] { first, second, third })
@@ -137,11 +137,11 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void A_leader_that_claims_to_recover_without_having_lost_anything_is_refused() =>
+    public void A_recovered_leader_cannot_return_to_the_recovering_state() =>
         Assert.Equal(ErrorCode.InvalidRequest, ProposeIsr([1], recoveryState: 1));
 
     [Fact]
-    public void An_unclean_election_leaves_nobody_eligible()
+    public void An_unclean_election_clears_the_ELR()
     {
         FenceAll();
         Configure("unclean.leader.election.enable", "true");
@@ -154,7 +154,7 @@ public sealed class EligibleLeaderTests
     [InlineData("1", "isr 1 elr - last - leader 1/0")]
     [InlineData("2", "isr 1 elr 2,3 last - leader 1/0")]
     [InlineData("3", "isr 1 elr 2,3 last - leader 1/0")]
-    public void Where_fewer_have_to_be_in_sync_those_that_are_may_commit_what_the_eligible_lack(
+    public void Lowering_min_insync_replicas_to_the_ISR_size_clears_the_ELR(
         string minInSync, string expected)
     {
         AlterIsr(1);
@@ -166,7 +166,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void A_setting_of_all_brokers_counts_and_a_topics_own_counts_more()
+    public void The_min_insync_replicas_of_the_topic_overrides_the_cluster_default()
     {
         AlterIsr(1);
         Configure("min.insync.replicas", "2");
@@ -177,7 +177,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void A_replica_that_is_assigned_elsewhere_is_not_eligible()
+    public void A_replica_removed_by_a_reassignment_leaves_the_ELR()
     {
         AlterIsr(1);
         var request = new AlterPartitionReassignmentsRequest
@@ -189,7 +189,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void No_more_have_to_be_in_sync_than_there_are()
+    public void The_effective_min_ISR_is_capped_at_the_replication_factor()
     {
         _image = _image.Apply(Images.Topic("single", Images.Payments), Images.Partition(Images.Payments, 0, 1));
         Fence(1);
@@ -203,7 +203,7 @@ public sealed class EligibleLeaderTests
     [Theory]
     [InlineData(false, ErrorCode.InvalidRegistration)]
     [InlineData(true, ErrorCode.None)]
-    public void An_emptied_broker_is_not_taken_for_the_last_complete_copy(bool isAnotherEligible, ErrorCode expected)
+    public void A_broker_with_a_wiped_disk_cannot_register_while_it_is_the_last_ELR_member(bool isAnotherEligible, ErrorCode expected)
     {
         FenceAll();
         if (!isAnotherEligible)
@@ -215,7 +215,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void A_broker_that_is_forgotten_is_not_eligible()
+    public void An_unregistered_broker_leaves_the_ELR()
     {
         FenceAll();
         Apply(UnregisterBrokerDecision.Decide(_image, new() { BrokerId = 2 }, Decisions.Context()));
@@ -223,7 +223,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void Without_them_again_the_eligible_are_in_sync_where_nobody_else_is()
+    public void Disabling_the_feature_fills_an_empty_ISR_from_the_ELR()
     {
         FenceAll();
         SetFeatureLevel(0);
@@ -233,7 +233,7 @@ public sealed class EligibleLeaderTests
     }
 
     [Fact]
-    public void Without_them_again_the_last_to_lead_is_in_sync_where_nobody_is_eligible_either()
+    public void Disabling_the_feature_puts_the_last_leader_into_the_ISR_if_the_ELR_is_empty_too()
     {
         FenceAll();
         Register(2, previousEpoch: -1);

@@ -7,26 +7,26 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 
 public sealed class FeatureUpdateTests
 {
-    private const sbyte Up = 1;
-    private const sbyte Down = 2;
-    private const sbyte DownWhateverIsLost = 3;
+    private const sbyte Upgrade = 1;
+    private const sbyte SafeDowngrade = 2;
+    private const sbyte UnsafeDowngrade = 3;
 
     [Theory]
-    [InlineData("metadata.version", 29, Up)]
-    [InlineData("metadata.version", 29, Down)]
-    [InlineData("metadata.version", 29, DownWhateverIsLost)]
-    [InlineData("metadata.version", 31, Up)]
-    [InlineData("metadata.version", 6, Down)]
-    [InlineData("metadata.version", 0, Down)]
-    [InlineData("metadata.version", -1, Up)]
+    [InlineData("metadata.version", 29, Upgrade)]
+    [InlineData("metadata.version", 29, SafeDowngrade)]
+    [InlineData("metadata.version", 29, UnsafeDowngrade)]
+    [InlineData("metadata.version", 31, Upgrade)]
+    [InlineData("metadata.version", 6, SafeDowngrade)]
+    [InlineData("metadata.version", 0, SafeDowngrade)]
+    [InlineData("metadata.version", -1, Upgrade)]
     [InlineData("metadata.version", 30, 0)]
     [InlineData("metadata.version", 30, 4)]
-    [InlineData("kraft.version", 2, Up)]
-    [InlineData("kraft.version", 0, Down)]
-    [InlineData("no.such.version", 1, Up)]
-    [InlineData("no.such.version", 0, Down)]
-    [InlineData("", 1, Up)]
-    public void A_level_that_cannot_be_is_refused(string feature, short level, sbyte type)
+    [InlineData("kraft.version", 2, Upgrade)]
+    [InlineData("kraft.version", 0, SafeDowngrade)]
+    [InlineData("no.such.version", 1, Upgrade)]
+    [InlineData("no.such.version", 0, SafeDowngrade)]
+    [InlineData("", 1, Upgrade)]
+    public void An_invalid_feature_update_is_rejected(string feature, short level, sbyte type)
     {
         var decision = UpdateFeaturesDecision.Decide(
             ImageAtLevel(30), Request((feature, level, type)), Decisions.Context());
@@ -35,10 +35,10 @@ public sealed class FeatureUpdateTests
     }
 
     [Theory]
-    [InlineData("metadata.version", 30, Up)]
-    [InlineData("metadata.version", 30, Down)]
-    [InlineData("kraft.version", 1, Up)]
-    public void The_level_that_is_in_force_already_changes_nothing(string feature, short level, sbyte type)
+    [InlineData("metadata.version", 30, Upgrade)]
+    [InlineData("metadata.version", 30, SafeDowngrade)]
+    [InlineData("kraft.version", 1, Upgrade)]
+    public void An_update_to_the_current_level_writes_no_records(string feature, short level, sbyte type)
     {
         var decision = UpdateFeaturesDecision.Decide(
             ImageAtLevel(30), Request((feature, level, type)), Decisions.Context());
@@ -47,18 +47,18 @@ public sealed class FeatureUpdateTests
     }
 
     [Fact]
-    public void A_level_that_every_broker_knows_is_taken()
+    public void An_upgrade_that_every_broker_supports_is_applied()
     {
         var decision = UpdateFeaturesDecision.Decide(
-            ImageAtLevel(20), Request(("metadata.version", 30, Up)), Decisions.Context());
+            ImageAtLevel(20), Request(("metadata.version", 30, Upgrade)), Decisions.Context());
         Assert.Equal(ErrorCode.None, Error(decision));
         Assert.Equal(30, ImageAtLevel(20).Apply([.. decision.Records]).Features["metadata.version"]);
     }
 
     [Fact]
-    public void What_is_only_to_be_checked_is_not_done()
+    public void ValidateOnly_checks_an_update_without_applying_it()
     {
-        var request = Request(("metadata.version", 30, Up));
+        var request = Request(("metadata.version", 30, Upgrade));
         request.ValidateOnly = true;
         var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(20), request, Decisions.Context());
         Assert.Equal(ErrorCode.None, Error(decision));
@@ -73,36 +73,36 @@ public sealed class FeatureUpdateTests
     [InlineData(29, false, ErrorCode.InvalidUpdateVersion)]
     [InlineData(29, true, ErrorCode.InvalidUpdateVersion)]
     [InlineData(30, true, ErrorCode.None)]
-    public void A_level_that_a_broker_does_not_know_is_refused_also_while_it_is_away(
+    public void An_upgrade_requires_support_from_all_brokers_including_fenced_ones(
         short highest, bool isAway, ErrorCode expected)
     {
         var second = Images.Broker(2, fenced: isAway);
         second.Features[0].MaxSupportedVersion = highest;
         var decision = UpdateFeaturesDecision.Decide(
-            ImageAtLevel(20).Apply(second), Request(("metadata.version", 30, Up)), Decisions.Context());
+            ImageAtLevel(20).Apply(second), Request(("metadata.version", 30, Upgrade)), Decisions.Context());
         Assert.Equal(expected, Error(decision));
         Assert.Equal(expected == ErrorCode.None ? 1 : 0, decision.Records.Count);
     }
 
     [Fact]
-    public void One_that_is_wrong_stops_all()
+    public void One_invalid_update_rejects_the_whole_request()
     {
         var decision = UpdateFeaturesDecision.Decide(
-            ImageAtLevel(20), Request(("metadata.version", 30, Up), ("no.such.version", 1, Up)), Decisions.Context());
+            ImageAtLevel(20), Request(("metadata.version", 30, Upgrade), ("no.such.version", 1, Upgrade)), Decisions.Context());
         Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(decision));
         Assert.Empty(decision.Records);
     }
 
     [Fact]
-    public void One_that_is_named_twice_counts_as_it_is_named_last()
+    public void The_last_update_wins_if_a_feature_is_listed_twice()
     {
         var decision = UpdateFeaturesDecision.Decide(
-            ImageAtLevel(20), Request(("metadata.version", 31, Up), ("metadata.version", 25, Up)), Decisions.Context());
+            ImageAtLevel(20), Request(("metadata.version", 31, Upgrade), ("metadata.version", 25, Upgrade)), Decisions.Context());
         Assert.Equal(25, ImageAtLevel(20).Apply([.. decision.Records]).Features["metadata.version"]);
     }
 
     [Fact]
-    public void A_cluster_that_has_begun_takes_no_level_because_a_broker_comes()
+    public void Registering_a_broker_does_not_change_the_feature_levels_of_an_existing_cluster()
     {
         var request = new BrokerRegistrationRequest
         {
@@ -124,7 +124,7 @@ public sealed class FeatureUpdateTests
     [Theory]
     [InlineData(null, "1")]
     [InlineData("3", "3")]
-    public void With_eligible_leaders_one_number_that_has_to_be_in_sync_takes_the_place_of_each_brokers_own(
+    public void Enabling_eligible_leaders_replaces_per_broker_min_insync_replicas_with_a_cluster_wide_value(
         string? before, string after)
     {
         var broker = Images.Broker(1);
@@ -134,32 +134,32 @@ public sealed class FeatureUpdateTests
             Images.Config(ConfigResource.Broker(9), "min.insync.replicas", "2"),
             Images.Config(ConfigResource.AllBrokers, "min.insync.replicas", before));
         var decision = UpdateFeaturesDecision.Decide(
-            image, Request((Features.EligibleLeadersName, 1, Up)), Decisions.Context());
+            image, Request((Features.EligibleLeadersName, 1, Upgrade)), Decisions.Context());
         image = image.Apply([.. decision.Records]);
         Assert.Equal(1, image.Features[Features.EligibleLeadersName]);
         Assert.Equal([new("min.insync.replicas", after)], Assert.Single(image.Configs).Value);
         Assert.Empty(
-            UpdateFeaturesDecision.Decide(image, Request((Features.EligibleLeadersName, 1, Up)), Decisions.Context())
+            UpdateFeaturesDecision.Decide(image, Request((Features.EligibleLeadersName, 1, Upgrade)), Decisions.Context())
                 .Records);
     }
 
     [Theory]
     [InlineData(Features.StreamsVersionName, ErrorCode.None)]
     [InlineData(Features.GroupVersionName, ErrorCode.InvalidUpdateVersion)]
-    public void A_level_of_groups_rises_when_all_brokers_know_it_and_falls_only_where_that_has_an_effect(
+    public void Group_features_upgrade_once_all_brokers_support_them_and_only_streams_can_be_downgraded(
         string feature, ErrorCode lowering)
     {
         Assert.Equal(
             ErrorCode.InvalidUpdateVersion,
-            Error(UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, 1, Up)), Decisions.Context())));
+            Error(UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, 1, Upgrade)), Decisions.Context())));
         var upgraded = Images.Broker(1);
         upgraded.Features.Add(new() { Name = feature, MaxSupportedVersion = 1 });
         var image = ImageAtLevel(30).Apply(upgraded);
         image = image.Apply(
-            [.. UpdateFeaturesDecision.Decide(image, Request((feature, 1, Up)), Decisions.Context()).Records]);
+            [.. UpdateFeaturesDecision.Decide(image, Request((feature, 1, Upgrade)), Decisions.Context()).Records]);
         Assert.Equal(1, image.Features[feature]);
         Assert.Equal(
-            lowering, Error(UpdateFeaturesDecision.Decide(image, Request((feature, 0, Down)), Decisions.Context())));
+            lowering, Error(UpdateFeaturesDecision.Decide(image, Request((feature, 0, SafeDowngrade)), Decisions.Context())));
     }
 
     private static MetadataImage ImageAtLevel(short level) =>

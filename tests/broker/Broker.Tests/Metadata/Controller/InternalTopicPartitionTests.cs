@@ -10,7 +10,7 @@ public sealed class InternalTopicPartitionTests
     [InlineData(TopicNames.ConsumerOffsets)]
     [InlineData(TopicNames.TransactionState)]
     [InlineData(TopicNames.ShareGroupState)]
-    public void Their_number_stays_because_states_are_found_by_it(string name)
+    public void Partitions_cannot_be_added_to_coordinator_topics(string name)
     {
         var image = Images.WithBrokers((1, null))
             .Apply(Images.Topic(name, Images.Orders), Images.Partition(Images.Orders, 0, 1));

@@ -7,14 +7,14 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 
 public sealed class LeaderAndIsrTests
 {
-    private const long EpochOf3 = 33;
+    private const long Broker3Epoch = 33;
     private const sbyte PreferredElection = 0;
     private const sbyte UncleanElection = 1;
 
     private readonly MetadataImage _image = Images.Of(
         Images.Broker(1, epoch: 31),
         Images.Broker(2, epoch: 32),
-        Images.Broker(3, epoch: EpochOf3),
+        Images.Broker(3, epoch: Broker3Epoch),
         Images.Broker(4, fenced: true, epoch: 34))
         .Apply(
             Images.Topic("orders", Images.Orders),
@@ -33,7 +33,7 @@ public sealed class LeaderAndIsrTests
     }
 
     [Fact]
-    public void A_response_tells_the_leader_what_was_committed()
+    public void The_AlterPartition_response_contains_the_new_partition_state()
     {
         var decision = AlterPartitionDecision.Decide(_image, Request(0, 0, [1, 3]), Decisions.Context());
         var partition = ((AlterPartitionResponse)decision.Response).Topics[0].Partitions[0];
@@ -50,7 +50,7 @@ public sealed class LeaderAndIsrTests
     [InlineData(1, 0, "1,2", ErrorCode.NotController)]
     [InlineData(-1, 0, "1,2", ErrorCode.FencedLeaderEpoch)]
     [InlineData(0, -1, "1,2", ErrorCode.InvalidUpdateVersion)]
-    public void A_proposal_that_does_not_fit_what_is_changes_nothing(
+    public void An_invalid_or_stale_ISR_proposal_is_rejected(
         int leaderEpoch, int partitionEpoch, string isr, ErrorCode expected)
     {
         var decision = AlterPartitionDecision.Decide(
@@ -60,17 +60,17 @@ public sealed class LeaderAndIsrTests
     }
 
     [Fact]
-    public void A_follower_that_was_replaced_since_its_leader_heard_of_it_is_not_let_in()
+    public void A_follower_with_a_stale_broker_epoch_cannot_be_in_a_proposed_ISR()
     {
         var request = Request(0, 0, [1, 2]);
-        request.Topics[0].Partitions[0].NewIsrWithEpochs.Add(new() { BrokerId = 3, BrokerEpoch = EpochOf3 - 1 });
+        request.Topics[0].Partitions[0].NewIsrWithEpochs.Add(new() { BrokerId = 3, BrokerEpoch = Broker3Epoch - 1 });
         var decision = AlterPartitionDecision.Decide(_image, request, Decisions.Context());
         Assert.Equal(
             ErrorCode.IneligibleReplica, ((AlterPartitionResponse)decision.Response).Topics[0].Partitions[0].ErrorCode);
     }
 
     [Fact]
-    public void A_broker_that_was_replaced_alters_nothing_and_one_that_does_not_lead_neither()
+    public void AlterPartition_from_a_stale_broker_or_a_follower_is_rejected()
     {
         var stale = Request(0, 0, [1]);
         stale.BrokerEpoch = 30;
@@ -87,7 +87,7 @@ public sealed class LeaderAndIsrTests
     }
 
     [Fact]
-    public void One_request_alters_a_partition_once()
+    public void A_second_change_to_the_same_partition_in_one_request_is_rejected()
     {
         var request = Request(0, 0, [1, 2]);
         request.Topics.Add(Request(0, 0, [1, 3]).Topics[0]);
@@ -139,7 +139,7 @@ public sealed class LeaderAndIsrTests
     }
 
     [Fact]
-    public void Asked_for_all_partitions_an_election_tells_of_those_that_it_changed()
+    public void An_election_for_all_partitions_reports_only_the_changed_ones()
     {
         var image = _image.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Leader = 1 });
         var decision = ElectLeadersDecision.Decide(

@@ -19,17 +19,17 @@ public sealed class MirrorIdentityTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void In_a_tree_of_mirrors_no_cluster_gives_out_an_identity_of_a_cluster_before_it(int seed)
+    public void In_a_tree_of_mirrors_no_cluster_reuses_producer_ids_or_leader_epochs_of_its_source(int seed)
     {
         var random = new Random(seed);
         List<Site> sites = [new("root", seed)];
         sites[0].CreateTopic();
-        var blocks = new List<long> { sites[0].Allocate() };
+        var blocks = new List<long> { sites[0].AllocateProducerIds() };
         while (sites.Count < 6)
         {
             var source = sites[random.Next(sites.Count)];
             var site = new Site($"{seed}-{sites.Count}", random.Next());
-            site.Allocate();
+            site.AllocateProducerIds();
             site.Follow(source, isEarlierVersion: random.Next(3) == 0);
             sites.Add(site);
             for (var steps = random.Next(6); steps > 0; steps--)
@@ -38,17 +38,17 @@ public sealed class MirrorIdentityTests
                 site.MarkEpochOf(source);
                 Assert.True(site.Epochs.Min() > source.Epochs.Max());
                 site.Restart();
-                blocks.AddRange([source.Allocate(), site.Allocate()]);
+                blocks.AddRange([source.AllocateProducerIds(), site.AllocateProducerIds()]);
             }
 
             // The mirror never learns of these elections.
             source.Elect(random.Next(MirrorMarks.LeaderEpochGap / 2));
-            site.Switch();
+            site.CutOver();
             Assert.Equal(site.Epochs, site.Image.Mirrors.FirstEpochs.Values.Single());
             site.Stop();
-            site.Grow();
+            site.AddPartition();
             site.Restart();
-            blocks.AddRange([source.Allocate(), site.Allocate()]);
+            blocks.AddRange([source.AllocateProducerIds(), site.AllocateProducerIds()]);
             Assert.True(site.Epochs.Min() > source.Epochs.Max());
             Assert.NotEqual(source.Slot, site.Slot);
         }
@@ -62,7 +62,7 @@ public sealed class MirrorIdentityTests
     }
 
     [Fact]
-    public void A_cluster_whose_id_gives_the_slot_of_its_source_takes_another()
+    public void A_mirror_takes_the_next_slot_if_its_own_collides_with_that_of_its_source()
     {
         var root = new Site("root", 1);
         var first = new Site("same", 1);
@@ -76,7 +76,7 @@ public sealed class MirrorIdentityTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_mirror_of_an_earlier_version_gets_a_slot_without_its_source(bool isStopped)
+    public void A_mirror_created_by_an_older_version_gets_a_slot_on_restart(bool isStopped)
     {
         var source = new Site("source", 1);
         var site = new Site("site", 2);
@@ -84,7 +84,7 @@ public sealed class MirrorIdentityTests
         site.Follow(source, isEarlierVersion: true);
         if (isStopped)
         {
-            site.Switch();
+            site.CutOver();
             site.Stop();
             site.ForgetSlot();
         }
@@ -92,31 +92,31 @@ public sealed class MirrorIdentityTests
         Assert.Null(site.Slot);
         site.Restart();
         Assert.NotNull(site.Slot);
-        Assert.True(MirrorIdentities.IsRetired(source.Allocate(), site.Allocate()));
+        Assert.True(MirrorIdentities.IsRetired(source.AllocateProducerIds(), site.AllocateProducerIds()));
     }
 
     [Fact]
-    public void A_cluster_without_mirrors_counts_from_zero_also_after_a_dry_run()
+    public void A_cluster_without_mirrors_starts_producer_ids_and_epochs_at_zero_even_after_a_dry_run()
     {
         var site = new Site("alone", 1);
-        site.Start("source", validateOnly: true);
+        site.StartMirror("source", validateOnly: true);
         site.CreateTopic();
         site.Elect(5);
-        site.Grow();
+        site.AddPartition();
         site.Restart();
-        Assert.Equal((null, 0L), (site.Slot, site.Allocate()));
+        Assert.Equal((null, 0L), (site.Slot, site.AllocateProducerIds()));
         Assert.Equal([5, 5, 0], site.Epochs);
     }
 
     [Fact]
-    public void The_highest_epoch_of_a_source_leaves_space_for_elections()
+    public void Mirror_epochs_leave_room_for_elections_even_if_the_source_has_the_maximum_epoch()
     {
         var source = new Site("source", 1);
         var site = new Site("site", 2);
         source.CreateTopic();
         source.Elect(int.MaxValue);
         site.Follow(source, isEarlierVersion: false);
-        site.Switch();
+        site.CutOver();
         Assert.All(
             site.Epochs,
             epoch => Assert.InRange(epoch, MirrorMarks.LeaderEpochGap, int.MaxValue - MirrorMarks.LeaderEpochGap));
@@ -146,12 +146,12 @@ public sealed class MirrorIdentityTests
 
         public void Elect(int times) => SetEpochs(epoch => epoch + times);
 
-        public void Grow() => Apply(CreatePartitionsDecision.Decide(
+        public void AddPartition() => Apply(CreatePartitionsDecision.Decide(
             Image,
             new() { Topics = [new() { Name = "orders", Count = Topic.Partitions.Length + 1, Assignments = null }] },
             _context));
 
-        public long Allocate() => ((AllocateProducerIdsResponse)Apply(
+        public long AllocateProducerIds() => ((AllocateProducerIdsResponse)Apply(
             AllocateProducerIdsDecision.Decide(Image, new() { BrokerId = 1, BrokerEpoch = 0 }))).ProducerIdStart;
 
         /// <summary>A new controller reads a snapshot.</summary>
@@ -161,7 +161,7 @@ public sealed class MirrorIdentityTests
             Image = Image.Apply([.. MirrorIdentities.Reconcile(Image, _context)]);
         }
 
-        public void Start(string sourceId, bool validateOnly = false)
+        public void StartMirror(string sourceId, bool validateOnly = false)
         {
             _sourceId = sourceId;
             Alter(MirrorAction.Start, new()
@@ -178,7 +178,7 @@ public sealed class MirrorIdentityTests
         /// <param name="isEarlierVersion">Whether to store the metadata like a version that had no slots.</param>
         public void Follow(Site source, bool isEarlierVersion)
         {
-            Start(source._context.ClusterId);
+            StartMirror(source._context.ClusterId);
             Alter(
                 MirrorAction.AddTopics,
                 new() { Topics = [new() { Name = "orders", Partitions = 2, Epoch = source.Epochs.Max() }] });
@@ -211,7 +211,7 @@ public sealed class MirrorIdentityTests
             Alter(MirrorAction.Mark, new() { Topics = [topic] });
         }
 
-        public void Switch()
+        public void CutOver()
         {
             Alter(MirrorAction.Switch, new() { Topics = [CreateAlteredTopic()], IsFinal = true });
             var topic = CreateAlteredTopic();

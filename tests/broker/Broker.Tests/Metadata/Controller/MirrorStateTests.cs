@@ -24,27 +24,27 @@ public sealed class MirrorStateTests
     }
 
     [Fact]
-    public void A_supervisor_that_has_seen_an_older_state_changes_nothing_and_a_forced_switch_never_goes_back()
+    public void Stale_state_changes_are_rejected_and_a_forced_cutover_cannot_be_reverted()
     {
         StartWithTopic(partitions: 1);
-        Assert.Equal(ErrorCode.InvalidRequest, Move(Orders, MirrorState.Switched));
+        Assert.Equal(ErrorCode.InvalidRequest, ChangeState(Orders, MirrorState.Switched));
         AlterMirror(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }] });
         var staleState = Orders;
         AlterMirror(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }], IsFinal = true });
-        Assert.Equal(ErrorCode.InvalidUpdateVersion, Move(staleState, MirrorState.Following));
-        Assert.Equal(ErrorCode.InvalidRequest, Move(Orders, MirrorState.Following));
+        Assert.Equal(ErrorCode.InvalidUpdateVersion, ChangeState(staleState, MirrorState.Following));
+        Assert.Equal(ErrorCode.InvalidRequest, ChangeState(Orders, MirrorState.Following));
         Assert.Equal((MirrorState.Sealing, true), (Orders.State, Orders.IsReadOnly));
     }
 
     [Fact]
-    public void The_offsets_of_a_switch_must_cover_all_partitions_and_are_found_again_in_a_snapshot()
+    public void Cutover_offsets_must_cover_all_partitions_and_survive_a_snapshot()
     {
         const int Partitions = 2500;
         StartWithTopic(Partitions);
         AlterMirror(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }], IsFinal = true });
         List<long> ends = [.. Enumerable.Range(0, Partitions).Select(index => long.MaxValue - index)];
-        Assert.Equal(ErrorCode.InvalidUpdateVersion, Move(Orders, MirrorState.Switched, ends[1..]));
-        Assert.Equal(ErrorCode.None, Move(Orders, MirrorState.Switched, ends));
+        Assert.Equal(ErrorCode.InvalidUpdateVersion, ChangeState(Orders, MirrorState.Switched, ends[1..]));
+        Assert.Equal(ErrorCode.None, ChangeState(Orders, MirrorState.Switched, ends));
         AlterMirror(MirrorAction.Pause, new());
 
         // Describe encodes every record, so it would throw if the offsets made a value too long.
@@ -84,7 +84,7 @@ public sealed class MirrorStateTests
                 MirrorAction.AddTopics, new() { Topics = [new() { Name = "orders", Partitions = partitions }] }));
     }
 
-    private ErrorCode Move(MirroredTopic seen, MirrorState to, List<long>? ends = null) => AlterMirror(
+    private ErrorCode ChangeState(MirroredTopic seen, MirrorState to, List<long>? ends = null) => AlterMirror(
         MirrorAction.Move,
         new()
         {

@@ -36,7 +36,7 @@ public sealed class ReplicaPlacementTests
     }
 
     [Fact]
-    public void Neighbours_in_the_circle_are_on_different_racks_and_leaders_take_turns()
+    public void Leaders_rotate_through_the_brokers_alternating_between_racks()
     {
         var brokers = Images.WithBrokers((1, "a"), (2, "a"), (3, "b"), (4, "b")).Brokers.Values;
         var placed = ReplicaPlacer.Place([.. brokers], 4, 2, start: 0);
@@ -44,7 +44,7 @@ public sealed class ReplicaPlacementTests
     }
 
     [Fact]
-    public void The_followers_of_one_leader_differ_so_that_its_loss_spreads()
+    public void Partitions_with_the_same_leader_have_different_followers()
     {
         var brokers = Images.WithBrokers((1, null), (2, null), (3, null), (4, null)).Brokers.Values;
         var placed = ReplicaPlacer.Place([.. brokers], 12, 2, start: 0);
@@ -52,7 +52,7 @@ public sealed class ReplicaPlacementTests
     }
 
     [Fact]
-    public void More_replicas_than_brokers_is_a_callers_bug()
+    public void Place_throws_if_there_are_more_replicas_than_brokers()
     {
         var brokers = Images.WithBrokers((1, null)).Brokers.Values;
         Assert.Throws<ArgumentOutOfRangeException>(() => ReplicaPlacer.Place([.. brokers], 1, 2, 0));

@@ -58,7 +58,7 @@ public sealed class TopicChangeTests
     }
 
     [Fact]
-    public void New_partitions_follow_the_old_ones_with_the_same_replication_factor()
+    public void New_partitions_are_appended_with_the_same_replication_factor()
     {
         var decision = AddPartitions("orders", 5);
         Assert.Equal(ErrorCode.None, Result(decision).ErrorCode);
@@ -96,7 +96,7 @@ public sealed class TopicChangeTests
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, Result(AddPartitions("orders", 3, [3])).ErrorCode);
 
     [Fact]
-    public void Growing_a_topic_twice_in_one_request_or_only_validating_writes_nothing()
+    public void CreatePartitions_writes_nothing_for_a_duplicate_topic_or_with_ValidateOnly()
     {
         var twice = new CreatePartitionsRequest
         {

@@ -13,7 +13,7 @@ public sealed class UserAclAndQuotaTests
     private static readonly byte[] Salt = [1, 2, 3];
 
     [Fact]
-    public void A_user_is_added_with_the_credential_of_its_password_and_found_again_in_a_snapshot()
+    public void A_SCRAM_credential_can_be_added_restored_from_a_snapshot_and_deleted()
     {
         var image = ApplyToEmptyImage(
             AlterUserScramCredentialsDecision.Decide(
@@ -32,7 +32,7 @@ public sealed class UserAclAndQuotaTests
     }
 
     [Fact]
-    public void Wrong_credentials_are_refused_one_by_one()
+    public void Invalid_credentials_are_rejected_individually()
     {
         var decision = AlterUserScramCredentialsDecision.Decide(MetadataImage.Empty, new()
         {
@@ -63,7 +63,7 @@ public sealed class UserAclAndQuotaTests
     }
 
     [Fact]
-    public void A_rule_is_kept_once_however_often_it_is_added()
+    public void A_duplicate_ACL_is_stored_once()
     {
         var request = new CreateAclsRequest { Creations = [Rule("orders"), Rule("orders"), Rule("")] };
         var decision = CreateAclsDecision.Decide(MetadataImage.Empty, request, Decisions.Context());
@@ -76,7 +76,7 @@ public sealed class UserAclAndQuotaTests
     }
 
     [Fact]
-    public void Rules_are_removed_by_filters_that_may_overlap()
+    public void ACLs_can_be_deleted_with_overlapping_filters()
     {
         // Protocol codes: 1 means "any" in every filter field. Resource type 2 is a topic, and 99 is invalid.
         // Pattern type 2 is "match", 3 is "literal", and 4 is "prefixed".
@@ -151,7 +151,7 @@ public sealed class UserAclAndQuotaTests
     [InlineData("user", "a", QuotaKeys.ProducerByteRate, -1)]
     [InlineData("user", "a", QuotaKeys.RequestPercentage, double.NaN)]
     [InlineData("ip", "somewhere", QuotaKeys.ConnectionCreationRate, 5)]
-    public void A_quota_that_makes_no_sense_is_refused(string type, string name, string key, double value)
+    public void An_invalid_quota_is_rejected(string type, string name, string key, double value)
     {
         var decision = AlterQuotas(MetadataImage.Empty, (type, name), Set(key, value));
         Assert.Equal(
@@ -160,7 +160,7 @@ public sealed class UserAclAndQuotaTests
     }
 
     [Fact]
-    public void All_are_refused_while_a_broker_runs_a_version_that_cannot_read_them()
+    public void User_ACL_and_quota_changes_are_rejected_until_all_brokers_are_upgraded()
     {
         // Like brokers of the oldest release, these brokers register only the metadata.version feature.
         var image = Images.Of(Images.Broker(1), Images.Broker(2));

@@ -33,7 +33,7 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task It_is_replayed_and_snapshotted_and_is_held_and_changed_at_little_cost()
+    public async Task A_large_image_uses_bounded_memory_and_is_cheap_to_update()
     {
         var before = GC.GetTotalMemory(forceFullCollection: true);
         await FillAsync();
@@ -50,9 +50,9 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         // There is no lower bound, because memory from earlier tests may be freed between the two measurements.
         Assert.True(bytes < 40_000_000, $"{bytes} bytes");
 
-        var small = Images.Of([.. Decisions(topics: 10).SelectMany(records => records)]);
-        var inSmall = BytesOfOneChange(small);
-        var inLarge = BytesOfOneChange(image);
+        var small = Images.Of([.. CreateRecordBatches(topics: 10).SelectMany(records => records)]);
+        var inSmall = MeasureAllocationPerChange(small);
+        var inLarge = MeasureAllocationPerChange(image);
         output.WriteLine(
             $"one change of a partition allocates {inSmall} bytes among 10 topics, {inLarge} among {Topics}");
         // A hundred times the partitions must not cost anything near a hundred times the work.
@@ -65,7 +65,7 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         await using var log = Open();
         log.Start(_listener);
         long offset = -1;
-        foreach (var records in Decisions())
+        foreach (var records in CreateRecordBatches())
         {
             offset = log.Append(1, records);
         }
@@ -74,7 +74,7 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         Measure("write a snapshot", () => log.WriteSnapshot(_listener.Image));
     }
 
-    private static long BytesOfOneChange(MetadataImage image)
+    private static long MeasureAllocationPerChange(MetadataImage image)
     {
         const int rounds = 2000;
         var topics = image.TopicsById.Keys.Order().ToArray();
@@ -89,7 +89,7 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         return (GC.GetAllocatedBytesForCurrentThread() - before) / rounds;
     }
 
-    private static IEnumerable<IMessage[]> Decisions(int topics = Topics)
+    private static IEnumerable<IMessage[]> CreateRecordBatches(int topics = Topics)
     {
         yield return [Images.Broker(1), Images.Broker(2), Images.Broker(3)];
         for (var topic = 0; topic < topics; topic++)

@@ -24,7 +24,7 @@ public sealed class MetadataDeltaTests
     }
 
     [Fact]
-    public void A_change_of_a_partition_touches_only_what_it_names_and_counts_epochs()
+    public void A_partition_change_updates_only_the_given_fields_and_bumps_the_epochs()
     {
         var shrunk = OneTopic.Apply(
             new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Isr = [1, 2] }).FindTopic("orders")!
@@ -40,7 +40,7 @@ public sealed class MetadataDeltaTests
     }
 
     [Fact]
-    public void Other_replicas_get_as_many_directories()
+    public void Changing_the_replicas_resizes_the_directory_list()
     {
         var moved = OneTopic.Apply(
             new PartitionChangeRecord
@@ -54,7 +54,7 @@ public sealed class MetadataDeltaTests
     }
 
     [Fact]
-    public void Removing_a_topic_takes_its_settings_along()
+    public void Removing_a_topic_removes_its_configs()
     {
         var image = OneTopic.Apply(
             Images.Config(ConfigResource.Topic("orders"), "retention.ms", "1"),
@@ -65,7 +65,7 @@ public sealed class MetadataDeltaTests
     }
 
     [Fact]
-    public void A_topic_deleted_and_made_again_in_one_delta_is_the_new_one()
+    public void A_topic_can_be_deleted_and_recreated_in_one_delta()
     {
         var delta = new MetadataDelta(OneTopic);
         delta.Replay(new RemoveTopicRecord { TopicId = Images.Orders });
@@ -101,7 +101,7 @@ public sealed class MetadataDeltaTests
     }
 
     [Fact]
-    public void Brokers_come_change_and_go()
+    public void Brokers_can_be_registered_changed_and_unregistered()
     {
         Assert.Equal("a", OneTopic.Brokers[1].Rack);
         Assert.Equal(new BrokerEndPoint("PLAINTEXT", "node1", 9092, 0), OneTopic.Brokers[1].EndPoint("PLAINTEXT"));
@@ -146,11 +146,11 @@ public sealed class MetadataDeltaTests
 
     [Theory]
     [MemberData(nameof(Impossible))]
-    public void A_record_that_does_not_fit_is_refused(IMessage record) =>
+    public void A_record_inconsistent_with_the_image_is_rejected(IMessage record) =>
         Assert.Throws<InvalidDataException>(() => OneTopic.Apply(record));
 
     [Fact]
-    public void A_deleted_topic_does_not_come_back_by_a_late_change()
+    public void Records_for_a_topic_deleted_in_the_same_delta_are_rejected()
     {
         var delta = new MetadataDelta(OneTopic);
         delta.Replay(new RemoveTopicRecord { TopicId = Images.Orders });
@@ -177,7 +177,7 @@ public sealed class MetadataDeltaTests
     }
 
     [Fact]
-    public void In_sync_and_unassigned_replicas_share_their_arrays()
+    public void Full_ISRs_and_unassigned_directory_lists_reuse_existing_arrays()
     {
         var partition = OneTopic.FindTopic("orders")!.Find(0)!;
         Assert.True(partition.Isr == partition.Replicas);

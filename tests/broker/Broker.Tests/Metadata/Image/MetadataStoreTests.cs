@@ -12,7 +12,7 @@ public sealed class MetadataStoreTests
     public MetadataStoreTests() => _store.Observe(_changes.Add);
 
     [Fact]
-    public void Observers_hear_of_each_change_after_it_can_be_read()
+    public void Observers_are_notified_after_the_new_image_is_published()
     {
         _store.Observe(change => Assert.Same(change.Image, _store.Current));
         _store.Apply(
@@ -24,7 +24,7 @@ public sealed class MetadataStoreTests
     }
 
     [Fact]
-    public void A_snapshot_replaces_everything_and_tells_what_went()
+    public void A_snapshot_replaces_the_image_and_reports_deleted_topics_and_configs()
     {
         _store.Apply(
         [

@@ -35,7 +35,7 @@ public sealed class MetadataLogCommitTests
     }
 
     [Fact]
-    public async Task A_restart_knows_everything_and_leads_in_a_new_epoch()
+    public async Task A_restart_restores_the_image_and_starts_a_new_epoch()
     {
         _fixture.Start();
         await _fixture.CommitAsync(Images.Broker(1), Images.Broker(2));
@@ -47,12 +47,12 @@ public sealed class MetadataLogCommitTests
         Assert.Equal(before.Describe(), _fixture.Image.Describe());
         Assert.Equal((before.Offset, before.Epoch), (_fixture.Image.Offset, _fixture.Image.Epoch));
         Assert.Equal(epoch + 1, _fixture.Epoch);
-        Assert.Equal(2, _fixture.Snapshots.Count);
+        Assert.Equal(2, _fixture.CommitIsSnapshot.Count);
         await _fixture.StopAsync();
     }
 
     [Fact]
-    public async Task An_append_in_an_older_epoch_or_after_the_end_is_refused()
+    public async Task An_append_with_an_old_epoch_or_to_a_stopped_log_is_rejected()
     {
         _fixture.Start();
         Assert.Throws<NotControllerException>(() => _fixture.Log.Append(_fixture.Epoch - 1, [Images.Broker(1)]));
@@ -61,7 +61,7 @@ public sealed class MetadataLogCommitTests
     }
 
     [Fact]
-    public async Task A_crash_after_any_number_of_writes_loses_nothing_that_was_committed_and_invents_nothing()
+    public async Task Recovery_from_a_crash_at_any_write_keeps_all_commits_and_yields_a_state_that_was_appended()
     {
         for (var seed = 0; seed < 80; seed++)
         {
@@ -118,7 +118,7 @@ public sealed class MetadataLogCommitTests
     }
 
     [Fact]
-    public async Task A_torn_tail_is_cut_and_reported()
+    public async Task A_torn_tail_is_truncated_and_reported()
     {
         _fixture.Start();
         await _fixture.CommitAsync(Images.Broker(1));
@@ -157,7 +157,7 @@ public sealed class MetadataLogCommitTests
             _fixture.Append(Images.Broker(2));
         }
 
-        await _fixture.WhenAsync(() => _fixture.LostBecause is LogIOException, "the end of the leadership");
+        await _fixture.WhenAsync(() => _fixture.LeadershipLossCause is LogIOException, "the end of the leadership");
         Assert.ThrowsAny<Exception>(() => _fixture.Append(Images.Broker(3)));
         Assert.Single(_fixture.DiskErrors);
         Assert.Equal([1], _fixture.Image.Brokers.Keys);
@@ -169,13 +169,13 @@ public sealed class MetadataLogCommitTests
     {
         _fixture.Start();
         _fixture.Append(new UnregisterBrokerRecord { BrokerId = 5 });
-        await _fixture.WhenAsync(() => _fixture.LostBecause is InvalidDataException, "the end of the leadership");
+        await _fixture.WhenAsync(() => _fixture.LeadershipLossCause is InvalidDataException, "the end of the leadership");
         Assert.Throws<NotControllerException>(() => _fixture.Append(Images.Broker(3)));
         await _fixture.Log.DisposeAsync();
     }
 
     [Fact]
-    public async Task A_record_of_a_later_version_stops_the_start()
+    public async Task An_unknown_record_type_fails_the_start()
     {
         _fixture.Open();
         await _fixture.Log.DisposeAsync();

@@ -26,11 +26,11 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public LogDirectory DataDirectory { get; private set; } = null!;
     public LocalMetadataLog Log { get; private set; } = null!;
     public int Epoch { get; private set; } = -1;
-    public Exception? LostBecause { get; private set; }
+    public Exception? LeadershipLossCause { get; private set; }
     public List<Exception> DiskErrors { get; } = [];
 
     /// <summary>One entry per commit since the start: true for a snapshot, false for a log batch.</summary>
-    public List<bool> Snapshots { get; } = [];
+    public List<bool> CommitIsSnapshot { get; } = [];
     public Action? BeforeCommitted { get; set; }
 
     public MetadataImage Image => Store.Current;
@@ -48,9 +48,9 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public MetadataLogFixture Start()
     {
         Store = new MetadataStore();
-        LostBecause = null;
+        LeadershipLossCause = null;
         Epoch = -1;
-        Snapshots.Clear();
+        CommitIsSnapshot.Clear();
         Open();
         Log.Start(this);
         return this;
@@ -86,7 +86,7 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public void Committed(IReadOnlyList<IMessage> records, long lastOffset, int epoch, bool isSnapshot)
     {
         BeforeCommitted?.Invoke();
-        Snapshots.Add(isSnapshot);
+        CommitIsSnapshot.Add(isSnapshot);
         Store.Apply(records, lastOffset, epoch, isSnapshot);
         _changed.Notify();
     }
@@ -95,7 +95,7 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
 
     public void LostLeadership(Exception? cause)
     {
-        LostBecause = cause;
+        LeadershipLossCause = cause;
         _changed.Notify();
     }
 

@@ -16,11 +16,11 @@ public sealed class MetadataLogSnapshotTests
     private string PathOf(int index) => Path.Combine(MetadataLogFixture.Folder, Snapshots.All()[index].FileName);
 
     [Fact]
-    public async Task A_start_loads_the_newest_snapshot_and_replays_only_what_is_above_it()
+    public async Task Startup_loads_the_latest_snapshot_and_replays_only_later_records()
     {
         var image = await WithTwoSnapshotsAndATailAsync();
         _fixture.Start();
-        Assert.Equal([true, false], _fixture.Snapshots);
+        Assert.Equal([true, false], _fixture.CommitIsSnapshot);
         AssertImageEquals(image);
         await _fixture.StopAsync();
     }
@@ -28,7 +28,7 @@ public sealed class MetadataLogSnapshotTests
     [Theory]
     [InlineData(1, new[] { true, false, false, false })]
     [InlineData(2, new[] { false, false, false, false, false })]
-    public async Task A_damaged_snapshot_is_set_aside_and_the_one_before_it_or_the_log_is_used(
+    public async Task Startup_renames_a_damaged_snapshot_and_falls_back_to_an_earlier_one_or_the_log(
         int damaged, bool[] heard)
     {
         var image = await WithTwoSnapshotsAndATailAsync();
@@ -38,7 +38,7 @@ public sealed class MetadataLogSnapshotTests
         }
 
         _fixture.Start();
-        Assert.Equal(heard, _fixture.Snapshots);
+        Assert.Equal(heard, _fixture.CommitIsSnapshot);
         AssertImageEquals(image);
         Assert.Equal(
             damaged,
@@ -51,7 +51,7 @@ public sealed class MetadataLogSnapshotTests
     }
 
     [Fact]
-    public async Task A_part_left_by_a_crash_is_deleted_at_the_start()
+    public async Task Startup_deletes_a_partial_snapshot_file()
     {
         await WithTwoSnapshotsAndATailAsync();
         var part = Path.Combine(MetadataLogFixture.Folder, new SnapshotId(1000, 1).FileName + SnapshotPart.Suffix);
@@ -62,7 +62,7 @@ public sealed class MetadataLogSnapshotTests
     }
 
     [Fact]
-    public async Task A_log_that_lost_its_end_goes_on_from_the_snapshot()
+    public async Task A_log_truncated_below_its_snapshot_continues_from_the_snapshot()
     {
         _fixture.Start();
         await _fixture.CommitAsync(Images.Broker(1));
@@ -83,7 +83,7 @@ public sealed class MetadataLogSnapshotTests
     }
 
     [Fact]
-    public async Task A_history_with_a_hole_is_refused_rather_than_half_read()
+    public async Task Startup_fails_if_no_intact_snapshot_covers_the_deleted_part_of_the_log()
     {
         _fixture.Settings = new MetadataLogSettings { MaxRetentionBytes = 0 };
         await WithTwoSnapshotsAndATailAsync();
@@ -104,13 +104,13 @@ public sealed class MetadataLogSnapshotTests
             [LogFiles.Path(MetadataLogFixture.Folder, 4, ".log")],
             _fixture.Disk.AllFiles.Where(file => file.EndsWith(".log", StringComparison.Ordinal)));
         _fixture.Start();
-        Assert.Equal([true, false], _fixture.Snapshots);
+        Assert.Equal([true, false], _fixture.CommitIsSnapshot);
         AssertImageEquals(image);
         await _fixture.StopAsync();
     }
 
     [Fact]
-    public async Task Retention_by_age_keeps_what_is_young()
+    public async Task Retention_by_age_keeps_recent_snapshots_and_records()
     {
         _fixture.Settings = new MetadataLogSettings { MaxRetentionMs = 1000 };
         _fixture.Start();
@@ -148,7 +148,7 @@ public sealed class MetadataLogSnapshotTests
         await _fixture.StopAsync();
         _fixture.Start();
         Assert.Equal(21, _fixture.Image.Brokers.Count);
-        Assert.Equal([true, false], _fixture.Snapshots);
+        Assert.Equal([true, false], _fixture.CommitIsSnapshot);
         await _fixture.StopAsync();
     }
 
@@ -165,7 +165,7 @@ public sealed class MetadataLogSnapshotTests
     }
 
     [Fact]
-    public async Task Crashes_among_snapshots_and_retention_lose_nothing_that_was_committed()
+    public async Task Crashes_during_snapshots_and_retention_lose_no_commits()
     {
         for (var seed = 0; seed < 120; seed++)
         {
@@ -196,7 +196,7 @@ public sealed class MetadataLogSnapshotTests
                         decided[latest.Offset] = latest.Describe();
                         var offset = fixture.Append(records);
                         await fixture.WhenAsync(
-                            () => fixture.Image.Offset >= offset || fixture.LostBecause is not null,
+                            () => fixture.Image.Offset >= offset || fixture.LeadershipLossCause is not null,
                             "a commit or the end");
                         if (random.Next(3) == 0)
                         {

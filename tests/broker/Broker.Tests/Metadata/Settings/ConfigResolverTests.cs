@@ -9,7 +9,7 @@ public sealed class ConfigResolverTests
     private static readonly SettingDefinition Retention = SettingTable.Topic.Find("retention.ms")!;
 
     [Fact]
-    public void The_nearest_layer_wins_and_all_of_them_are_reported()
+    public void The_most_specific_config_source_wins_and_synonyms_are_reported()
     {
         var configs = new ConfigResolver(new StaticSettings([new("log.retention.hours", "2")]), brokerId: 1);
         var image = MetadataImage.Empty;
@@ -40,7 +40,7 @@ public sealed class ConfigResolverTests
     }
 
     [Fact]
-    public void Without_any_layer_the_default_holds()
+    public void Unset_configs_resolve_to_their_defaults()
     {
         var configs = new ConfigResolver(StaticSettings.Defaults, 1);
         Assert.Equal(("604800000", ConfigSource.Default), ResolveRetention(configs, MetadataImage.Empty));
@@ -51,14 +51,14 @@ public sealed class ConfigResolverTests
     }
 
     [Fact]
-    public void No_limit_stays_no_limit_in_any_unit()
+    public void Unit_conversion_preserves_minus_one_as_unlimited()
     {
         var configs = new ConfigResolver(new StaticSettings([new("log.retention.hours", "-1")]), 1);
         Assert.Equal("-1", configs.TopicValue(MetadataImage.Empty, "orders", "retention.ms"));
     }
 
     [Fact]
-    public void A_brokers_setting_has_layers_too()
+    public void Broker_configs_resolve_in_order_of_source_precedence()
     {
         var configs = new ConfigResolver(new StaticSettings([new("max.connections", "10")]), 1);
         var image = MetadataImage.Empty.Apply(

@@ -5,7 +5,7 @@ namespace Milena.Broker.Tests.Metadata.Settings;
 
 public sealed class CordonSettingTests
 {
-    private static readonly string[] Both = ["/data/1", "/data/2"];
+    private static readonly string[] LogDirectories = ["/data/1", "/data/2"];
 
     [Theory]
     [InlineData("")]
@@ -14,8 +14,8 @@ public sealed class CordonSettingTests
     [InlineData(" /data/2 , /data/1 ")]
     [InlineData("/data/2/")]
     [InlineData("/data/other/../2")]
-    public void Some_or_all_directories_of_a_broker_are_named(string value) =>
-        Assert.Null(CordonedLogDirs.Check(value, Both.Select(path => $"{path}/")));
+    public void Check_accepts_a_wildcard_or_any_subset_of_the_log_directories(string value) =>
+        Assert.Null(CordonedLogDirs.Check(value, LogDirectories.Select(path => $"{path}/")));
 
     [Theory]
     [InlineData("/data/3", "/data/3")]
@@ -23,9 +23,9 @@ public sealed class CordonSettingTests
     [InlineData("/data/1/orders-0", "/data/1/orders-0")]
     [InlineData("*,/data/1", "stands alone")]
     [InlineData("/data/\0", "/data/\0")]
-    public void What_is_no_directory_of_the_broker_is_reported_in_one_line(string value, string reported)
+    public void Check_reports_unknown_directories_in_one_line(string value, string reported)
     {
-        var error = CordonedLogDirs.Check(value, Both)!;
+        var error = CordonedLogDirs.Check(value, LogDirectories)!;
         Assert.StartsWith($"Invalid value {value} for configuration cordoned.log.dirs: ", error);
         Assert.EndsWith($"{reported}.", error);
         Assert.DoesNotContain('\n', error);
@@ -36,10 +36,10 @@ public sealed class CordonSettingTests
     [InlineData("*", "/data/1,/data/2")]
     [InlineData("/data/2,/data/3", "/data/2")]
     [InlineData("/data/1/", "/data/1")]
-    public void What_a_broker_does_not_have_is_not_cordoned(string value, string expected) =>
+    public void Only_configured_log_directories_are_cordoned(string value, string expected) =>
         Assert.Equal(
             SettingDefinition.SplitList(expected).Select(path => Path.GetFullPath(path)),
-            CordonedLogDirs.Of(value, Both).Order());
+            CordonedLogDirs.Of(value, LogDirectories).Order());
 
     [Theory]
     [InlineData("/data/1,/data/2", "/data/2", true)]
@@ -48,7 +48,7 @@ public sealed class CordonSettingTests
     [InlineData("*", "/data/1", false)]
     [InlineData("/data/1", "/data/1,/data/2", false)]
     [InlineData("", "*", false)]
-    public void Whoever_knows_no_directories_sees_whether_a_value_only_uncordons(
+    public void OnlyUncordons_compares_values_without_knowing_the_log_directories(
         string before, string after, bool onlyUncordons) =>
         Assert.Equal(onlyUncordons, CordonedLogDirs.OnlyUncordons(before, after));
 }

@@ -29,7 +29,7 @@ public sealed class FailureTimeoutsTests
     }
 
     [Fact]
-    public void Kafkas_defaults_are_taken_as_they_are()
+    public void The_Kafka_defaults_need_no_corrections()
     {
         var timeouts = new FailureTimeouts(
             new StaticSettings(Names.ToDictionary(name => name, StaticSettings.Defaults.GetString)));
@@ -48,7 +48,7 @@ public sealed class FailureTimeoutsTests
     }
 
     [Fact]
-    public void A_session_that_ends_before_the_quorums_timeouts_is_lengthened_and_reported()
+    public void A_session_timeout_below_the_quorum_timeouts_is_raised_and_reported()
     {
         var timeouts = new FailureTimeouts(
             new StaticSettings(new Dictionary<string, string> { [Fetch] = "20000", [Session] = "9000" }));
@@ -57,7 +57,7 @@ public sealed class FailureTimeoutsTests
     }
 
     [Fact]
-    public void With_any_lengthened_values_a_broker_that_is_cut_off_stops_before_it_is_fenced()
+    public void With_any_raised_timeouts_an_isolated_broker_stops_before_it_is_fenced()
     {
         int[] values = [int.MinValue, 0, 1, 499, 501, 1001, 1501, 2000, 9000, 60_000, 3_600_000, int.MaxValue];
         var random = new Random(1);

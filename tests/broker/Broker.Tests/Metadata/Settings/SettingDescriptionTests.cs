@@ -40,7 +40,7 @@ public sealed class SettingDescriptionTests
     }
 
     [Fact]
-    public void A_default_of_topics_says_its_unit_and_which_settings_win_over_it() => Assert.EndsWith(
+    public void The_description_of_a_topic_default_names_its_unit_and_overriding_settings() => Assert.EndsWith(
         " The default of each topic's retention.ms, in hours, unless log.retention.ms or log.retention.minutes is set.",
         SettingDescriptions.Find(SettingTable.Broker, "log.retention.hours")!.Text,
         StringComparison.Ordinal);

@@ -34,7 +34,7 @@ public sealed class SettingEffectTests
     }
 
     [Fact]
-    public void The_code_that_gives_an_effect_exists() => Assert.Empty(Effects
+    public void The_code_referenced_by_the_effects_table_exists() => Assert.Empty(Effects
         .Where(effect => !Sources[effect[1]].Concat(Tests[effect[1]])
             .Any(source => source.Contains(
                 effect.ElementAtOrDefault(2) ?? $"\"{effect[0].Split(' ')[1]}\"", StringComparison.Ordinal)))

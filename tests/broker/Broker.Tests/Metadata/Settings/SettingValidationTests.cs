@@ -22,7 +22,7 @@ public sealed class SettingValidationTests
     [InlineData(SettingType.List, "throttled-replicas", "*|0:1,1:2|", "0|a:b|0:1:2")]
     [InlineData(SettingType.Class, "", "org.example.Some", null)]
     [InlineData(SettingType.Password, "", "secret", null)]
-    public void Every_type_takes_its_values_and_refuses_others(SettingType type, string valid, string good, string? bad)
+    public void Each_setting_type_accepts_valid_values_and_rejects_invalid_ones(SettingType type, string valid, string good, string? bad)
     {
         var setting = new SettingDefinition("some.setting", type, null, valid, []);
         Assert.NotNull(setting.Check(null));
@@ -38,11 +38,11 @@ public sealed class SettingValidationTests
     [InlineData(SettingType.Double, "1.7976931348623157E308", "1.7976931348623157E308")]
     [InlineData(SettingType.List, " b , a ", "b,a")]
     [InlineData(SettingType.String, " A b ", " A b ")]
-    public void A_value_is_reported_in_one_spelling(SettingType type, string value, string reported) =>
+    public void Values_are_normalized(SettingType type, string value, string reported) =>
         Assert.Equal(reported, new SettingDefinition("some.setting", type, null, "", []).Spell(value));
 
     [Fact]
-    public void A_secret_is_never_repeated() =>
+    public void Error_messages_do_not_contain_passwords() =>
         Assert.DoesNotContain(
             "hunter2", new SettingDefinition("key.password", SettingType.Password, null, "in a", []).Check("hunter2")!);
 
@@ -58,7 +58,7 @@ public sealed class SettingValidationTests
 
     [Theory]
     [InlineData("remote.log.delete.on.disable", " false ")]
-    public void A_feature_that_is_missing_is_asked_for_by_no_spelling_of_its_default(string name, string value) =>
+    public void An_unsupported_setting_accepts_any_spelling_of_its_default(string name, string value) =>
         Assert.Null(TopicSettingRules.Check(name, value));
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class SettingValidationTests
     }
 
     [Fact]
-    public void An_unknown_setting_names_its_nearest()
+    public void The_error_for_an_unknown_setting_suggests_the_closest_name()
     {
         Assert.Equal(
             "Unknown setting 'log.retention.hour'. The nearest known one is 'log.retention.hours'.",
@@ -88,7 +88,7 @@ public sealed class SettingValidationTests
     }
 
     [Fact]
-    public void Static_settings_lie_over_the_defaults()
+    public void Static_settings_override_the_defaults()
     {
         var settings = new StaticSettings([new("num.partitions", "7"), new("auto.create.topics.enable", "False")]);
         Assert.Equal(

@@ -19,7 +19,7 @@ public sealed partial class KafkaDumpToolTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [SkippableFact]
-    public async Task They_read_every_record_of_a_log_and_of_a_snapshot()
+    public async Task DumpLogSegments_reads_every_record_of_a_log_and_a_snapshot()
     {
         var fixture = new MetadataLogFixture().Start();
         var random = new Random(1);
@@ -49,7 +49,7 @@ public sealed partial class KafkaDumpToolTests : IDisposable
     }
 
     [SkippableFact]
-    public void They_read_the_voters_of_a_snapshot()
+    public void DumpLogSegments_reads_the_voters_of_a_snapshot()
     {
         var fixture = new MetadataLogFixture();
         fixture.Disk.CreateFolder(MetadataLogFixture.Folder);

@@ -26,7 +26,7 @@ public sealed class SnapshotGeneratorTests
     }
 
     [Fact]
-    public void An_interval_of_zero_leaves_only_growth()
+    public void A_zero_interval_disables_time_based_snapshots()
     {
         var schedule = new SnapshotSchedule(1000, TimeSpan.Zero, Start);
         Assert.False(schedule.IsDue(Start.AddYears(1), 999));
@@ -34,7 +34,7 @@ public sealed class SnapshotGeneratorTests
     }
 
     [Fact]
-    public void A_failure_is_tried_again_after_a_while()
+    public void A_failed_snapshot_is_retried_after_a_delay()
     {
         var schedule = new SnapshotSchedule(1000, TimeSpan.FromHours(1), Start);
         schedule.Failed(Start);
@@ -43,7 +43,7 @@ public sealed class SnapshotGeneratorTests
     }
 
     [Fact]
-    public async Task Growth_makes_one_snapshot_beside_the_log_and_a_failed_one_is_repeated()
+    public async Task Log_growth_starts_one_background_snapshot_which_is_retried_if_it_fails()
     {
         var log = new GrowingLog();
         var time = TestClock.Create();
@@ -51,23 +51,23 @@ public sealed class SnapshotGeneratorTests
         var settings = new MetadataLogSettings { MaxBytesBetweenSnapshots = 100 };
         await using var generator = new SnapshotGenerator(log, () => image, settings, time, NullLogger.Instance);
         generator.Check();
-        Assert.Equal(0, log.Begun);
+        Assert.Equal(0, log.SnapshotsStarted);
 
         log.BytesSinceSnapshot = 100;
         generator.Check();
         generator.Check();
-        Assert.Same(image, await log.NextAsync());
+        Assert.Same(image, await log.WaitForSnapshotStartAsync());
         log.Finish(new IOException("No space left on device."));
         await generator.WhenIdleAsync().InTime();
         generator.Check();
-        Assert.Equal(1, log.Begun);
+        Assert.Equal(1, log.SnapshotsStarted);
 
         time.Advance(SnapshotSchedule.RetryAfter);
         generator.Check();
-        Assert.Same(image, await log.NextAsync());
+        Assert.Same(image, await log.WaitForSnapshotStartAsync());
         log.Finish(null);
         await generator.WhenIdleAsync().InTime();
-        Assert.Equal(2, log.Begun);
+        Assert.Equal(2, log.SnapshotsStarted);
     }
 
     private sealed class GrowingLog : IMetadataLog
@@ -81,11 +81,11 @@ public sealed class SnapshotGeneratorTests
 
         public long BytesSinceSnapshot { get; set; }
 
-        public int Begun { get; private set; }
+        public int SnapshotsStarted { get; private set; }
 
         public void WriteSnapshot(MetadataImage image)
         {
-            Begun++;
+            SnapshotsStarted++;
             _image = image;
             _begun.Release();
             Assert.True(_mayFinish.Wait(Wait.Timeout), "Waited for the test to let the snapshot end.");
@@ -95,7 +95,7 @@ public sealed class SnapshotGeneratorTests
             }
         }
 
-        public async Task<MetadataImage> NextAsync()
+        public async Task<MetadataImage> WaitForSnapshotStartAsync()
         {
             Assert.True(await _begun.WaitAsync(Wait.Timeout), "Waited for a snapshot to begin.");
             return _image!;

@@ -24,7 +24,7 @@ public sealed class SnapshotTests
     private static string PathOf(SnapshotId id) => Path.Combine(Folder, id.FileName);
 
     [Fact]
-    public void Its_name_is_Kafkas()
+    public void Snapshot_file_names_use_the_Kafka_format()
     {
         Assert.Equal("00000000000000000100-0000000007.checkpoint", Id.FileName);
         Assert.True(SnapshotId.TryParse("/x/00000000000000000100-0000000007.checkpoint", out var id));
@@ -42,7 +42,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void Any_image_written_and_read_is_the_same_image()
+    public void Random_images_round_trip_through_a_snapshot()
     {
         for (var seed = 0; seed < 200; seed++)
         {
@@ -70,9 +70,9 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_large_image_is_cut_into_batches_whose_offsets_have_no_holes()
+    public void A_large_image_is_split_into_batches_with_contiguous_offsets()
     {
-        _snapshots.Write(Id, 5, ImageRecords.Of(Large()));
+        _snapshots.Write(Id, 5, ImageRecords.Of(CreateLargeImage()));
         var batches = ReadBatchHeaders(_disk.Content(PathOf(Id)));
         Assert.True(batches.Count > 4, $"{batches.Count} batches");
         Assert.True(batches.All(batch => batch.SizeInBytes < SnapshotBatches.BatchBytes + 1000));
@@ -83,7 +83,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_torn_snapshot_is_found_out_wherever_it_was_torn()
+    public void Truncation_is_detected_at_any_length()
     {
         _snapshots.Write(Id, 5, ImageRecords.Of(Images.Random(new Random(1))));
         var whole = _disk.Content(PathOf(Id));
@@ -97,7 +97,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_rotten_byte_is_found_out_wherever_it_is()
+    public void A_corrupt_byte_is_detected_at_any_position()
     {
         _snapshots.Write(Id, 5, ImageRecords.Of(Images.Random(new Random(2))));
         var whole = _disk.Content(PathOf(Id));
@@ -110,7 +110,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void Bytes_behind_the_footer_and_a_wrong_name_are_found_out()
+    public void Trailing_bytes_and_a_file_name_with_the_wrong_epoch_are_detected()
     {
         _snapshots.Write(Id, 5, ImageRecords.Of(MetadataImage.Empty));
         var whole = _disk.Content(PathOf(Id));
@@ -124,7 +124,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void An_intact_record_of_a_later_version_is_no_damage_but_stops_the_reader()
+    public void An_intact_record_of_an_unknown_type_throws_instead_of_counting_as_corruption()
     {
         _snapshots.Write(Id, 5, [new NoOpRecord()]);
         var bytes = _disk.Content(PathOf(Id));
@@ -139,7 +139,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_quorums_voters_stand_behind_the_header_and_are_given_out()
+    public void Voters_are_stored_in_the_header_batch_and_read_back()
     {
         var voters = new VotersRecord
         {
@@ -169,7 +169,7 @@ public sealed class SnapshotTests
     [Trait("Set", "Full")]
     public void A_crash_at_any_write_leaves_the_whole_snapshot_or_none()
     {
-        var image = Large();
+        var image = CreateLargeImage();
         for (var seed = 0; seed < 60; seed++)
         {
             var disk = new FaultyDisk();
@@ -202,7 +202,7 @@ public sealed class SnapshotTests
     [Fact]
     public void A_snapshot_fetched_piece_by_piece_is_the_same_file()
     {
-        _snapshots.Write(Id, 5, ImageRecords.Of(Large()));
+        _snapshots.Write(Id, 5, ImageRecords.Of(CreateLargeImage()));
         _disk.CreateFolder("/follower");
         var follower = new SnapshotFolder(_disk, "/follower");
         using (var part = follower.Begin(Id))
@@ -223,7 +223,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_part_that_is_given_up_leaves_nothing()
+    public void An_abandoned_partial_snapshot_is_deleted()
     {
         using (var part = _snapshots.Begin(Id))
         {
@@ -233,7 +233,7 @@ public sealed class SnapshotTests
         Assert.Empty(_disk.AllFiles);
     }
 
-    internal static MetadataImage Large()
+    internal static MetadataImage CreateLargeImage()
     {
         var records = new List<IMessage> { Images.Topic("orders", Images.Orders) };
         records.AddRange(Enumerable.Range(0, 20_000).Select(index => Images.Partition(Images.Orders, index, 1, 2, 3)));

@@ -12,7 +12,7 @@ namespace Milena.Broker.Tests.Replication;
 /// </summary>
 internal sealed class NodeOutput : ILogger
 {
-    private const int Shown = 200;
+    private const int MaxLinesShown = 200;
 
     public Recorded<string> Lines { get; } = [];
 
@@ -37,7 +37,7 @@ internal sealed class NodeOutput : ILogger
         Func<TState, Exception?, string> formatter) =>
         Add(exception is null ? formatter(state, exception) : $"{formatter(state, exception)} {exception}");
 
-    public override string ToString() => string.Join('\n', Lines.TakeLast(Shown).Select(line => $"    {line}"));
+    public override string ToString() => string.Join('\n', Lines.TakeLast(MaxLinesShown).Select(line => $"    {line}"));
 
     private void Add(string line) =>
         Lines.Add(string.Create(CultureInfo.InvariantCulture, $"{TimeProvider.System.GetUtcNow():mm:ss.fff} {line}"));

@@ -33,7 +33,7 @@ internal sealed class Observations
     };
 
     /// <summary>Records a produce result, and checks OneRecordPerOffset for acknowledged records.</summary>
-    public void Appended(TopicPartition partition, in AppendOutcome outcome, IReadOnlyList<long> ids)
+    public void RecordAppend(TopicPartition partition, in AppendOutcome outcome, IReadOnlyList<long> ids)
     {
         for (var i = 0; outcome.Error == ErrorCode.None && i < ids.Count; i++)
         {
@@ -122,7 +122,7 @@ internal sealed class Observations
     private void Check(
         Replica replica, List<(long Offset, long Id)> acknowledged, List<(long Offset, long Id)> consumed, string who)
     {
-        var idsByOffset = Decode(TestCluster.Bytes(replica)).ToDictionary(record => record.Offset, record => record.Id);
+        var idsByOffset = Decode(TestCluster.ReadLogBytes(replica)).ToDictionary(record => record.Offset, record => record.Id);
         foreach (var (offset, id) in acknowledged)
         {
             if (!idsByOffset.TryGetValue(offset, out var storedId) || storedId != id)

@@ -121,7 +121,7 @@ internal sealed class TestCluster : IAsyncDisposable
         var partition = new TopicPartition(Topic, 0);
         var cluster = Start(clockOfFirst: clockOfFirst);
         await cluster.AppendAsync(partition, Batches.Plain());
-        await cluster.SyncedAsync(partition);
+        await cluster.WaitUntilInSyncAsync(partition);
         cluster.Network.Isolate(1, [2, 3]);
         cluster.Controller.Elect(partition, 1);
         var node = cluster.Nodes[1];
@@ -143,7 +143,7 @@ internal sealed class TestCluster : IAsyncDisposable
         Controller.Fence(id);
         Nodes.Remove(id, out var node);
         Network.Leave(id);
-        Controller.Forget(id);
+        Controller.RemoveListener(id);
         await node!.StopAsync();
     }
 
@@ -166,7 +166,7 @@ internal sealed class TestCluster : IAsyncDisposable
     {
         Nodes.Remove(id, out var node);
         Network.Leave(id);
-        Controller.Forget(id);
+        Controller.RemoveListener(id);
         await node!.DisposeAsync();
         if (losesPower)
         {
@@ -224,7 +224,7 @@ internal sealed class TestCluster : IAsyncDisposable
     /// Completes when all replicas have the roles of the current epoch, are in sync, and have committed the same
     /// records.
     /// </summary>
-    public Task SyncedAsync(TopicPartition partition) =>
+    public Task WaitUntilInSyncAsync(TopicPartition partition) =>
         WhenAsync($"all replicas of {partition} are in sync and equal", () =>
         {
             var registration = Controller.Find(partition);
@@ -259,7 +259,7 @@ internal sealed class TestCluster : IAsyncDisposable
         Wait.WhenAsync(NextChange, holds, describe, what);
 
     /// <summary>Every byte of a replica's log, from an offset on.</summary>
-    public static byte[] Bytes(Replica replica, long from = 0)
+    public static byte[] ReadLogBytes(Replica replica, long from = 0)
     {
         var bytes = new List<byte>();
         for (var offset = Math.Max(from, replica.Log.LogStartOffset); offset < replica.Log.LogEndOffset;)

@@ -174,7 +174,7 @@ internal sealed class TestController
         }
     }
 
-    public void Forget(int broker)
+    public void RemoveListener(int broker)
     {
         lock (_gate)
         {

@@ -93,7 +93,7 @@ internal sealed class TestGroups : IAsyncDisposable
         {
             var leader = _cluster.Controller.Find(Offsets).Leader;
             response = (TResponse)(await _dispatchers[leader].DispatchAsync(
-                TestNode.RequestOf(key, version), request))!;
+                TestNode.CreateRequestContext(key, version), request))!;
             return errorOf(response) is not (ErrorCode.NotCoordinator or ErrorCode.CoordinatorLoadInProgress
                 or ErrorCode.CoordinatorNotAvailable);
         }, () => $"{errorOf(response!)}", $"{request.GetType().Name} is answered");

@@ -13,13 +13,13 @@ internal sealed class TestNetwork(Random random)
 {
     public const int Controller = 0;
 
-    private const double LateShare = 0.3;
+    private const double LateDeliveryProbability = 0.3;
     private const int MaxDelayMs = 3;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<int, IRequestDispatcher> _nodes = [];
-    private readonly HashSet<(int, int)> _cut = [];
-    private TaskCompletionSource _cutNow = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly HashSet<(int, int)> _cutLinks = [];
+    private TaskCompletionSource _connectionsDropped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Whether messages get a random delay.</summary>
     public bool IsSlow { get; set; }
@@ -46,7 +46,7 @@ internal sealed class TestNetwork(Random random)
     {
         lock (_gate)
         {
-            _cut.Add(Link(a, b));
+            _cutLinks.Add(Link(a, b));
             DropConnections();
         }
     }
@@ -63,7 +63,7 @@ internal sealed class TestNetwork(Random random)
     {
         lock (_gate)
         {
-            _cut.Clear();
+            _cutLinks.Clear();
         }
     }
 
@@ -71,12 +71,12 @@ internal sealed class TestNetwork(Random random)
     {
         lock (_gate)
         {
-            return _cut.Contains(Link(a, b));
+            return _cutLinks.Contains(Link(a, b));
         }
     }
 
     /// <summary>Waits for the simulated latency of one message.</summary>
-    public Task TravelAsync() => IsSlow ? Task.Delay(Next(MaxDelayMs + 1)) : Task.CompletedTask;
+    public Task SimulateLatencyAsync() => IsSlow ? Task.Delay(Next(MaxDelayMs + 1)) : Task.CompletedTask;
 
     public bool Chance(double share)
     {
@@ -100,20 +100,20 @@ internal sealed class TestNetwork(Random random)
 
     private void DropConnections()
     {
-        _cutNow.TrySetResult();
-        _cutNow = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _connectionsDropped.TrySetResult();
+        _connectionsDropped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
     private (IRequestDispatcher Node, Task Cut) GetReachableNode(int from, int to)
     {
         lock (_gate)
         {
-            if (_cut.Contains(Link(from, to)) || !_nodes.TryGetValue(to, out var node))
+            if (_cutLinks.Contains(Link(from, to)) || !_nodes.TryGetValue(to, out var node))
             {
                 throw new IOException($"There is no way from {from} to {to}.");
             }
 
-            return (node, _cutNow.Task);
+            return (node, _connectionsDropped.Task);
         }
     }
 
@@ -177,10 +177,10 @@ internal sealed class TestNetwork(Random random)
 
         private async Task<byte[]> DeliverAsync(ApiKey key, byte[] bytes)
         {
-            await network.TravelAsync();
-            if (network.IsSlow && network.IsCut(from, to) && network.Chance(LateShare))
+            await network.SimulateLatencyAsync();
+            if (network.IsSlow && network.IsCut(from, to) && network.Chance(LateDeliveryProbability))
             {
-                await network.TravelAsync();
+                await network.SimulateLatencyAsync();
             }
             else if (network.IsCut(from, to))
             {
@@ -201,7 +201,7 @@ internal sealed class TestNetwork(Random random)
             var context = new RequestContext(_client, (short)key, VersionOf(key), 1, null);
             var response = await node.DispatchAsync(context, request);
             // Record bytes are read when the response is sent, which may be a while after they were looked up.
-            await network.TravelAsync();
+            await network.SimulateLatencyAsync();
             return Encode(response!, VersionOf(key));
         }
 

@@ -42,12 +42,12 @@ internal sealed class TestNode : IAsyncDisposable
         """);
 
     /// <summary>Longer than any test, so that a periodic scan cannot hide a missed follower notification.</summary>
-    private static readonly TimeSpan CheckAll = TimeSpan.FromHours(1);
+    private static readonly TimeSpan FullScanInterval = TimeSpan.FromHours(1);
 
     /// <summary>
     /// The production linger time of follower fetches. It is not used with a fake clock, where it would never elapse.
     /// </summary>
-    private static readonly TimeSpan Gather = TimeSpan.FromMilliseconds(8);
+    private static readonly TimeSpan FollowerFetchLinger = TimeSpan.FromMilliseconds(8);
 
     private readonly LogDirectories _directories = new();
     private readonly ActorSystem _system;
@@ -105,7 +105,7 @@ internal sealed class TestNode : IAsyncDisposable
                 new FetchHandler(
                     Context,
                     new FetchSessions(
-                        100, CheckAll, time == TimeProvider.System ? Gather : TimeSpan.Zero, time, new Random(seed))),
+                        100, FullScanInterval, time == TimeProvider.System ? FollowerFetchLinger : TimeSpan.Zero, time, new Random(seed))),
                 new ListOffsetsHandler(Context),
                 new OffsetForLeaderEpochHandler(Context),
                 new ReadReplicaHandler(Context),
@@ -201,12 +201,12 @@ internal sealed class TestNode : IAsyncDisposable
     }
 
     public Task<IResponseMessage> RequestAsync(ApiKey key, IRequestMessage request, short? version = null) =>
-        RequestAsync(RequestOf(key, version), request);
+        RequestAsync(CreateRequestContext(key, version), request);
 
     public async Task<IResponseMessage> RequestAsync(RequestContext context, IRequestMessage request) =>
         (await Dispatcher.DispatchAsync(context, request).AsTask().InTime())!;
 
-    public static RequestContext RequestOf(ApiKey key, short? version = null) =>
+    public static RequestContext CreateRequestContext(ApiKey key, short? version = null) =>
         new(
             new ClientConnection("test", "PLAINTEXT", "memory", default),
             (short)key,
@@ -256,14 +256,14 @@ internal sealed class TestNode : IAsyncDisposable
 
         private async Task<TResponse> RequestAsync<TResponse>(Func<TResponse> ask)
         {
-            await network.TravelAsync();
+            await network.SimulateLatencyAsync();
             if (network.IsCut(id, TestNetwork.Controller))
             {
                 throw new TimeoutException("The controller is not reached.");
             }
 
             var response = ask();
-            await network.TravelAsync();
+            await network.SimulateLatencyAsync();
             if (network.IsCut(id, TestNetwork.Controller) || (network.IsSlow && network.Chance(LostResponseShare)))
             {
                 throw new TimeoutException("The controller's response is lost.");

@@ -22,13 +22,13 @@ internal sealed class EligibleLeadersRun
     private readonly List<MetadataImage> _history = [MetadataImage.Empty];
     private readonly Dictionary<int, ModelBroker> _brokers = Enumerable.Range(1, 4)
         .ToDictionary(id => id, id => new ModelBroker(id));
-    private readonly Dictionary<int, int> _heard = [];
+    private readonly Dictionary<int, int> _appliedImageIndex = [];
     private readonly Queue<(ModelBroker Leader, long BrokerEpoch, IsrProposal Proposal)> _proposals = new();
     private readonly List<(ModelBroker Leader, IsrProposal Proposal, IsrResponse Response, int Heard)> _responses = [];
     private readonly List<(int Epoch, int Number)> _committed = [];
-    private readonly List<string> _done = [];
+    private readonly List<string> _stepLog = [];
     private int _uncleanEpoch;
-    private int _numbers;
+    private int _lastRecordNumber;
     private long _nowMs;
 
     public EligibleLeadersRun(Random random)
@@ -37,7 +37,7 @@ internal sealed class EligibleLeadersRun
         _context = new ControllerContext(StaticSettings.Defaults, random, Guid.NewGuid);
         foreach (var broker in _brokers.Values)
         {
-            _heard[broker.Id] = 0;
+            _appliedImageIndex[broker.Id] = 0;
             Register(broker);
             SendHeartbeat(broker, new());
         }
@@ -116,7 +116,7 @@ internal sealed class EligibleLeadersRun
             var shared = ModelBroker.CountCommonPrefix(_committed, leader.Log);
             if (shared < Math.Min(_committed.Count, leader.HighWatermark))
             {
-                Assert.Fail($"{when}: {leader.Id} leads and shows other records than were committed, after\n{Story}");
+                Assert.Fail($"{when}: {leader.Id} leads and shows other records than were committed, after\n{RecentSteps}");
             }
 
             var before = _committed.Count;
@@ -126,12 +126,12 @@ internal sealed class EligibleLeadersRun
 
         foreach (var member in Partition.Isr.Union(Partition.EligibleLeaderReplicas)
             .Select(id => _brokers[id])
-            .Where(broker => !broker.MayLack))
+            .Where(broker => !broker.MayHaveLostData))
         {
             if (ModelBroker.CountCommonPrefix(_committed, member.Log) != _committed.Count)
             {
                 Assert.Fail(
-                    $"{when}: {member.Id} lacks some of {_committed.Count} committed records, with {member.Log.Count} of its own, after\n{Story}");
+                    $"{when}: {member.Id} lacks some of {_committed.Count} committed records, with {member.Log.Count} of its own, after\n{RecentSteps}");
             }
         }
 
@@ -139,7 +139,7 @@ internal sealed class EligibleLeadersRun
         Assert.All(Partition.EligibleLeaderReplicas, eligible => Assert.Contains(eligible, Partition.Replicas));
     }
 
-    private string Story => string.Join('\n', _done.TakeLast(40));
+    private string RecentSteps => string.Join('\n', _stepLog.TakeLast(40));
 
     private void RunStep(string what, Action action)
     {
@@ -147,14 +147,14 @@ internal sealed class EligibleLeadersRun
         action();
         if (ReferenceEquals(before, Partition))
         {
-            _done.Add(what);
+            _stepLog.Add(what);
             return;
         }
 
         var replicas = string.Join(',', Partition.Replicas);
         var isr = string.Join(',', Partition.Isr);
         var eligible = string.Join(',', Partition.EligibleLeaderReplicas);
-        _done.Add($"{what}: replicas {replicas}, in sync {isr}, eligible {eligible}, "
+        _stepLog.Add($"{what}: replicas {replicas}, in sync {isr}, eligible {eligible}, "
             + $"leader {Partition.Leader} in epoch {Partition.LeaderEpoch}");
     }
 
@@ -162,7 +162,7 @@ internal sealed class EligibleLeadersRun
     {
         if (broker.Leader is { } leader)
         {
-            broker.Log.Add((leader.LeaderEpoch, ++_numbers));
+            broker.Log.Add((leader.LeaderEpoch, ++_lastRecordNumber));
             leader.Appended(broker.Log.Count);
             broker.LearnHighWatermark();
         }
@@ -170,7 +170,7 @@ internal sealed class EligibleLeadersRun
 
     private void Fetch(ModelBroker follower)
     {
-        if (!follower.IsRunning || !follower.IsRegistered || FindPartition(follower.Known) is not { } known)
+        if (!follower.IsRunning || !follower.IsRegistered || FindPartition(follower.AppliedImage) is not { } known)
         {
             return;
         }
@@ -183,7 +183,7 @@ internal sealed class EligibleLeadersRun
         // The leader accepts a fetch only with its own leader epoch and the broker epoch that it knows.
         if (leader.LeaderEpoch == known.LeaderEpoch
             && known.Replicas.Contains(follower.Id)
-            && from.Known.Brokers.GetValueOrDefault(follower.Id)?.Epoch == follower.BrokerEpoch)
+            && from.AppliedImage.Brokers.GetValueOrDefault(follower.Id)?.Epoch == follower.BrokerEpoch)
         {
             RunStep($"{follower.Id} fetches from {from.Id}", () => follower.Fetch(from, _random.Next(4), _nowMs));
         }
@@ -191,13 +191,13 @@ internal sealed class EligibleLeadersRun
 
     private void DeliverMetadata(ModelBroker broker, int images)
     {
-        for (; broker.IsRunning && images > 0 && _heard[broker.Id] < _history.Count - 1; images--)
+        for (; broker.IsRunning && images > 0 && _appliedImageIndex[broker.Id] < _history.Count - 1; images--)
         {
-            var image = _history[++_heard[broker.Id]];
+            var image = _history[++_appliedImageIndex[broker.Id]];
             if (FindPartition(image) is { } partition)
             {
                 RunStep(
-                    $"{broker.Id} hears of {_heard[broker.Id]}",
+                    $"{broker.Id} hears of {_appliedImageIndex[broker.Id]}",
                     () => broker.ApplyMetadata(image, partition, GetMinInSync(image), _nowMs));
             }
         }
@@ -276,7 +276,7 @@ internal sealed class EligibleLeadersRun
             RunStep($"{broker.Id} is answered {response.Error}", () =>
             {
                 leader.RaiseMinInSyncReplicas(
-                    GetMinInSync(_history[_random.Next(Math.Max(heard, _heard[broker.Id]), _history.Count)]));
+                    GetMinInSync(_history[_random.Next(Math.Max(heard, _appliedImageIndex[broker.Id]), _history.Count)]));
                 leader.OnResponse(proposal, response, _nowMs);
                 broker.LearnHighWatermark();
             });
@@ -322,7 +322,7 @@ internal sealed class EligibleLeadersRun
             broker.HighWatermark = Math.Min(broker.HighWatermark, kept);
         }
 
-        _done.Add($"{broker.Id} stops{(isClean ? "" : ", uncleanly")}, with {broker.Log.Count} records");
+        _stepLog.Add($"{broker.Id} stops{(isClean ? "" : ", uncleanly")}, with {broker.Log.Count} records");
     }
 
     private void Register(ModelBroker broker)
@@ -348,7 +348,7 @@ internal sealed class EligibleLeadersRun
         broker.IsRunning = true;
         broker.BrokerEpoch = ((BrokerRegistrationResponse)decision.Response).BrokerEpoch;
         broker.CleanEpoch = -1;
-        broker.MayLack = false;
+        broker.MayHaveLostData = false;
         Commit(decision.Records);
     }
 

@@ -30,24 +30,24 @@ internal sealed class ModelBroker(int id)
     /// <summary>
     /// The broker has crashed and not registered since, so the cluster does not know of any data loss.
     /// </summary>
-    public bool MayLack { get; set; }
+    public bool MayHaveLostData { get; set; }
 
     /// <summary>The latest metadata that this broker has applied.</summary>
-    public MetadataImage Known { get; private set; } = MetadataImage.Empty;
+    public MetadataImage AppliedImage { get; private set; } = MetadataImage.Empty;
 
-    public bool IsRegistered => Known.Brokers.TryGetValue(id, out var self) && self.Epoch == BrokerEpoch;
+    public bool IsRegistered => AppliedImage.Brokers.TryGetValue(id, out var self) && self.Epoch == BrokerEpoch;
 
     public void Stop(bool isClean)
     {
         IsRunning = false;
         Leader = null;
         CleanEpoch = isClean ? BrokerEpoch : -1;
-        MayLack = MayLack || !isClean;
+        MayHaveLostData = MayHaveLostData || !isClean;
     }
 
     public void ApplyMetadata(MetadataImage image, PartitionRegistration partition, int minInSync, long nowMs)
     {
-        Known = image;
+        AppliedImage = image;
         if (!partition.Replicas.Contains(id))
         {
             Log.Clear();
@@ -66,7 +66,7 @@ internal sealed class ModelBroker(int id)
         {
             Leader = new PartitionLeader(
                 id, partition, minInSync, Log.Count, HighWatermark, nowMs, MaxLagMs,
-                new FollowerBrokers(broker => Known.Brokers.GetValueOrDefault(broker), _ => false));
+                new FollowerBrokers(broker => AppliedImage.Brokers.GetValueOrDefault(broker), _ => false));
         }
 
         LearnHighWatermark();

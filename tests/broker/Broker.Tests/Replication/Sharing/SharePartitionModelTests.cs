@@ -15,7 +15,7 @@ public sealed class SharePartitionModelTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void No_record_is_lost_or_in_two_hands_and_accepted_ones_never_return(int seed)
+    public void Records_are_never_lost_acquired_by_two_members_or_redelivered_after_acceptance(int seed)
     {
         var run = new Run(new Random(seed));
         for (var step = 0; step < 400; step++)
@@ -42,25 +42,25 @@ public sealed class SharePartitionModelTests
         /// <summary>
         /// The owner and expiry time of each acquisition lock, by offset.
         /// </summary>
-        private readonly Dictionary<long, (string Member, long UntilMs)> _hands = [];
+        private readonly Dictionary<long, (string Member, long UntilMs)> _locks = [];
         private readonly Dictionary<long, int> _deliveries = [];
         private readonly HashSet<long> _accepted = [];
         private readonly HashSet<long> _rejected = [];
-        private readonly HashSet<long> _inQueue = [];
+        private readonly HashSet<long> _deadLettered = [];
 
         /// <summary>The dead letters that are being written.</summary>
-        private List<DeadLetter> _letters = [];
+        private List<DeadLetter> _pendingDeadLetters = [];
         private SharePartition _partition = new(new(1, 1, 1), 0, []);
         private (long Start, List<StateBatch> Batches) _written = (0, []);
         private long _logStart;
         private long _nowMs;
-        private bool _isBorn;
+        private bool _isInitialized;
 
         private long LogEnd => _log.Count == 0 ? 0 : _log[^1].Last + 1;
 
         public void Step()
         {
-            if (!_isBorn)
+            if (!_isInitialized)
             {
                 ChangeLeader();
             }
@@ -134,7 +134,7 @@ public sealed class SharePartitionModelTests
 
             if (_limits.KeepsDeadLetters)
             {
-                return _inQueue.Contains(offset);
+                return _deadLettered.Contains(offset);
             }
 
             return _rejected.Contains(offset) || _deliveries.GetValueOrDefault(offset) >= _limits.MaxDeliveries;
@@ -168,12 +168,12 @@ public sealed class SharePartitionModelTests
                 {
                     Assert.Contains(_log, batch => batch.HasRecords && batch.First <= offset && batch.Last >= offset);
                     Assert.False(
-                        _hands.TryGetValue(offset, out var recordLock) && recordLock.UntilMs > _nowMs,
+                        _locks.TryGetValue(offset, out var recordLock) && recordLock.UntilMs > _nowMs,
                         $"Record {offset} is in two hands.");
-                    var archived = _limits.KeepsDeadLetters ? _inQueue : _rejected;
+                    var archived = _limits.KeepsDeadLetters ? _deadLettered : _rejected;
                     Assert.False(
                         _accepted.Contains(offset) || archived.Contains(offset), $"Record {offset} has returned.");
-                    _hands[offset] = (member, _nowMs + _limits.LockMs);
+                    _locks[offset] = (member, _nowMs + _limits.LockMs);
                     _deliveries[offset] = _deliveries.GetValueOrDefault(offset) + 1;
                     Assert.InRange(range.DeliveryCount, 1, _limits.MaxDeliveries);
                 }
@@ -185,7 +185,7 @@ public sealed class SharePartitionModelTests
 
         private void AcknowledgeRandomRange(string member)
         {
-            var acquired = _partition.Flight.Where(
+            var acquired = _partition.InFlightRanges.Where(
                 range => range.State == DeliveryState.Acquired && range.Member == member).ToList();
             if (acquired.Count == 0)
             {
@@ -210,13 +210,13 @@ public sealed class SharePartitionModelTests
                         break;
                     case AcknowledgeType.Reject:
                         _rejected.Add(offset);
-                        _hands.Remove(offset);
+                        _locks.Remove(offset);
                         break;
                     case AcknowledgeType.Release:
-                        _hands.Remove(offset);
+                        _locks.Remove(offset);
                         break;
                     default:
-                        _hands[offset] = (member, _nowMs + _limits.LockMs);
+                        _locks[offset] = (member, _nowMs + _limits.LockMs);
                         break;
                 }
             }
@@ -227,7 +227,7 @@ public sealed class SharePartitionModelTests
             foreach (var offset in Offsets(first, last))
             {
                 _accepted.Add(offset);
-                _hands.Remove(offset);
+                _locks.Remove(offset);
             }
         }
 
@@ -239,9 +239,9 @@ public sealed class SharePartitionModelTests
 
         private void RemoveLocks(Func<(string Member, long UntilMs), bool> isOver)
         {
-            foreach (var offset in _hands.Where(hand => isOver(hand.Value)).Select(hand => hand.Key).ToList())
+            foreach (var offset in _locks.Where(hand => isOver(hand.Value)).Select(hand => hand.Key).ToList())
             {
-                _hands.Remove(offset);
+                _locks.Remove(offset);
             }
         }
 
@@ -250,17 +250,17 @@ public sealed class SharePartitionModelTests
         /// </summary>
         private void PersistState()
         {
-            if (_letters.Count > 0)
+            if (_pendingDeadLetters.Count > 0)
             {
                 var end = random.Next(2) == 0
                     ? long.MaxValue
-                    : random.NextInt64(_letters[0].First, _letters[^1].Last + 1);
-                _inQueue.UnionWith(
-                    _letters.SelectMany(letter => Offsets(letter.First, letter.Last)).Where(offset => offset < end));
-                _partition.SettleDeadLetters(_letters, end, _nowMs);
+                    : random.NextInt64(_pendingDeadLetters[0].First, _pendingDeadLetters[^1].Last + 1);
+                _deadLettered.UnionWith(
+                    _pendingDeadLetters.SelectMany(letter => Offsets(letter.First, letter.Last)).Where(offset => offset < end));
+                _partition.SettleDeadLetters(_pendingDeadLetters, end, _nowMs);
             }
 
-            _letters = _partition.TakeDeadLetters();
+            _pendingDeadLetters = _partition.TakeDeadLetters();
             if (_partition.TakeChanges() is { } change)
             {
                 Assert.True(StateBatches.AreInOrder(change.Batches));
@@ -272,17 +272,17 @@ public sealed class SharePartitionModelTests
         /// <summary>Simulates a failover, which keeps only the persisted state and drops all locks.</summary>
         private void ChangeLeader()
         {
-            _isBorn = true;
+            _isInitialized = true;
             _partition = new SharePartition(_limits, _written.Start, _written.Batches);
             _partition.LogStartMoved(_logStart);
-            _hands.Clear();
-            _letters = [];
+            _locks.Clear();
+            _pendingDeadLetters = [];
         }
 
         private void CheckInvariants()
         {
             var next = _partition.StartOffset;
-            foreach (var range in _partition.Flight)
+            foreach (var range in _partition.InFlightRanges)
             {
                 Assert.Equal(next, range.First);
                 next = range.Last + 1;
@@ -290,11 +290,11 @@ public sealed class SharePartitionModelTests
 
             Assert.Equal(next, _partition.EndOffset);
             Assert.True(_partition.EndOffset <= LogEnd);
-            foreach (var (offset, hand) in _hands.Where(
+            foreach (var (offset, hand) in _locks.Where(
                 hand => hand.Value.UntilMs > _nowMs && hand.Key >= _partition.StartOffset))
             {
                 Assert.Contains(
-                    _partition.Flight,
+                    _partition.InFlightRanges,
                     range => range.First <= offset
                         && range.Last >= offset
                         && range.State == DeliveryState.Acquired

@@ -7,40 +7,40 @@ namespace Milena.Broker.Tests.Replication.Sharing;
 public sealed class SharePartitionTests
 {
     private static readonly ShareLimits Limits = new(MaxRecordLocks: 100, MaxDeliveries: 5, LockMs: 30_000);
-    private static readonly LogBatch[] Ten = [new(0, 9, HasRecords: true)];
+    private static readonly LogBatch[] TenRecords = [new(0, 9, HasRecords: true)];
 
     [Fact]
-    public void A_record_comes_back_when_its_consumers_time_is_over()
+    public void A_record_is_redelivered_when_its_lock_expires()
     {
         var partition = new SharePartition(Limits, 0, []);
-        Assert.Equal([new AcquiredRange(0, 9, 1)], partition.Acquire("a", 0, Ten, 500, isStrict: false, nowMs: 0));
+        Assert.Equal([new AcquiredRange(0, 9, 1)], partition.Acquire("a", 0, TenRecords, 500, isStrict: false, nowMs: 0));
         Assert.Equal(10, partition.NextOffset(29_999));
         Assert.Equal(30_000, partition.NextDueMs(0));
         partition.Expire(30_000);
         Assert.Equal(0, partition.NextOffset(30_000));
         Assert.Equal(ErrorCode.InvalidRecordState, partition.Acknowledge("a", [new(0, 9, [1])], 30_000));
-        Assert.Equal([new AcquiredRange(0, 9, 2)], partition.Acquire("b", 0, Ten, 500, isStrict: false, nowMs: 30_000));
+        Assert.Equal([new AcquiredRange(0, 9, 2)], partition.Acquire("b", 0, TenRecords, 500, isStrict: false, nowMs: 30_000));
     }
 
     [Fact]
     public void New_records_wait_while_too_many_are_in_flight()
     {
         var partition = new SharePartition(Limits with { MaxRecordLocks = 10 }, 0, []);
-        partition.Acquire("a", 0, Ten, 500, isStrict: false, nowMs: 0);
+        partition.Acquire("a", 0, TenRecords, 500, isStrict: false, nowMs: 0);
         Assert.Null(partition.NextOffset(0));
         partition.Acknowledge("a", [new(0, 3, [1])], 0);
         Assert.Equal(10, partition.NextOffset(0));
     }
 
     [Fact]
-    public void One_record_that_fails_its_consumers_does_not_take_others_with_it()
+    public void A_poison_record_does_not_prevent_delivery_of_other_records()
     {
         var partition = new SharePartition(Limits, 0, []);
         var accepted = new HashSet<long>();
         for (var crash = 0; crash < 100 && partition.StartOffset < 10; crash++)
         {
             while (partition.NextOffset(0) is { } from and < 10
-                && partition.Acquire("a", from, Ten, 10, isStrict: true, nowMs: 0) is [.. var taken])
+                && partition.Acquire("a", from, TenRecords, 10, isStrict: true, nowMs: 0) is [.. var taken])
             {
                 if (taken.Exists(range => range.First <= 4 && range.Last >= 4))
                 {
@@ -63,10 +63,10 @@ public sealed class SharePartitionTests
     }
 
     [Fact]
-    public void The_next_leader_begins_with_what_is_written_down()
+    public void A_new_leader_resumes_from_the_persisted_state()
     {
         var partition = new SharePartition(Limits, 0, []);
-        partition.Acquire("a", 0, Ten, 500, isStrict: false, nowMs: 0);
+        partition.Acquire("a", 0, TenRecords, 500, isStrict: false, nowMs: 0);
         Assert.Null(partition.TakeChanges());
         partition.Acknowledge("a", [new(3, 4, [1]), new(6, 8, [1, 2, 3])], 0);
         var change = partition.TakeChanges()!;
@@ -82,6 +82,6 @@ public sealed class SharePartitionTests
         var next = new SharePartition(Limits, change.StartOffset, change.Batches);
         Assert.Equal(
             [new(0, 2, 1), new(5, 5, 1), new(7, 7, 2), new(9, 9, 1)],
-            next.Acquire("b", next.NextOffset(0)!.Value, Ten, 500, isStrict: false, nowMs: 0));
+            next.Acquire("b", next.NextOffset(0)!.Value, TenRecords, 500, isStrict: false, nowMs: 0));
     }
 }

@@ -12,7 +12,7 @@ public sealed class StoreUrlTests
     /// http://minio:9000/bucket/bucket?list-type=2.
     /// </summary>
     [Fact]
-    public async Task Is_failure_that_is_reported()
+    public async Task A_store_URL_that_includes_the_bucket_name_is_reported_as_a_failure()
     {
         // The proxy answers every request with the injected fault and forwards nothing to this address.
         await using var server = await Connectors.Tests.S3.FaultyStore.StartAsync("http://127.0.0.1");

@@ -14,7 +14,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
 {
     private const string Folder = "folder";
     private const string Bucket = "bucket";
-    private const int Large = ObjectStorage.Bucket.PartBytes + 1000;
+    private const int MultipartObjectBytes = ObjectStorage.Bucket.PartBytes + 1000;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-tier-").FullName;
 
@@ -26,7 +26,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     public async Task Objects_are_read_in_pieces_listed_replaced_and_deleted(string kind)
     {
         using var store = kind == Folder ? new FolderTierStore(_folder) : (ITierStore)await OpenAsync();
-        var bytes = new byte[Large];
+        var bytes = new byte[MultipartObjectBytes];
         new Random(1).NextBytes(bytes);
         await PutAsync(store, "a/0/large", bytes);
         await PutAsync(store, "a/0/small", [1, 2, 3]);
@@ -43,7 +43,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
         await Assert.ThrowsAsync<FileNotFoundException>(() => store.ReadAsync("a/2/missing", 0, piece, default));
 
         Assert.Equal(
-            [new StoredObject("a/0/large", Large), new StoredObject("a/0/small", 2), new StoredObject("a/1/other", 1)],
+            [new StoredObject("a/0/large", MultipartObjectBytes), new StoredObject("a/0/small", 2), new StoredObject("a/1/other", 1)],
             (await store.ListAsync("a/", default)).OrderBy(storedObject => storedObject.Name, StringComparer.Ordinal));
         await store.DeleteAsync("a/0/small", default);
         await store.DeleteAsync("a/0/small", default);
@@ -53,24 +53,24 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     }
 
     [SkippableFact]
-    public async Task Parts_of_an_object_that_cannot_be_sent_are_removed()
+    public async Task A_failed_multipart_upload_leaves_no_parts()
     {
         using var bucket = await server.CreateBucketAsync();
         await using var proxy = await Connectors.Tests.S3.FaultyStore.StartAsync(bucket.Url);
         proxy.Fault = (_, path) =>
             path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null;
         using var store = CreateStore(bucket.Name, proxy.Url);
-        await Assert.ThrowsAsync<StoreException>(() => PutAsync(store, "a/large", new byte[Large]));
+        await Assert.ThrowsAsync<StoreException>(() => PutAsync(store, "a/large", new byte[MultipartObjectBytes]));
         Assert.Contains(proxy.Requests, request => request.Contains("partNumber=1", StringComparison.Ordinal));
         Assert.Empty(proxy.Unfinished);
         Assert.Empty(await bucket.KeysAsync());
     }
 
     [Fact]
-    public Task A_folder_that_is_away_is_notified_of_once()
+    public Task A_missing_folder_is_logged_once()
     {
         var movedFolder = _folder + ".away";
-        return CheckAsync(
+        return AssertOutageIsLoggedOnceAsync(
             new FolderTierStore(_folder), () => Directory.Move(_folder, movedFolder), () => Directory.Move(movedFolder, _folder));
     }
 
@@ -78,12 +78,12 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     [InlineData("refuses")]
     [InlineData("lists alone")]
     [InlineData("is silent")]
-    public async Task A_bucket_that_cannot_be_used_is_notified_of_once(string failure)
+    public async Task An_unusable_bucket_is_logged_once(string failure)
     {
         using var bucket = await server.CreateBucketAsync();
         await using var proxy = await Connectors.Tests.S3.FaultyStore.StartAsync(bucket.Url);
         var gate = new TaskCompletionSource();
-        await CheckAsync(
+        await AssertOutageIsLoggedOnceAsync(
             CreateStore(bucket.Name, proxy.Url),
             () =>
             {
@@ -106,7 +106,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     /// <summary>
     /// Breaks the store, reads from it concurrently as many partitions would, then repairs it and waits for recovery.
     /// </summary>
-    private static async Task CheckAsync(ITierStore store, Action breakStore, Action repair, bool isUnreachable = true)
+    private static async Task AssertOutageIsLoggedOnceAsync(ITierStore store, Action breakStore, Action repair, bool isUnreachable = true)
     {
         var log = new Lines();
         // If the store must not count as unreachable, use a timeout that even a busy machine does not hit.

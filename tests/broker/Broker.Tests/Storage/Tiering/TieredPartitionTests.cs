@@ -28,7 +28,7 @@ public sealed class TieredPartitionTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Every_record_is_read_back_whatever_happens_to_leaders_and_store(int seed)
+    public async Task Every_record_is_read_back_after_leader_changes_and_store_faults(int seed)
     {
         var random = new Random(seed);
         var fixture = new LogFixture(Settings, seed);
@@ -133,7 +133,7 @@ public sealed class TieredPartitionTests
     }
 
     [Fact]
-    public async Task What_retention_has_outlived_is_deleted_in_the_store()
+    public async Task Expired_objects_are_deleted_from_the_store()
     {
         var fixture = new LogFixture(Settings with { RetentionMs = 3 * Day });
         var store = new FaultyStore(fixture.Random);
@@ -157,7 +157,7 @@ public sealed class TieredPartitionTests
     [InlineData(3)]
     [InlineData(17)]
     [InlineData(50)]
-    public async Task A_mark_deletes_the_records_below_it_for_later_leaders_too_and_no_others(int offset)
+    public async Task A_start_marker_deletes_exactly_the_records_below_it_for_all_later_leaders(int offset)
     {
         var fixture = new LogFixture(Settings);
         var store = new FaultyStore(fixture.Random);
@@ -187,7 +187,7 @@ public sealed class TieredPartitionTests
     }
 
     [Fact]
-    public async Task An_unfinished_object_stays_while_it_may_be_the_only_copy_of_records_above_the_deleted_ones()
+    public async Task An_unfinished_object_is_kept_until_the_log_start_offset_passes_all_its_records()
     {
         var fixture = new LogFixture(Settings);
         var store = new FaultyStore(fixture.Random);
@@ -206,14 +206,14 @@ public sealed class TieredPartitionTests
     }
 
     [Fact]
-    public void A_mark_spares_the_records_that_got_the_same_offsets_after_an_unclean_election()
+    public void A_start_marker_does_not_delete_records_that_reuse_offsets_after_an_unclean_election()
     {
         var map = TierMap.Of([new(0, 100, 1, 1, 0, 1), new(40, 90, 2, 2, 0, 1)], new TierStart(80, LeaderEpoch: 1));
-        Assert.Equal((40, 2), (map.StartBelow(90), map.Find(60)!.Value.Object.LeaderEpoch));
+        Assert.Equal((40, 2), (map.FindContiguousStartOffset(90), map.Find(60)!.Value.Object.LeaderEpoch));
     }
 
     [Fact]
-    public async Task While_copying_is_off_records_stay_on_the_disk_for_the_whole_retention_and_go_after_those_in_the_store()
+    public async Task With_copying_disabled_local_records_stay_for_the_full_retention_and_expire_after_remote_ones()
     {
         var fixture = new LogFixture(Settings with { RetentionMs = 3 * Day });
         var log = fixture.Log;
@@ -227,19 +227,19 @@ public sealed class TieredPartitionTests
         }
 
         Assert.False(await tier.CopyNextAsync(log, log.LogEndOffset, CancellationToken.None));
-        Assert.Equal(5, tier.DeletableTo(log));
+        Assert.Equal(5, tier.GetDeletableEndOffset(log));
 
         fixture.Time.AdvanceMs((2 * Day) + 10);
         await tier.ExpireAsync(log, CancellationToken.None);
         Assert.Empty(store.Objects);
-        Assert.Equal(0, log.DeleteExpiredSegments(tier.DeletableTo(log)));
+        Assert.Equal(0, log.DeleteExpiredSegments(tier.GetDeletableEndOffset(log)));
         fixture.Time.AdvanceMs(Day);
-        log.DeleteExpiredSegments(tier.DeletableTo(log));
+        log.DeleteExpiredSegments(tier.GetDeletableEndOffset(log));
         Assert.Equal(10, log.LogStartOffset);
     }
 
     [Fact]
-    public async Task A_log_keeps_its_newest_bytes_over_store_and_disk()
+    public async Task Size_retention_also_applies_to_the_store()
     {
         var fixture = new LogFixture(Settings with { RetentionBytes = 3000 });
         var store = new FaultyStore(fixture.Random);
@@ -259,7 +259,7 @@ public sealed class TieredPartitionTests
 
     /// <summary>Without time-based retention, nothing else would ever delete the orphaned objects.</summary>
     [Fact]
-    public async Task What_an_interrupted_leader_left_goes_with_the_records_around_it()
+    public async Task Objects_orphaned_by_an_interrupted_upload_are_deleted_when_their_offsets_expire()
     {
         var fixture = new LogFixture(Settings with { RetentionBytes = 3000 });
         var store = new FaultyStore(fixture.Random);
@@ -279,7 +279,7 @@ public sealed class TieredPartitionTests
     }
 
     [Fact]
-    public async Task A_consumer_that_reads_on_gets_several_pieces_by_one_request_and_every_piece_before_a_damaged_one()
+    public async Task Sequential_reads_fetch_several_chunks_per_request_and_a_damaged_chunk_affects_no_other()
     {
         const int pieces = 11;
         var fixture = new LogFixture(Settings with { SegmentBytes = 20 << 20 }, 1);

@@ -10,7 +10,7 @@ public sealed class UploadRetryTests
     private static readonly Guid Topic = Guid.NewGuid();
 
     [Fact]
-    public async Task What_the_next_leader_counts_on_is_not_taken_away()
+    public async Task An_upload_retry_by_a_former_leader_does_not_delete_objects_that_the_new_leader_relies_on()
     {
         var fixture = new LogFixture(new LogSettings
         {

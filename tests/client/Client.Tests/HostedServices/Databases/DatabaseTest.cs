@@ -109,7 +109,7 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
         });
     }
 
-    protected async Task StoreAsync(params (string? Key, string Value)[] records)
+    protected async Task StoreInOutboxAsync(params (string? Key, string Value)[] records)
     {
         await using var database = Open();
         foreach (var (key, value) in records)
@@ -132,7 +132,7 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
             expected: what);
     }
 
-    protected Task WhenRowsAreAsync(int count) =>
+    protected Task WaitForOutboxCountAsync(int count) =>
         WhenAsync(
             async database => await database.Set<OutboxRecord>().CountAsync() == count, $"the outbox has {count} rows");
 
@@ -152,7 +152,7 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
         return records;
     }
 
-    protected async Task<IEnumerable<string?>> ValuesAsync() => (await ReadAsync()).Select(record => record.Value);
+    protected async Task<IEnumerable<string?>> ReadValuesAsync() => (await ReadAsync()).Select(record => record.Value);
 
     private sealed class Commands(Func<string, Task>? before, TestSignal written) : DbCommandInterceptor
     {

@@ -34,11 +34,11 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             });
         }
 
-        await WhenRowsAreAsync(0);
+        await WaitForOutboxCountAsync(0);
         await using var last = host.Services.CreateAsyncScope();
         await last.ServiceProvider.GetRequiredService<SalesDb>().AddToOutboxAsync<string, string>(Name, null, null);
         last.ServiceProvider.GetRequiredService<SalesDb>().SaveChanges();
-        await WhenRowsAreAsync(0);
+        await WaitForOutboxCountAsync(0);
 
         var records = await ReadAsync();
         Assert.Equal([("", "committed"), (null, null)], records.Select(record => (record.Key, record.Value)));
@@ -49,7 +49,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
     }
 
     [SkippableFact]
-    public async Task Three_instances_send_each_record_once_and_those_of_a_key_in_order()
+    public async Task Three_instances_send_each_record_once_and_keep_the_order_per_key()
     {
         await Observer.Admin.CreateTopicAsync(Name, partitions: 3);
         var hosts = new[] { await StartInstanceAsync(), await StartInstanceAsync(), await StartInstanceAsync() };
@@ -58,10 +58,10 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             .ToList();
         foreach (var chunk in records.Chunk(300))
         {
-            await StoreAsync(chunk);
+            await StoreInOutboxAsync(chunk);
         }
 
-        await WhenRowsAreAsync(0);
+        await WaitForOutboxCountAsync(0);
         await Task.WhenAll(hosts.Select(host => host.StopAsync()));
         Array.ForEach(hosts, host => host.Dispose());
 
@@ -70,9 +70,9 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
     }
 
     [SkippableFact]
-    public async Task After_a_relay_dies_between_sending_and_deleting_another_repeats_the_records_and_the_inbox_drops_the_repeats()
+    public async Task Records_resent_after_a_relay_failure_are_deduplicated_by_the_inbox()
     {
-        await StoreAsync(("alice", "apples"), ("alice", "pears"));
+        await StoreInOutboxAsync(("alice", "apples"), ("alice", "pears"));
 
         // The first relay sends both records, then hangs before it deletes their rows.
         TaskCompletionSource firstRelayBlocked = new(), releaseFirstRelay = new();
@@ -81,7 +81,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
                 ? releaseFirstRelay.Task
                 : Task.CompletedTask);
         await firstRelayBlocked.Task.WaitAsync(Deadline);
-        await StoreAsync(("alice", "plums"));
+        await StoreInOutboxAsync(("alice", "plums"));
 
         // The clock of the second instance is a year ahead, which does not end the lease.
         var time = new SteppedClock(DateTimeOffset.UtcNow.AddYears(1));
@@ -90,23 +90,23 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             Task.FromResult(
                 command.StartsWith("UPDATE", StringComparison.Ordinal) ? Interlocked.Increment(ref tries) : 0));
         await WhenAsync(_ => Task.FromResult(Volatile.Read(ref tries) >= 3), "the second relay asks for the lease");
-        Assert.Equal(["apples", "pears"], await ValuesAsync());
+        Assert.Equal(["apples", "pears"], await ReadValuesAsync());
         time.Advance(Lease);
-        await WhenRowsAreAsync(0);
-        Assert.Equal(["apples", "pears", "apples", "pears", "plums"], await ValuesAsync());
+        await WaitForOutboxCountAsync(0);
+        Assert.Equal(["apples", "pears", "apples", "pears", "plums"], await ReadValuesAsync());
 
         foreach (var record in await ReadAsync())
         {
             await SellAsync(record);
         }
 
-        Assert.Equal(["apples", "pears", "plums"], await SoldAsync());
+        Assert.Equal(["apples", "pears", "plums"], await ListSoldItemsAsync());
         releaseFirstRelay.SetResult();
         await Task.WhenAll(first.StopAsync(), second.StopAsync());
     }
 
     [SkippableFact]
-    public async Task A_record_that_the_broker_refuses_stays_and_holds_up_only_its_key()
+    public async Task A_rejected_record_stays_in_the_outbox_and_blocks_only_its_key()
     {
         await Observer.Admin.CreateTopicAsync(Name, partitions: 1);
         await Observer.Admin.AlterConfigAsync(ConfigResource.Topic(Name), "max.message.bytes", "2000");
@@ -117,12 +117,12 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             expected: "the broker knows the limit");
         // Queue more records behind the oversized one than the relay reads in one pass.
         var blockedRecords = Enumerable.Range(0, 300).Select(number => ((string?)"alice", $"{number}")).ToList();
-        await StoreAsync([("alice", new string('x', 5000)), .. blockedRecords, ("bob", "pears")]);
+        await StoreInOutboxAsync([("alice", new string('x', 5000)), .. blockedRecords, ("bob", "pears")]);
         using var host = await StartInstanceAsync(
             services => services.AddHealthChecks().AddMilenaOutbox<SalesDb>(maxWait: TimeSpan.Zero));
 
-        await WhenRowsAreAsync(301);
-        Assert.Equal(["pears"], await ValuesAsync());
+        await WaitForOutboxCountAsync(301);
+        Assert.Equal(["pears"], await ReadValuesAsync());
         var health =
             (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["milena-outbox"];
         await using var database = Open();
@@ -131,8 +131,8 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         Assert.EndsWith(rejected.Error!, health.Description, StringComparison.Ordinal);
 
         await database.Set<OutboxRecord>().Where(row => row.Id == rejected.Id).ExecuteDeleteAsync();
-        await WhenRowsAreAsync(0);
-        Assert.Equal(["pears", .. blockedRecords.Select(entry => entry.Item2)], await ValuesAsync());
+        await WaitForOutboxCountAsync(0);
+        Assert.Equal(["pears", .. blockedRecords.Select(entry => entry.Item2)], await ReadValuesAsync());
         Assert.Equal(
             HealthStatus.Healthy,
             (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status);
@@ -140,7 +140,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
     }
 
     [SkippableFact]
-    public async Task The_inbox_takes_records_in_any_order_once_for_each_group()
+    public async Task The_inbox_handles_each_record_once_per_group_in_any_order()
     {
         int[] offsets = [5, 3, 5, 4, 3];
         Assert.Equal([true, true, false, true, false], await offsets.ToAsyncEnumerable().Select(
@@ -153,11 +153,11 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             await SellAsync(Record(6) with { Headers = copied })
                 && await SellAsync(Record(7) with { Headers = copied }));
 
-        Assert.Equal(["5", "3", "4", "5", "5 of the topic made again", "6", "7"], await SoldAsync());
+        Assert.Equal(["5", "3", "4", "5", "5 of the topic made again", "6", "7"], await ListSoldItemsAsync());
     }
 
     [SkippableFact]
-    public async Task A_handler_that_fails_leaves_neither_changes_nor_records_nor_its_offset()
+    public async Task A_failing_handler_rolls_back_its_changes_outbox_records_and_inbox_entry()
     {
         await using var database = Open();
         var attempts = 0;
@@ -173,11 +173,11 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
 
         Assert.Equal((1, 0), (attempts, await database.Set<OutboxRecord>().CountAsync()));
         Assert.True(await SellAsync(Record(1)));
-        Assert.Equal(["1"], await SoldAsync());
+        Assert.Equal(["1"], await ListSoldItemsAsync());
     }
 
     [SkippableFact]
-    public async Task Of_two_consumers_with_the_same_record_only_one_runs_its_handler()
+    public async Task Only_one_of_two_concurrent_consumers_of_a_record_runs_its_handler()
     {
         await using var database = Open();
         await using var other = Open();
@@ -204,7 +204,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
     }
 
     [SkippableFact]
-    public async Task Hosted_handlers_with_workers_batches_and_a_retry_topic_have_their_effect_once()
+    public async Task Hosted_handlers_take_effect_once_with_workers_batches_and_a_retry_topic()
     {
         using (var sender = await StartInstanceAsync(services => services.AddSingleton(Serdes.Json())))
         {
@@ -216,7 +216,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             }
 
             await database.SaveChangesAsync();
-            await WhenRowsAreAsync(0);
+            await WaitForOutboxCountAsync(0);
             await sender.StopAsync();
         }
 
@@ -243,10 +243,10 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
                 .AddMilenaBatchConsumer<string, Sale>([Name], Name, SellAllAsync, options));
 
         await WhenAsync(
-            async database => (await CommittedAsync(Name)).Contains(18) && await database.Sales.CountAsync() >= 12,
+            async database => (await GetCommittedOffsetsAsync(Name)).Contains(18) && await database.Sales.CountAsync() >= 12,
             "all are handled");
         await host.StopAsync();
-        Assert.Equal(Enumerable.Range(0, 12).Select(number => $"{number:00}"), (await SoldAsync()).Order());
+        Assert.Equal(Enumerable.Range(0, 12).Select(number => $"{number:00}"), (await ListSoldItemsAsync()).Order());
 
         // One record fails after saving, in its batch and then alone, which sends it to the retry topic.
         async Task SellAllAsync(
@@ -289,7 +289,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             record, group ?? Name, () => database.Sales.AddAsync(new Sale { Item = record.Value! }).AsTask());
     }
 
-    protected async Task<List<string>> SoldAsync()
+    protected async Task<List<string>> ListSoldItemsAsync()
     {
         await using var database = Open();
         return await database.Sales.OrderBy(sale => sale.Id).Select(sale => sale.Item).ToListAsync();
@@ -311,9 +311,9 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
     }
 
     [Fact]
-    public async Task Records_wait_while_no_broker_responds_and_keep_their_order_whatever_the_clock_of_the_relay_that_failed()
+    public async Task Records_are_sent_in_order_after_a_broker_outage_even_if_the_failed_relay_had_a_wrong_clock()
     {
-        await StoreAsync(("alice", "apples"), ("alice", "pears"));
+        await StoreInOutboxAsync(("alice", "apples"), ("alice", "pears"));
         await using (var database = Open())
         {
             // A cleanup script might delete the lease row. The relay must cope with that.
@@ -331,16 +331,16 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
         }
 
         using var host = await StartInstanceAsync();
-        await WhenRowsAreAsync(0);
-        Assert.Equal(["apples", "pears"], await ValuesAsync());
+        await WaitForOutboxCountAsync(0);
+        Assert.Equal(["apples", "pears"], await ReadValuesAsync());
         await host.StopAsync();
     }
 
     [Fact]
-    public async Task No_record_overtakes_one_of_its_key_that_the_broker_rejects_in_the_middle_of_a_batch()
+    public async Task A_record_rejected_mid_batch_is_not_overtaken_by_later_records_of_its_key()
     {
         await Observer.Admin.CreateTopicAsync(Name, partitions: 1);
-        await StoreAsync(
+        await StoreInOutboxAsync(
             ("alice", "a1"), ("alice", "a2"), ("alice", "a3"), ("alice", "a4"), ("bob", "b1"), ("bob", "b2"));
         await using var database = Open();
         var third = await database.Set<OutboxRecord>().OrderBy(row => row.Id).Skip(2).FirstAsync();
@@ -352,12 +352,12 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
         await WhenAsync(db => db.Set<OutboxRecord>().AnyAsync(row => row.Failures > 0), "the record is rejected");
         await host.StopAsync();
 
-        Assert.Equal(["a1", "a2", "b1", "b2"], (await ValuesAsync()).OrderBy(value => value![0]));
+        Assert.Equal(["a1", "a2", "b1", "b2"], (await ReadValuesAsync()).OrderBy(value => value![0]));
         Assert.Equal(third.Id, (await database.Set<OutboxRecord>().SingleAsync(row => row.Failures > 0)).Id);
     }
 
     [Fact]
-    public async Task Mistakes_are_named_at_once()
+    public async Task Invalid_usage_and_configuration_fail_fast()
     {
         await using var database = Open();
         await Assert.ThrowsAsync<ArgumentException>(
@@ -394,18 +394,18 @@ public sealed class PostgreSqlOutboxAndInboxTests(NodeFixture node, DatabaseFixt
             await using var transaction = await slow.Database.BeginTransactionAsync();
             await slow.AddToOutboxAsync(Name, "alice", "begun first");
             await slow.SaveChangesAsync();
-            await StoreAsync(("alice", "committed first"));
-            await WhenRowsAreAsync(0);
+            await StoreInOutboxAsync(("alice", "committed first"));
+            await WaitForOutboxCountAsync(0);
             await transaction.CommitAsync();
         });
 
-        await WhenRowsAreAsync(0);
-        Assert.Equal(["committed first", "begun first"], await ValuesAsync());
+        await WaitForOutboxCountAsync(0);
+        Assert.Equal(["committed first", "begun first"], await ReadValuesAsync());
         await host.StopAsync();
     }
 
     [SkippableFact]
-    public async Task A_record_is_not_handled_if_an_error_that_its_handler_has_caught_has_ended_the_transaction()
+    public async Task HandleOnce_throws_if_the_handler_swallowed_an_error_that_aborted_the_transaction()
     {
         await using var database = Open();
         await Assert.ThrowsAsync<Npgsql.PostgresException>(() => database.HandleOnceAsync(Record(1), Name, async () =>

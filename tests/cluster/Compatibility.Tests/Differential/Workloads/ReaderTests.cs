@@ -39,7 +39,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task The_client_reads_everything_from_a_broker_that_cuts_first_batches(int seed)
+    public async Task The_client_reads_everything_when_responses_truncate_the_first_batch_of_a_partition(int seed)
     {
         var random = new Random(seed);
         var cuts = 0;

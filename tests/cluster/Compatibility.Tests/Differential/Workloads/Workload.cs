@@ -43,7 +43,7 @@ public sealed class Workload
     private readonly Random _random;
     private readonly string _letters;
     private readonly List<Step> _steps = [];
-    private int _records;
+    private int _nextKeyNumber;
 
     public Workload(Shape shape, int seed)
     {
@@ -201,6 +201,6 @@ public sealed class Workload
             return $"key-{_random.Next(25)}";
         }
 
-        return $"key-{_records++}";
+        return $"key-{_nextKeyNumber++}";
     }
 }

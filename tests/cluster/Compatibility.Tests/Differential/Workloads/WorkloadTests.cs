@@ -30,7 +30,7 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
 
     [SkippableTheory]
     [MemberData(nameof(Cases))]
-    public void Both_store_and_serve_a_workload_alike(Shape shape, int seed)
+    public void Milena_stores_and_serves_a_workload_as_Kafka_does(Shape shape, int seed)
     {
         var (kafka, milena) = brokers.Write(new Workload(shape, seed));
         Assert.Equal(kafka.Responses, milena.Responses);
@@ -59,7 +59,7 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
     }
 
     [SkippableFact]
-    public void A_fetch_does_not_wait_for_bytes_that_are_there_but_do_not_fit()
+    public void A_fetch_does_not_wait_for_MinBytes_if_available_data_exceeds_MaxBytes()
     {
         var (kafka, milena) = brokers.Write(new Workload(Shape.Wide, seed: 101));
         // The limit fits the first batch, and is one byte too small for both.

@@ -14,7 +14,7 @@ public sealed class WrittenTopic
     private const long EarliestLocal = -4;
 
     private readonly Session _session;
-    private readonly string _data;
+    private readonly string _logDirectory;
     private readonly List<StoredRecord> _records = [];
     private readonly HashSet<StoredRecord> _aborted = [];
     private readonly Dictionary<int, TransactionalProducer> _producers = [];
@@ -26,11 +26,11 @@ public sealed class WrittenTopic
         using var session = new Session("127.0.0.1", port);
         Workload = workload;
         _session = session;
-        _data = data;
+        _logDirectory = data;
         EndOffsets = new long[workload.Partitions];
         var isTiered = hasTier && workload.Shape == Shape.Tiered;
         (string, string)[] tier = isTiered ? [("remote.storage.enable", "true")] : [];
-        Id = session.Topic(
+        Id = session.EnsureTopic(
             Name,
             workload.Partitions,
             [
@@ -51,7 +51,7 @@ public sealed class WrittenTopic
             }
         }
 
-        Segments = [.. Enumerable.Range(0, workload.Partitions).Select(SegmentsOf)];
+        Segments = [.. Enumerable.Range(0, workload.Partitions).Select(ListSegmentBaseOffsets)];
         // Compaction and local retention start only after the last write, so that timing cannot affect the result.
         if (workload.Shape == Shape.Compacted)
         {
@@ -60,7 +60,7 @@ public sealed class WrittenTopic
         else if (isTiered)
         {
             Configure("local.retention.bytes", "1");
-            AwaitAll(
+            AwaitAllPartitions(
                 "only the active segment is local",
                 partition => OffsetAt(partition, EarliestLocal) >= Segments[partition][^1]);
         }
@@ -187,7 +187,7 @@ public sealed class WrittenTopic
             EndOffsets[partition]++;
         }
 
-        AwaitAll("the markers are written", partition => OffsetAt(partition, Latest) == EndOffsets[partition]);
+        AwaitAllPartitions("the markers are written", partition => OffsetAt(partition, Latest) == EndOffsets[partition]);
         if (!end.Commit)
         {
             _aborted.UnionWith(producer.Open);
@@ -203,8 +203,8 @@ public sealed class WrittenTopic
     private void Compact()
     {
         Configure("cleanup.policy", "compact");
-        var checkpoint = Path.Combine(_data, OffsetCheckpoint.CleanedOffsets);
-        AwaitAll(
+        var checkpoint = Path.Combine(_logDirectory, OffsetCheckpoint.CleanedOffsets);
+        AwaitAllPartitions(
             "the closed segments are compacted",
             partition => File.Exists(checkpoint)
                 && File.ReadLines(checkpoint).Contains($"{Name} {partition} {Segments[partition][^1]}"));
@@ -236,13 +236,13 @@ public sealed class WrittenTopic
             ],
         }).Topics[0].Partitions[0].Offset;
 
-    private long[] SegmentsOf(int partition) =>
+    private long[] ListSegmentBaseOffsets(int partition) =>
     [
-        .. Directory.GetFiles(Path.Combine(_data, $"{Name}-{partition}"), "*.log")
+        .. Directory.GetFiles(Path.Combine(_logDirectory, $"{Name}-{partition}"), "*.log")
             .Select(file => long.Parse(Path.GetFileNameWithoutExtension(file), CultureInfo.InvariantCulture)).Order(),
     ];
 
-    private void AwaitAll(string description, Func<int, bool> condition) =>
+    private void AwaitAllPartitions(string description, Func<int, bool> condition) =>
         Await(description, () => Enumerable.Range(0, Workload.Partitions).All(condition));
 
     private void Await(string description, Func<bool> condition) => Wait.Until(condition, () => $"{Name}: {description}");

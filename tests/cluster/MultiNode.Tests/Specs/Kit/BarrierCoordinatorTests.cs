@@ -19,7 +19,7 @@ public sealed class BarrierCoordinatorTests
     }
 
     [Fact]
-    public async Task A_role_that_enters_another_barrier_than_the_others_fails()
+    public async Task Entering_a_different_barrier_than_the_waiting_roles_fails()
     {
         _ = _barriers.EnterAsync(First, "one", offset: 0);
         var error =

@@ -30,11 +30,11 @@ public sealed class SpecNode(
 
     public bool IsRunning => _node is not null;
 
-    public string ClusterId => Running.ClusterId;
+    public string ClusterId => RunningNode.ClusterId;
 
-    public MetadataImage Metadata => Running.Metadata.Current;
+    public MetadataImage Metadata => RunningNode.Metadata.Current;
 
-    private MilenaNode Running => _node ?? throw new InvalidOperationException($"Node {id} does not run.");
+    private MilenaNode RunningNode => _node ?? throw new InvalidOperationException($"Node {id} does not run.");
 
     public async Task StartAsync()
     {
@@ -50,7 +50,7 @@ public sealed class SpecNode(
     public Task KillAsync() => EndAsync(node => node.KillAsync());
 
     /// <summary>This node's replica of the first partition of a topic.</summary>
-    public Replica ReplicaOf(string topic) => Running.Replicas.Find(new TopicPartition(topic, 0))!;
+    public Replica ReplicaOf(string topic) => RunningNode.Replicas.Find(new TopicPartition(topic, 0))!;
 
     /// <summary>
     /// Waits for a matching Akka.Cluster event, skipping earlier events. The first events replay the state of the
@@ -111,9 +111,9 @@ public sealed class SpecNode(
 
     private async Task SuperviseAsync(Task stopping)
     {
-        while (await Task.WhenAny(stopping, Running.Ended) != stopping)
+        while (await Task.WhenAny(stopping, RunningNode.Ended) != stopping)
         {
-            var end = await Running.Ended;
+            var end = await RunningNode.Ended;
             Assert.True(end.StartAgain, $"Node {id} has ended: {end.Reason}");
             await cluster.StopAsync(id);
             await StartOnceAsync();

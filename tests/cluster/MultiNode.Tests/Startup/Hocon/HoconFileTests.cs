@@ -33,7 +33,7 @@ public sealed class HoconFileTests
     [InlineData("include required(file(\"secret.conf\"))", "line 1, column 1: include is not supported.")]
     [InlineData(
         "a = [{ b = secret }]", "line 1, column 1: Blocks, arrays and null are not supported within this array.")]
-    public void A_slip_is_refused_with_its_place_and_without_a_value(string text, string message)
+    public void A_syntax_error_reports_its_position_without_revealing_a_value(string text, string message)
     {
         var error = Assert.Throws<FormatException>(() => Read(text));
 
@@ -51,7 +51,7 @@ public sealed class HoconFileTests
     [InlineData("a { x = 1 }\nb = ${a} { y = ${b.x} }", "a.x=1 b.x=1 b.y=1")]
     [InlineData("a { x = 1 }\na = null\na { y = 2, z = null, n = \"null\" }", "a.y=2 a.n=null")]
     [InlineData("a = \"${file:/etc/key}\", b = 1, b = 1", "a=${file:/etc/key} b=1")]
-    public void All_of_HOCON_but_includes_is_read(string text, string settings)
+    public void All_HOCON_syntax_except_include_is_supported(string text, string settings)
     {
         var file = new HoconFile(text, name => name == "RACK" ? "north" : null);
 
@@ -70,7 +70,7 @@ public sealed class HoconFileTests
         "a.b = 1\na = ${TWO}", "a", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
     [InlineData(
         "a = 1\na.b = ${?TWO}", "a.b", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
-    public void A_value_that_a_later_line_replaces_is_a_warning(string text, string key, string warning)
+    public void A_value_overridden_by_a_later_line_causes_a_warning(string text, string key, string warning)
     {
         var file = new HoconFile(text, name => name == "TWO" ? "2" : null);
 
@@ -79,7 +79,7 @@ public sealed class HoconFileTests
     }
 
     [Fact]
-    public void No_depth_overflows_the_stack()
+    public void Deep_nesting_is_rejected_without_a_stack_overflow()
     {
         Assert.Throws<FormatException>(() => Read($"a = {new string('[', 100_000)}"));
         Assert.Throws<FormatException>(() => Read($"{string.Join('.', Enumerable.Repeat('a', 100_000))} = 1"));
@@ -89,11 +89,11 @@ public sealed class HoconFileTests
 
     /// <remarks>Released versions parse files with Akka's parser, which still parses the <c>akka</c> block.</remarks>
     [Fact]
-    public void A_valid_file_means_what_it_means_to_Akka()
+    public void A_valid_file_gives_the_same_settings_as_Akkas_parser()
     {
         for (var seed = 0; seed < Seeds; seed++)
         {
-            var (text, settings) = new RandomHocon(seed).Plain();
+            var (text, settings) = new RandomHocon(seed).GenerateValidFile();
             var expected = settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)).ToList();
 
             Assert.Equal(expected, Read(text));
@@ -103,14 +103,14 @@ public sealed class HoconFileTests
     }
 
     [Fact]
-    public void After_a_slip_the_file_is_refused_or_warned_of_or_has_the_settings_of_all_other_lines()
+    public void A_typo_never_silently_drops_settings_on_other_lines()
     {
         var accepted = 0;
         for (var seed = 0; seed < Seeds; seed++)
         {
             var random = new RandomHocon(seed);
-            var (text, settings) = random.Plain();
-            foreach (var (changed, typoPosition) in Enumerable.Range(0, 30).Select(_ => random.Slip(text)))
+            var (text, settings) = random.GenerateValidFile();
+            foreach (var (changed, typoPosition) in Enumerable.Range(0, 30).Select(_ => random.AddTypo(text)))
             {
                 List<KeyValuePair<string, string>> read = [];
                 if (Record.Exception(() => read = Read(changed)) is { } error)

@@ -5,14 +5,14 @@ namespace Milena.MultiNode.Tests.Startup.Hocon;
 /// <summary>Generates HOCON files, and typos in them.</summary>
 internal sealed class RandomHocon(int seed)
 {
-    private static readonly string[] Slips =
+    private static readonly string[] TypoTexts =
         ["{", "}", "[", "]", "\"", "\"\"\"", "=", ":", ",", ".", "$", "\\", "#", "/", " ", "\n", "\r", "x"];
 
     private readonly Random _random = new(seed);
 
     /// <summary>Generates a valid file without duplicate keys.</summary>
     /// <returns>Each setting with the index at which it begins and ends.</returns>
-    public (string Text, List<(string Key, string Value, int Start, int End)> Settings) Plain()
+    public (string Text, List<(string Key, string Value, int Start, int End)> Settings) GenerateValidFile()
     {
         var text = new StringBuilder();
         List<(string, string, int, int)> settings = [];
@@ -61,7 +61,7 @@ internal sealed class RandomHocon(int seed)
     /// values or substitutes blocks, but not both.
     /// </remarks>
     /// <param name="root">The first letter of the block's path; null for the whole file.</param>
-    public string Tangled(char? root = null, int depth = 0) =>
+    public string GenerateInterdependentKeys(char? root = null, int depth = 0) =>
         string.Concat(Enumerable.Range(0, _random.Next(1, 5)).Select(_ =>
         {
             var isBlock = depth < 2 && _random.Next(3) == 0;
@@ -73,7 +73,7 @@ internal sealed class RandomHocon(int seed)
             if (isBlock)
             {
                 var substitution = extends ? "" : Pick("", $"${{?{other}}} ");
-                value = $"{substitution}{{ {Tangled(first, depth + 1)} }}";
+                value = $"{substitution}{{ {GenerateInterdependentKeys(first, depth + 1)} }}";
             }
             else
             {
@@ -90,10 +90,10 @@ internal sealed class RandomHocon(int seed)
         }));
 
     /// <summary>Removes, adds or replaces one character.</summary>
-    public (string Text, int Position) Slip(string text)
+    public (string Text, int Position) AddTypo(string text)
     {
         var at = _random.Next(text.Length);
-        return (Pick(text.Remove(at, 1), text.Insert(at, Pick(Slips)), text.Remove(at, 1).Insert(at, Pick(Slips))), at);
+        return (Pick(text.Remove(at, 1), text.Insert(at, Pick(TypoTexts)), text.Remove(at, 1).Insert(at, Pick(TypoTexts))), at);
     }
 
     private T Pick<T>(params T[] choices) => choices[_random.Next(choices.Length)];

@@ -20,17 +20,17 @@ public sealed class TypesafeComparisonTests
     /// and Typesafe drops text that follows an array. The regex filters out text next to an array or block.
     /// </remarks>
     [SkippableFact]
-    public async Task Files_with_a_slip_are_read_and_refused_alike() => Assert.Empty(await FindDifferencesAsync(
+    public async Task Both_parsers_agree_on_files_with_a_typo() => Assert.Empty(await FindDifferencesAsync(
         from seed in Enumerable.Range(0, 20_000)
         let random = new RandomHocon(seed)
-        let text = random.Slip(random.Plain().Text).Text.Replace('+', '-').Replace('\r', '\n')
+        let text = random.AddTypo(random.GenerateValidFile().Text).Text.Replace('+', '-').Replace('\r', '\n')
         where !Regex.IsMatch(text, @"[\]}] *[./x]|[./x] *[\[{]")
         select text));
 
     /// <remarks>Typesafe ignores an invalid value that is overridden later, so only files that both accept are compared.</remarks>
     [SkippableFact]
     public async Task Substitutions_and_merges_have_the_same_result() => Assert.DoesNotContain(
-        await FindDifferencesAsync(Enumerable.Range(0, 20_000).Select(seed => new RandomHocon(seed).Tangled())),
+        await FindDifferencesAsync(Enumerable.Range(0, 20_000).Select(seed => new RandomHocon(seed).GenerateInterdependentKeys())),
         difference => difference.Ours != Rejected && difference.Theirs != Rejected);
 
     private static async Task<List<(string Text, string Ours, string Theirs)>> FindDifferencesAsync(
@@ -62,7 +62,7 @@ public sealed class TypesafeComparisonTests
     {
         try
         {
-            return Show(new HoconFile(text, _ => null).Root);
+            return FormatValue(new HoconFile(text, _ => null).Root);
         }
         catch (FormatException)
         {
@@ -70,11 +70,11 @@ public sealed class TypesafeComparisonTests
         }
     }
 
-    private static string Show(Value value) => value switch
+    private static string FormatValue(Value value) => value switch
     {
         Value.Object block =>
-            $"{{{string.Join(',', block.Fields.Keys.Order(StringComparer.Ordinal).Select(key => $"{key}={Show(block.Fields[key])}"))}}}",
-        Value.Array array => $"[{string.Join(',', array.Items.Select(Show))}]",
+            $"{{{string.Join(',', block.Fields.Keys.Order(StringComparer.Ordinal).Select(key => $"{key}={FormatValue(block.Fields[key])}"))}}}",
+        Value.Array array => $"[{string.Join(',', array.Items.Select(FormatValue))}]",
         Value.Scalar { Text: { } text } => $"'{text}'",
         _ => "null",
     };

@@ -10,7 +10,7 @@ public sealed class AvroConverterTests
     private readonly RegistryInMemory _registry = new();
 
     [Fact]
-    public async Task Schemas_are_those_of_Confluents_converter()
+    public async Task Generated_schemas_match_Confluents_converter()
     {
         var user = Schema.OfStruct(
             "com.example.User",
@@ -29,7 +29,7 @@ public sealed class AvroConverterTests
     }
 
     [Fact]
-    public async Task Rules_of_the_schema_are_run()
+    public async Task Schema_rules_are_applied_on_write_and_read()
     {
         using var rules = JsonDocument.Parse("""
             {"domainRules": [
@@ -52,7 +52,7 @@ public sealed class AvroConverterTests
     }
 
     [Fact]
-    public async Task Defaults_come_back()
+    public async Task Default_values_round_trip()
     {
         var schema = Schema.OfStruct(
             "Defaults",
@@ -67,7 +67,7 @@ public sealed class AvroConverterTests
     }
 
     [Fact]
-    public async Task The_default_of_a_field_is_not_that_of_others_with_the_same_record()
+    public async Task A_field_default_does_not_leak_to_other_fields_of_the_same_record_type()
     {
         var money = Schema.OfStruct("Money", new Field("cents", Schema.Int32));
         var order = Schema.OfStruct(
@@ -81,7 +81,7 @@ public sealed class AvroConverterTests
     }
 
     [Fact]
-    public async Task Enums_become_texts_and_enums_again()
+    public async Task Enums_are_read_as_strings_and_written_back_as_enums()
     {
         var id = await RegisterAsync(
             """{"type":"record","name":"Shirt","fields":[{"name":"size","type":{"type":"enum","name":"Size","symbols":["S","M"]}}]}""");
@@ -102,7 +102,7 @@ public sealed class AvroConverterTests
     }
 
     [Fact]
-    public async Task A_union_is_a_struct_with_one_value()
+    public async Task A_union_is_read_as_a_struct_with_one_field_set()
     {
         var id = await RegisterAsync(
             """{"type":"record","name":"Any","fields":[{"name":"value","type":["null","int","string"]}]}""");
@@ -116,7 +116,7 @@ public sealed class AvroConverterTests
     }
 
     [Fact]
-    public async Task Types_that_hold_themselves_are_refused()
+    public async Task Recursive_types_are_rejected()
     {
         var id = await RegisterAsync(
             """{"type":"record","name":"Node","fields":[{"name":"next","type":["null","Node"]}]}""");
@@ -128,7 +128,7 @@ public sealed class AvroConverterTests
     }
 
     [Fact]
-    public async Task Structs_without_names_get_one_and_lose_it()
+    public async Task Unnamed_structs_round_trip_without_keeping_generated_names()
     {
         var schema = Schema.OfStruct(
             null,

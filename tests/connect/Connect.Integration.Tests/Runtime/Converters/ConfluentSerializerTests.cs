@@ -19,7 +19,7 @@ public sealed class ConfluentSerializerTests(ConfluentSerializerTests.Registry m
     public void Dispose() => _registry.Dispose();
 
     [Fact]
-    public async Task Avro_records_travel_both_ways()
+    public async Task Avro_records_are_compatible_in_both_directions()
     {
         var schema = (RecordSchema)Avro.Schema.Parse(
             """{"type":"record","name":"User","fields":[{"name":"name","type":"string"},{"name":"age","type":["null","int"],"default":null}]}""");
@@ -41,7 +41,7 @@ public sealed class ConfluentSerializerTests(ConfluentSerializerTests.Registry m
     }
 
     [Fact]
-    public async Task Json_travels_both_ways()
+    public async Task Json_records_are_compatible_in_both_directions()
     {
         var context = new SerializationContext(MessageComponentType.Value, "json-users", []);
         var bytes = await new JsonSerializer<JsonUser>(_registry)

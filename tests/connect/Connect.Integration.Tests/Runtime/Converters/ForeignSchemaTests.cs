@@ -13,7 +13,7 @@ public sealed class ForeignSchemaTests
     [InlineData("""{"type":"object","title":"A","properties":{"a":{"$ref":"#"}}}""")]
     [InlineData("""{"title":"A","allOf":[{"$ref":"#"},{"type":"string"}]}""")]
     [InlineData("""{"title":"A","oneOf":[{"type":"null"},{"type":"array","items":{"$ref":"#"}}]}""")]
-    public async Task Json_schemas_that_hold_themselves_are_refused(string schema) =>
+    public async Task Recursive_Json_schemas_are_rejected(string schema) =>
         Assert.Contains(
             "holds itself",
             (await Assert.ThrowsAsync<DataException>(
@@ -21,7 +21,7 @@ public sealed class ForeignSchemaTests
             StringComparison.Ordinal);
 
     [Fact]
-    public async Task Messages_that_hold_themselves_are_refused() =>
+    public async Task Recursive_Protobuf_messages_are_rejected() =>
         Assert.Contains(
             "holds itself",
             (await Assert.ThrowsAsync<DataException>(
@@ -30,7 +30,7 @@ public sealed class ForeignSchemaTests
             StringComparison.Ordinal);
 
     [Fact]
-    public async Task Types_that_hold_two_of_the_next_cost_no_more_than_one()
+    public async Task Repeated_type_references_do_not_cause_exponential_expansion()
     {
         // Each message has two fields of the next type, so a full expansion would contain the last one 2^100 times.
         var messages = string.Concat(
@@ -60,7 +60,7 @@ public sealed class ForeignSchemaTests
                     SchemaFormat.Json, schema, System.Text.Encoding.UTF8.GetBytes(json))).Value));
 
     [Fact]
-    public async Task A_oneof_is_a_struct_with_one_value()
+    public async Task A_oneof_is_read_as_a_struct_with_one_field_set()
     {
         const string schema = "syntax = \"proto3\"; message Pay { oneof how { string card = 1; int64 cash = 2; } Kind kind = 3; enum Kind { NONE = 0; GIFT = 1; } }";
         // Message index 0, then field 2 (tag 0x10) = 5 and field 3 (tag 0x18) = 1.

@@ -29,7 +29,7 @@ public sealed class JsonConverterTests
     [InlineData("9999-12-31T23:59:59.999Z", 253402300799999)]
     [InlineData("1969-12-31T23:59:59.9999Z", -1)]
     [InlineData("0001-01-01T00:00:00Z", -62135596800000)]
-    public void Times_keep_their_millisecond_however_far_away_they_are(string time, long expected)
+    public void Extreme_timestamps_keep_millisecond_precision(string time, long expected)
     {
         var moment = DateTimeOffset.Parse(time, System.Globalization.CultureInfo.InvariantCulture).UtcDateTime;
 
@@ -37,7 +37,7 @@ public sealed class JsonConverterTests
     }
 
     [Fact]
-    public void What_was_written_is_read_again()
+    public void Values_of_all_types_round_trip()
     {
         var schema = Schema.OfStruct(
             null,
@@ -115,7 +115,7 @@ public sealed class JsonConverterTests
     [InlineData(0.0, "0.0")]
     [InlineData(123.456, "123.456")]
     [InlineData(double.PositiveInfinity, "\"Infinity\"")]
-    public void Floating_point_numbers_look_as_in_Java(double number, string expected) =>
+    public void Floating_point_numbers_are_formatted_as_in_Java(double number, string expected) =>
         Assert.Equal(expected, Write(Create(("schemas.enable", "false")), Schema.Float64, number));
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class JsonConverterTests
     }
 
     [Fact]
-    public void A_default_replaces_null_unless_it_is_not_to()
+    public void Null_is_replaced_by_the_default_unless_replacement_is_disabled()
     {
         var userWithNulls = new Struct(User) { ["id"] = 1L };
 
@@ -142,7 +142,7 @@ public sealed class JsonConverterTests
     }
 
     [Fact]
-    public void A_fixed_schema_reads_values_that_bring_none()
+    public void A_configured_schema_is_used_for_values_without_an_envelope()
     {
         var read = Create(("schema.content", """{"type":"struct","fields":[{"type":"int32","field":"a"}]}"""))
             .Read("""{"a":1}"""u8.ToArray());
@@ -160,7 +160,7 @@ public sealed class JsonConverterTests
     [InlineData("""{"schema":{"type":"struct","fields":[{"type":"int8"}]},"payload":{}}""", "needs its name")]
     [InlineData(
         """{"schema":{"type":"int32","name":"org.apache.kafka.connect.data.Time"},"payload":86400001}""", "Time")]
-    public void What_cannot_be_read_says_why(string json, string reason) =>
+    public void Invalid_input_is_rejected_with_a_reason(string json, string reason) =>
         Assert.Contains(
             reason,
             Assert.Throws<DataException>(() => Create().Read(Encoding.UTF8.GetBytes(json))).Message,
@@ -171,7 +171,7 @@ public sealed class JsonConverterTests
     [InlineData("{\"\\ude00\":\"\\ud83d\\ud83d\\ude00 \\\\ud83d\"}", "{\uFFFD=\uFFFD\U0001F600 \\ud83d}")]
     [InlineData("\uFEFF{\"a\":1}", "{a=1}")]
     [InlineData("{\"a\":1}\n\0", "{a=1}")]
-    public void What_Kafka_reads_is_read_in_UTF_8_and_UTF_16(string json, string expected)
+    public void Irregular_JSON_that_Kafka_accepts_is_read_in_UTF_8_and_UTF_16(string json, string expected)
     {
         var converter = Create(("schemas.enable", "false"));
 
@@ -203,11 +203,11 @@ public sealed class JsonConverterTests
     }
 
     [Fact]
-    public void Bytes_that_are_no_UTF_8_are_an_error_of_the_data() =>
+    public void Invalid_UTF_8_throws_DataException() =>
         Assert.Throws<DataException>(() => Create(("schemas.enable", "false")).Read([(byte)'"', 0xFF, (byte)'"']));
 
     [Fact]
-    public void Deep_values_are_refused()
+    public void Deeply_nested_values_are_rejected()
     {
         var deep = Encoding.UTF8.GetBytes(new string('[', 100_000));
 

@@ -35,7 +35,7 @@ public sealed class PlainConverterTests
     }
 
     [Fact]
-    public void Bytes_of_another_length_are_refused() =>
+    public void Input_of_the_wrong_length_is_rejected() =>
         Assert.Contains(
             "8 bytes",
             Assert.Throws<DataException>(() => new LongConverter().Read([1])).Message,

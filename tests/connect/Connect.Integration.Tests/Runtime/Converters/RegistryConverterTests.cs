@@ -76,7 +76,7 @@ public sealed class RegistryConverterTests
     [InlineData("TopicNameStrategy", "orders-value")]
     [InlineData("RecordNameStrategy", "Everything")]
     [InlineData("TopicRecordNameStrategy", "orders-Everything")]
-    public async Task Subjects_are_called_after_the_topic_the_record_or_both(string strategy, string subject)
+    public async Task The_subject_name_follows_the_configured_strategy(string strategy, string subject)
     {
         var registry = new RegistryInMemory();
         await registry.Start<AvroConverter>(
@@ -96,7 +96,7 @@ public sealed class RegistryConverterTests
 
     [Theory]
     [MemberData(nameof(Formats))]
-    public async Task Damaged_data_are_an_error_of_the_record(string format)
+    public async Task Corrupt_data_throws_DataException(string format)
     {
         var converter = Start(format, new RegistryInMemory());
         var bytes = await converter.WriteAsync(Everything, Sample());
@@ -119,7 +119,7 @@ public sealed class RegistryConverterTests
     [Theory]
     [InlineData("BASE64")]
     [InlineData("NUMERIC")]
-    public async Task Json_fits_the_schema_that_is_registered_with_it(string decimals)
+    public async Task Written_Json_validates_against_its_registered_schema(string decimals)
     {
         var registry = new RegistryInMemory();
         var bytes = await registry.Start<JsonSchemaConverter>(
@@ -141,7 +141,7 @@ public sealed class RegistryConverterTests
     [Theory]
     [InlineData("\"none\"", "null", "none")]
     [InlineData("{}", "\"some\"", "some")]
-    public async Task Alternatives_in_JSON_may_have_a_default(string otherwise, string json, string expected)
+    public async Task A_JSON_oneOf_may_have_a_default(string otherwise, string json, string expected)
     {
         var registry = new RegistryInMemory();
         await registry.RegisterAsync("orders-value", new(SchemaFormat.Json, $$"""
@@ -153,7 +153,7 @@ public sealed class RegistryConverterTests
     }
 
     [Fact]
-    public async Task A_record_waits_for_a_registry_that_does_not_respond()
+    public async Task An_unreachable_registry_causes_a_retriable_error()
     {
         var registry = new RegistryInMemory { Failure = new RegistryException(0, "Connection refused") };
         var converter = registry.Start<AvroConverter>();
@@ -163,14 +163,14 @@ public sealed class RegistryConverterTests
     }
 
     [Fact]
-    public async Task Unknown_schemas_are_refused_where_none_are_registered()
+    public async Task An_unregistered_schema_is_rejected_when_auto_registration_is_off()
     {
         var converter = new RegistryInMemory().Start<AvroConverter>(("auto.register.schemas", "false"));
         await Assert.ThrowsAsync<DataException>(() => converter.WriteAsync(Everything, Sample()));
     }
 
     [Fact]
-    public async Task Data_is_written_with_the_newest_schema_where_that_is_wanted()
+    public async Task With_use_latest_version_data_is_written_with_the_latest_schema()
     {
         var registry = new RegistryInMemory();
         var converter = registry.Start<AvroConverter>(("use.latest.version", "true"));
@@ -194,7 +194,7 @@ public sealed class RegistryConverterTests
     }
 
     [Fact]
-    public void A_worker_without_a_registry_needs_the_address_of_one()
+    public void The_registry_url_is_required_when_the_worker_has_no_registry()
     {
         var converter = new AvroConverter();
         var settings = converter.Config.Parse(new Dictionary<string, string?>());

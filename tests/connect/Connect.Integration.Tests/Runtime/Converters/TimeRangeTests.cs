@@ -14,7 +14,7 @@ public sealed class TimeRangeTests
         new Field("at", LogicalTypes.TimestampSchema));
 
     /// <summary>The date +20000-01-01, the time 24:00, and the timestamp that Java's calendar writes for 0001-01-01.</summary>
-    private static readonly Struct Far = new(Times)
+    private static readonly Struct OutOfRange = new(Times)
     {
         ["day"] = 6_585_322,
         ["hour"] = LogicalTypes.EndOfDay,
@@ -22,7 +22,7 @@ public sealed class TimeRangeTests
     };
 
     [Fact]
-    public async Task Converters_read_them_as_they_were_written()
+    public async Task Out_of_range_values_round_trip_through_the_converters()
     {
         var json = new JsonConverter();
         json.Start(json.Config.Parse(new Dictionary<string, string?>()), isKey: false);
@@ -36,27 +36,27 @@ public sealed class TimeRangeTests
         })
         {
             Assert.Equal(
-                JavaText.Of(Far),
-                JavaText.Of((await converter.ReadAsync(await converter.WriteAsync(Times, Far))).Value));
+                JavaText.Of(OutOfRange),
+                JavaText.Of((await converter.ReadAsync(await converter.WriteAsync(Times, OutOfRange))).Value));
         }
     }
 
     [Fact]
-    public async Task Protobuf_takes_them_but_for_dates()
+    public async Task Protobuf_accepts_out_of_range_times_and_timestamps_but_not_dates()
     {
         var converter = new RegistryInMemory().Start<ProtobufConverter>();
-        var value = new Struct(Times) { ["day"] = DateOnly.MaxValue, ["hour"] = Far["hour"], ["at"] = Far["at"] };
+        var value = new Struct(Times) { ["day"] = DateOnly.MaxValue, ["hour"] = OutOfRange["hour"], ["at"] = OutOfRange["at"] };
 
         Assert.Equal(
             JavaText.Of(value),
             JavaText.Of((await converter.ReadAsync(await converter.WriteAsync(Times, value))).Value));
 
-        var rejected = await Assert.ThrowsAsync<DataException>(async () => await converter.WriteAsync(Times, Far));
+        var rejected = await Assert.ThrowsAsync<DataException>(async () => await converter.WriteAsync(Times, OutOfRange));
         Assert.Matches("6585322.*Avro", rejected.Message);
     }
 
     [Fact]
-    public void Transforms_do_not_take_them_for_numbers()
+    public void Transforms_do_not_mistake_out_of_range_values_for_plain_numbers()
     {
         Assert.Equal(
             "Struct{day=+20000-01-01,hour=24:00:00.000Z,at=0000-12-30T00:00:00.000Z}",
@@ -83,6 +83,6 @@ public sealed class TimeRangeTests
         transform.Start(
             transform.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value)));
         return JavaText.Of(
-            transform.Apply(new SinkRecord(new RecordOrigin("times", 0, 0), null, null, Times, Far))!.Value);
+            transform.Apply(new SinkRecord(new RecordOrigin("times", 0, 0), null, null, Times, OutOfRange))!.Value);
     }
 }

@@ -74,7 +74,7 @@ public sealed class ValueLimitTests
     [Theory]
     [InlineData("optional.for.nullables")]
     [InlineData("wrapper.for.nullables")]
-    public async Task Messages_may_be_absent_where_optional_fields_are_marked(string setting)
+    public async Task Protobuf_message_fields_stay_optional_with_either_nullable_setting(string setting)
     {
         var registered = await _registry.RegisterAsync("given", new(SchemaFormat.Protobuf, """
             syntax = "proto3";
@@ -91,7 +91,7 @@ public sealed class ValueLimitTests
     }
 
     [Fact]
-    public async Task A_number_too_large_for_its_small_type_is_refused_in_Protobuf()
+    public async Task A_Protobuf_value_that_overflows_Int8_is_rejected()
     {
         var converter = _registry.Start<ProtobufConverter>();
         var schema = Schema.OfStruct("M", new Field("n", Schema.Int8));
@@ -107,7 +107,7 @@ public sealed class ValueLimitTests
     [Theory]
     [InlineData(SchemaFormat.Avro, "0", "\"logicalType\":\"decimal\"")]
     [InlineData(SchemaFormat.Protobuf, "65", "\"65\"")]
-    public async Task Readers_learn_the_digits_of_a_long_decimal(SchemaFormat format, string precision, string expected)
+    public async Task A_high_precision_decimal_is_described_in_the_registered_schema(SchemaFormat format, string precision, string expected)
     {
         var parameters = new Dictionary<string, string> { ["scale"] = "30", ["connect.decimal.precision"] = precision };
         var schema = Schema.OfStruct(
@@ -121,7 +121,7 @@ public sealed class ValueLimitTests
     [Theory]
     [InlineData(SchemaFormat.Avro)]
     [InlineData(SchemaFormat.Protobuf)]
-    public async Task A_name_that_the_format_does_not_allow_is_refused_with_its_fix(SchemaFormat format)
+    public async Task An_invalid_field_name_is_rejected_with_a_suggested_fix(SchemaFormat format)
     {
         var schema = Schema.OfStruct("M", new Field("Order Date", Schema.Int32));
 

@@ -47,7 +47,7 @@ public sealed class ValueTextTests
 
     [Theory]
     [MemberData(nameof(Texts))]
-    public void A_text_gets_the_type_that_it_looks_like(string text, Schema? schema, object? value)
+    public void The_schema_is_inferred_from_the_text(string text, Schema? schema, object? value)
     {
         var read = ValueText.Read(text);
 
@@ -58,7 +58,7 @@ public sealed class ValueTextTests
     }
 
     [Fact]
-    public void What_was_written_is_read_again()
+    public void Values_round_trip_through_text()
     {
         object?[] values =
         [
@@ -79,7 +79,7 @@ public sealed class ValueTextTests
     }
 
     [Fact]
-    public void Hostile_texts_stay_texts()
+    public void Extremely_nested_or_long_input_is_read_as_a_string()
     {
         var deep = new string('[', 1_000_000);
         var wide = new string('9', 1_000_000);

@@ -8,7 +8,7 @@ public sealed class KafkaWorkerComparisonTests(TwoWorkers workers) : IClassFixtu
     /// run first, while the workers have no connectors.
     /// </remarks>
     [SkippableFact]
-    public async Task Responses_and_records_are_those_of_Kafkas_worker()
+    public async Task Responses_and_records_match_Kafkas_worker()
     {
         Skip.If(KafkaWorker.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
 

@@ -36,14 +36,14 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
             case "UNTIL":
                 await Wait.UntilAsync(
                     async () => (await SendAsync("GET", $"/connectors/{words[1]}/status", null)).Body,
-                    status => IsInState(status, words[2], NumberOf(words[3])),
+                    status => IsInState(status, words[2], ParseInt(words[3])),
                     expected: line);
                 return null;
             case "LINES":
                 var file = Path.Combine(folder, words[1]);
                 await Wait.UntilAsync(
                     async () => File.Exists(file) ? await File.ReadAllTextAsync(file) : "",
-                    text => text.Count(letter => letter == '\n') >= NumberOf(words[2]),
+                    text => text.Count(letter => letter == '\n') >= ParseInt(words[2]),
                     expected: line);
                 return new RestResponse(0, "", await File.ReadAllTextAsync(file));
             default:
@@ -84,7 +84,7 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private static int NumberOf(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+    private static int ParseInt(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
     private static bool IsInState(string status, string state, int tasks)
     {

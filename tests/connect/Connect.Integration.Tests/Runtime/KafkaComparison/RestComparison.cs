@@ -41,7 +41,7 @@ internal static class RestComparison
         "status" => DescribeDifference(kafkaResponse.Status, ours.Status),
         "400" => DescribeDifference(400, ours.Status),
         "form" => DescribeDifference(kafkaResponse.Status, ours.Status)
-            ?? CompareForms(JsonNode.Parse(kafkaResponse.Body)!, JsonNode.Parse(ours.Body)!),
+            ?? CompareValidationResults(JsonNode.Parse(kafkaResponse.Body)!, JsonNode.Parse(ours.Body)!),
         _ => DescribeDifference(
             (kafkaResponse.Status, kafkaResponse.Headers, NormalizeBody(kafkaResponse.Body)),
             (ours.Status, ours.Headers, NormalizeBody(ours.Body))),
@@ -50,7 +50,7 @@ internal static class RestComparison
     private static string? DescribeDifference<T>(T kafkaValue, T ours) =>
         Equals(kafkaValue, ours) ? null : $"Kafka's worker: {kafkaValue}\n  Milena's: {ours}";
 
-    private static string? CompareForms(JsonNode kafkaResult, JsonNode ours)
+    private static string? CompareValidationResults(JsonNode kafkaResult, JsonNode ours)
     {
         return DescribeDifference((string?)kafkaResult["name"], (string?)ours["name"])
             ?? DescribeDifference((int)kafkaResult["error_count"]!, (int)ours["error_count"]!)

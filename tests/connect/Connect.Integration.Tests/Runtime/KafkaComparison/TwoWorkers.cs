@@ -40,14 +40,14 @@ public sealed class TwoWorkers : IAsyncLifetime
 
         _kafkasBroker = await InProcessCluster.StartedAsync(nodes: 1, BrokerArguments);
         _kafka = new KafkaWorker(_kafkasBroker.BootstrapServers, _folder, Settings);
-        Kafka = (_kafkasBroker.BootstrapServers, FolderOf("kafka"), new RestCalls(_kafka.Address, FolderOf("kafka")));
+        Kafka = (_kafkasBroker.BootstrapServers, PrepareFolder("kafka"), new RestCalls(_kafka.Address, PrepareFolder("kafka")));
         var settings = Settings.SelectMany(setting => new[] { "--set", $"connect.{setting.Key}={setting.Value}" });
         _milena = await InProcessCluster.StartedAsync(
             [new SchemasModule(), new ConnectModule("Files")],
             nodes: 1,
             [.. BrokerArguments, "--connect-listen", "127.0.0.1:0", .. settings]);
-        Milena = (_milena.BootstrapServers, FolderOf("milena"),
-            new RestCalls(_milena[1].AddressOf(ConnectModule.Port)!, FolderOf("milena")));
+        Milena = (_milena.BootstrapServers, PrepareFolder("milena"),
+            new RestCalls(_milena[1].AddressOf(ConnectModule.Port)!, PrepareFolder("milena")));
         await Kafka.Calls.ReadyAsync();
     }
 
@@ -61,7 +61,7 @@ public sealed class TwoWorkers : IAsyncLifetime
         Directory.Delete(_folder, recursive: true);
     }
 
-    private string FolderOf(string worker)
+    private string PrepareFolder(string worker)
     {
         var folder = Directory.CreateDirectory(Path.Combine(_folder, worker)).FullName;
         File.WriteAllText(Path.Combine(folder, "in.txt"), "1\n22\n333\n");

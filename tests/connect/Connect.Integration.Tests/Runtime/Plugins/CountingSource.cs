@@ -13,7 +13,7 @@ public sealed class CountingSource : SourceConnector
     public const string Hangs = "hangs";
 
     /// <summary>The maximum number of records that one poll returns.</summary>
-    public const int AtOnce = 7;
+    public const int BatchSize = 7;
 
     private static readonly TestSignal Arrivals = new();
 
@@ -136,7 +136,7 @@ public sealed class CountingSource : SourceConnector
             }
 
             // Return several records per poll, so that tests can check their order.
-            var numbers = Enumerable.Range(1, (int)Math.Min(AtOnce, _count - _last))
+            var numbers = Enumerable.Range(1, (int)Math.Min(BatchSize, _count - _last))
                 .Select(step => _last + step)
                 .ToList();
             _last = numbers[^1];

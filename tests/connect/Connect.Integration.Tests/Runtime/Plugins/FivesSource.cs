@@ -37,8 +37,8 @@ public sealed class FivesSource : SourceConnector
 
     private sealed class FivesTask : SourceTask
     {
-        private const int AtOnce = 3;
-        private const int Together = 5;
+        private const int BatchSize = 3;
+        private const int TransactionSize = 5;
 
         private static readonly Dictionary<string, object?> Partition = new() { ["of"] = "all" };
 
@@ -66,7 +66,7 @@ public sealed class FivesSource : SourceConnector
             }
 
             var records = new List<SourceRecord>();
-            while (records.Count < AtOnce && _last < _count)
+            while (records.Count < BatchSize && _last < _count)
             {
                 _last++;
                 records.Add(
@@ -76,11 +76,11 @@ public sealed class FivesSource : SourceConnector
                         _topic,
                         Schema.Int64,
                         _last));
-                if (_last == 2 * Together)
+                if (_last == 2 * TransactionSize)
                 {
                     _transactions.Abort(records[^1]);
                 }
-                else if (_last % Together == 0)
+                else if (_last % TransactionSize == 0)
                 {
                     _transactions.Commit(records[^1]);
                 }

@@ -10,7 +10,7 @@ namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
 /// </remarks>
 public sealed class KeepingSink : SinkConnector
 {
-    private static readonly ConcurrentDictionary<string, Recorded<SinkRecord>> Kept = [];
+    private static readonly ConcurrentDictionary<string, Recorded<SinkRecord>> RecordsByConnector = [];
 
     /// <summary>Called before records are kept, by connector.</summary>
     public static ConcurrentDictionary<string, Func<ISinkTaskContext, IReadOnlyList<SinkRecord>, ValueTask>> Hooks { get; } = [];
@@ -26,7 +26,7 @@ public sealed class KeepingSink : SinkConnector
 
     public override ConfigDefinition Config { get; } = [];
 
-    public static Recorded<SinkRecord> RecordsOf(string connector) => Kept.GetOrAdd(connector, _ => []);
+    public static Recorded<SinkRecord> RecordsOf(string connector) => RecordsByConnector.GetOrAdd(connector, _ => []);
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
         int max, CancellationToken cancellation) =>

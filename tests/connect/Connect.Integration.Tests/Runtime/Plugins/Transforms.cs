@@ -90,7 +90,7 @@ public sealed class SecondTry : Transform
 /// <summary>Simulates running out of memory on the first record of each topic, once per process.</summary>
 public sealed class Hungry : Transform
 {
-    private static readonly ConcurrentDictionary<string, bool> Failed = [];
+    private static readonly ConcurrentDictionary<string, bool> FailedTopics = [];
 
     public override ConfigDefinition Config { get; } = [];
 
@@ -100,7 +100,7 @@ public sealed class Hungry : Transform
 
     public override ConnectRecord? Apply(ConnectRecord record)
     {
-        if (Failed.TryAdd(record.Topic, true))
+        if (FailedTopics.TryAdd(record.Topic, true))
         {
             throw new DataException("The record cannot be changed.", new InsufficientMemoryException());
         }

@@ -23,8 +23,8 @@ internal sealed partial class MockSqlServer : IDisposable
     private const int HeaderBytes = 8;
     private const byte Done = 0xFD;
     private const byte DoneProcedure = 0xFE;
-    private const ushort More = 1;
-    private const ushort Failed = 2;
+    private const ushort DoneMoreFlag = 1;
+    private const ushort DoneErrorFlag = 2;
     private const byte TransactionBegun = 8;
     private const byte TransactionCommitted = 9;
     private const byte TransactionRolledBack = 10;
@@ -81,7 +81,7 @@ internal sealed partial class MockSqlServer : IDisposable
             0x81, 6, 0, .. text, .. text, .. flag, .. flag, .. flag, .. flag,
             0xD1, 8, 0, .. Encoding.Unicode.GetBytes("name"), 16, 0, .. Encoding.Unicode.GetBytes("nvarchar"), 1, 1, 1,
             0, 1, 0, 1, 0,
-            .. EncodeDone(0xFF, More), .. EncodeDone(DoneProcedure),
+            .. EncodeDone(0xFF, DoneMoreFlag), .. EncodeDone(DoneProcedure),
         ];
     }
 
@@ -177,10 +177,10 @@ internal sealed partial class MockSqlServer : IDisposable
             error = ConversionFailed;
         }
 
-        var errorFlag = error == 0 ? 0 : Failed;
+        var errorFlag = error == 0 ? 0 : DoneErrorFlag;
         var doneTokens = names.SelectMany((_, index) =>
         {
-            var moreFlags = index < names.Count - 1 ? 0x80 | More : 0;
+            var moreFlags = index < names.Count - 1 ? 0x80 | DoneMoreFlag : 0;
             return EncodeDone(DoneProcedure, moreFlags | errorFlag);
         });
         if (error == 0)

@@ -12,7 +12,7 @@ namespace Milena.Connect.Integration.Tests.Runtime.SqlServer;
 public sealed class SqlServerOutageTests
 {
     [SkippableFact]
-    public async Task No_good_record_is_skipped_or_doubled_while_the_server_is_read_only_full_slow_or_gone()
+    public async Task No_valid_record_is_lost_or_duplicated_during_server_outages()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts a node; PROFILE=nightly has it");
         const int PerOutage = 10;

@@ -13,16 +13,16 @@ internal sealed class DyingTransport(int steps, bool arrives) : ITransport
 {
     private readonly TcpTransport _transport = new();
     private readonly TaskCompletionSource _died = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _buried = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly bool _arrives = arrives;
-    private int _left = steps;
+    private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly bool _deliversLastRequest = arrives;
+    private int _remainingRequests = steps;
 
     public Task Died => _died.Task;
 
     public bool RespondsInOrder => _transport.RespondsInOrder;
 
     /// <summary>Fails the hanging calls, so that the client can be disposed.</summary>
-    public void Bury() => _buried.TrySetResult();
+    public void ReleaseHangingCalls() => _released.TrySetResult();
 
     public async Task<IBrokerConnection> ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
@@ -37,7 +37,7 @@ internal sealed class DyingTransport(int steps, bool arrives) : ITransport
     {
         if (_died.Task.IsCompleted)
         {
-            await _buried.Task.WaitAsync(cancellation);
+            await _released.Task.WaitAsync(cancellation);
             throw new IOException("The program was killed.");
         }
     }
@@ -54,9 +54,9 @@ internal sealed class DyingTransport(int steps, bool arrives) : ITransport
         {
             await transport.HangIfDeadAsync(cancellation);
             if (key is ApiKey.InitProducerId or ApiKey.Produce or ApiKey.EndTxn
-                && Interlocked.Decrement(ref transport._left) < 0)
+                && Interlocked.Decrement(ref transport._remainingRequests) < 0)
             {
-                if (transport._arrives)
+                if (transport._deliversLastRequest)
                 {
                     using var response = await connection.AskAsync<T>(key, request, timeout, cancellation);
                 }

@@ -38,7 +38,7 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_connector_can_say_itself_where_its_transactions_end_and_give_some_up()
+    public async Task A_connector_can_define_its_transaction_boundaries_and_abort_transactions()
     {
         await connect.CreateAsync(
             "fives",
@@ -59,7 +59,7 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_connector_keeps_its_offsets_in_a_topic_of_its_own()
+    public async Task A_connector_can_use_a_dedicated_offsets_topic()
     {
         await connect.CreateAsync("alone", ("connector.class", Counting), ("topic", "alone"), ("count", "5"));
         await ReadAsync("alone", 5);
@@ -84,7 +84,7 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_connector_goes_on_where_it_was_without_the_topic_of_its_own()
+    public async Task A_connector_keeps_its_position_when_it_stops_using_a_dedicated_offsets_topic()
     {
         await connect.CreateAsync(
             "back",
@@ -100,7 +100,7 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
     }
 
     [Fact]
-    public async Task Tasks_of_an_earlier_division_can_write_no_more()
+    public async Task Tasks_of_an_earlier_configuration_are_fenced()
     {
         await connect.CreateAsync(
             "split", ("connector.class", Counting), ("topic", "split"), ("count", "5"), ("tasks.max", "2"));
@@ -142,7 +142,7 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
         "-1",
         "'-1' is not valid for transaction.boundary.interval.ms: Write a number of at least 0")]
     [InlineData("offsets.storage.topic", " ", "not valid for offsets.storage.topic: It cannot be empty")]
-    public async Task What_a_connector_cannot_do_is_refused(string name, string value, string problem)
+    public async Task Invalid_or_unsupported_exactly_once_settings_fail_validation(string name, string value, string problem)
     {
         var validation = await connect.DoAsync(
             "PUT", "/connector-plugins/CountingSource/config/validate",

@@ -17,12 +17,12 @@ public sealed class TaskKillTests : IAsyncLifetime
     private const string Connector = "numbers";
 
     /// <summary>Enough records for two polls, and therefore two transactions.</summary>
-    private const int NumbersOfRun = 2 * CountingSource.AtOnce;
+    private const int RecordsPerRun = 2 * CountingSource.BatchSize;
 
     /// <summary>More than the transactional requests of one run.</summary>
     private const int MaxSteps = 40;
 
-    private readonly Dictionary<string, string?> _worker = new(new ConnectOptions().Settings)
+    private readonly Dictionary<string, string?> _workerSettings = new(new ConnectOptions().Settings)
     {
         ["exactly.once.source.support"] = "enabled",
         ["task.shutdown.graceful.timeout.ms"] = "1000"
@@ -32,7 +32,7 @@ public sealed class TaskKillTests : IAsyncLifetime
     private ConnectStore _store = null!;
 
     [Fact]
-    public async Task Each_record_arrives_once_whatever_the_step_at_which_a_task_is_killed()
+    public async Task Each_record_is_delivered_exactly_once_wherever_the_task_is_killed()
     {
         var count = 0;
         var killed = 0;
@@ -41,8 +41,8 @@ public sealed class TaskKillTests : IAsyncLifetime
             var hasDied = true;
             for (var steps = 0; hasDied && steps <= MaxSteps; steps++)
             {
-                count += NumbersOfRun;
-                await DivideAsync(count);
+                count += RecordsPerRun;
+                await ConfigureTaskAsync(count);
                 hasDied = await RunUntilKilledAsync(steps, arrives, count);
                 killed += hasDied ? 1 : 0;
                 await RunAsync(_client, count);
@@ -83,7 +83,7 @@ public sealed class TaskKillTests : IAsyncLifetime
     }
 
     /// <summary>Configures the connector with one task that counts up to <paramref name="count"/>.</summary>
-    private async Task DivideAsync(int count)
+    private async Task ConfigureTaskAsync(int count)
     {
         var settings = new Dictionary<string, string?>
         {
@@ -98,7 +98,7 @@ public sealed class TaskKillTests : IAsyncLifetime
                 .. ConfigReplay.CreateTaskRecords(Connector, [settings]),
             ],
             CancellationToken.None);
-        await Fence(_client).FenceAsync(Connector, always: false, CancellationToken.None);
+        await CreateTaskFence(_client).FenceAsync(Connector, always: false, CancellationToken.None);
     }
 
     /// <returns>False if the task finished before it reached the request at which it would be killed.</returns>
@@ -114,7 +114,7 @@ public sealed class TaskKillTests : IAsyncLifetime
         {
             // The killed task gets no more responses. Run its successor while it is still hanging.
             await RunAsync(_client, count);
-            transport.Bury();
+            transport.ReleaseHangingCalls();
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         else
@@ -138,11 +138,11 @@ public sealed class TaskKillTests : IAsyncLifetime
     {
         var config = _store.Connectors[Connector];
         var dependencies = new WorkerDependencies(
-            client, new ConnectInTest.NoRegistry(), new PluginCatalog(typeof(TaskKillTests).Assembly), _store, _worker,
+            client, new ConnectInTest.NoRegistry(), new PluginCatalog(typeof(TaskKillTests).Assembly), _store, _workerSettings,
             settings => settings,
             (_, _, _, _) => { }, (_, _) => { }, NullLoggerFactory.Instance, TimeProvider.System)
         {
-            Fence = Fence(client),
+            Fence = CreateTaskFence(client),
         };
         using var stopping = new CancellationTokenSource();
         await using var task = TaskRunners.Create(
@@ -163,7 +163,7 @@ public sealed class TaskKillTests : IAsyncLifetime
         }
     }
 
-    private TaskFence Fence(MilenaClient client) => new(client, _store, "killed");
+    private TaskFence CreateTaskFence(MilenaClient client) => new(client, _store, "killed");
 
     private async Task<long> ReadStoredOffsetAsync() =>
         (await _store.FindAsync(

@@ -15,7 +15,7 @@ public sealed class EnvelopeTransformTests
         new Field("after", Row),
         new Field("source", Source),
         new Field("op", Schema.String));
-    private static readonly Dictionary<string, object?> Nothing = [];
+    private static readonly Dictionary<string, object?> EmptyMap = [];
 
     /// <summary>
     /// Transforms an insert, a delete and its tombstone. In the expected results, "nothing" is a dropped record and
@@ -30,7 +30,7 @@ public sealed class EnvelopeTransformTests
     [InlineData("delete.handling.mode", "rewrite", "apple false", "pear true", "nothing")]
     [InlineData("delete.handling.mode", "none", "apple", "empty", "nothing")]
     [InlineData("drop.tombstones", "false", "apple", "nothing", "empty")]
-    public void Deleted_rows_become_what_the_settings_say(string name, string value, params string[] expected)
+    public void Deletes_and_tombstones_are_handled_according_to_the_configured_mode(string name, string value, params string[] expected)
     {
         using var transform = Create((name, value));
 
@@ -61,7 +61,7 @@ public sealed class EnvelopeTransformTests
         Assert.Equal(
             "__op d",
             Assert.Single(transform.Apply(Tombstone())!.Headers.Select(header => $"{header.Name} {header.Value}")));
-        var other = new SourceRecord(Nothing, Nothing, "heartbeats", Row, new Struct(Row) { ["id"] = 1 });
+        var other = new SourceRecord(EmptyMap, EmptyMap, "heartbeats", Row, new Struct(Row) { ["id"] = 1 });
         Assert.Same(other, transform.Apply(other));
     }
 
@@ -74,7 +74,7 @@ public sealed class EnvelopeTransformTests
     }
 
     private static SourceRecord Change(string operation, string? before, string? after) =>
-        new(Nothing, Nothing, "orders", Envelope, new Struct(Envelope)
+        new(EmptyMap, EmptyMap, "orders", Envelope, new Struct(Envelope)
         {
             ["before"] = RowOf(before),
             ["after"] = RowOf(after),
@@ -82,7 +82,7 @@ public sealed class EnvelopeTransformTests
             ["op"] = operation,
         });
 
-    private static SourceRecord Tombstone() => new(Nothing, Nothing, "orders", null, null);
+    private static SourceRecord Tombstone() => new(EmptyMap, EmptyMap, "orders", null, null);
 
     private static Struct? RowOf(string? item) => item is null ? null : new Struct(Row) { ["id"] = 1, ["item"] = item };
 }

@@ -25,7 +25,7 @@ public sealed class KafkaTransformTests
 
     [Theory]
     [MemberData(nameof(Plugins))]
-    public void Have_the_same_results(string plugin)
+    public void Results_match_Kafkas_implementation(string plugin)
     {
         var differences = Recorded[plugin].Select(entry => FindDifference(entry.Run, entry.Response))
             .OfType<string>()
@@ -39,7 +39,7 @@ public sealed class KafkaTransformTests
     {
         var expected = recorded.DeepClone().AsObject();
         expected.Remove("record", out var name);
-        var actual = Respond(run, Cases["values"]![name!.GetValue<string>()]!);
+        var actual = RunPlugin(run, Cases["values"]![name!.GetValue<string>()]!);
         actual.Remove("message", out var errorMessage);
         if (expected["error"] is not null && (string?)actual["error"] == "config")
         {
@@ -59,7 +59,7 @@ public sealed class KafkaTransformTests
     }
 
     /// <returns>What has changed in the record, or the kind of error.</returns>
-    private static JsonObject Respond(JsonNode run, JsonNode data)
+    private static JsonObject RunPlugin(JsonNode run, JsonNode data)
     {
         var name = $"org.apache.kafka.connect.transforms.{run["plugin"]}";
         var config = run["config"]!.AsObject()

@@ -13,12 +13,12 @@ namespace Milena.Connect.Integration.Tests.Runtime.Transforms;
 /// </summary>
 internal static class RecordedRecord
 {
-    private static readonly ConnectJsonCodec Plain = new(isDecimalNumber: false, replaceNull: false);
+    private static readonly ConnectJsonCodec Codec = new(isDecimalNumber: false, replaceNull: false);
 
     /// <summary>Builds a record with the data as its key for a $Key plug-in, or else as its value. The other part is "other".</summary>
     public static ConnectRecord Read(JsonNode run, JsonNode data)
     {
-        var schema = data["schema"] is { } written ? JsonSchemas.Read(written.Deserialize<JsonElement>(), Plain) : null;
+        var schema = data["schema"] is { } written ? JsonSchemas.Read(written.Deserialize<JsonElement>(), Codec) : null;
         var value = Read(schema, data["value"]);
         var isKey = run["plugin"]!.GetValue<string>().EndsWith("$Key", StringComparison.Ordinal);
         var (keySchema, valueSchema) = isKey ? (schema, Schema.String) : (Schema.String, schema);
@@ -123,7 +123,7 @@ internal static class RecordedRecord
             var buffer = new ArrayBufferWriter<byte>();
             using (var writer = new Utf8JsonWriter(buffer))
             {
-                JsonSchemas.Write(writer, schema, Plain);
+                JsonSchemas.Write(writer, schema, Codec);
             }
 
             json["schema"] = JsonNode.Parse(buffer.WrittenSpan);

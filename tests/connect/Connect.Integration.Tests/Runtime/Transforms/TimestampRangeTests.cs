@@ -10,7 +10,7 @@ public sealed class TimestampRangeTests
     [InlineData("nanoseconds", long.MaxValue)]
     [InlineData("microseconds", 253402214400000000)]
     [InlineData("seconds", 253402214400)]
-    public void A_time_without_end_stays_one_as_a_number(string precision, long expected)
+    public void A_far_future_timestamp_converts_to_Unix_time_without_wrapping_around(string precision, long expected)
     {
         using var transform = new TimestampConverterValue();
         transform.Start(

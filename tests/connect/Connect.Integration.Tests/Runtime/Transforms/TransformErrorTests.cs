@@ -6,7 +6,7 @@ namespace Milena.Connect.Integration.Tests.Runtime.Transforms;
 public sealed class TransformErrorTests
 {
     private static readonly PluginCatalog Catalog = new();
-    private static readonly Dictionary<string, object?> Nothing = [];
+    private static readonly Dictionary<string, object?> EmptyMap = [];
 
     [Theory]
     [InlineData("Cast$Value", "spec=weight:int32")]
@@ -25,8 +25,8 @@ public sealed class TransformErrorTests
         var map = new Dictionary<object, object?> { ["weight"] = "heavy", ["count"] = 1 };
         SourceRecord[] records =
         [
-            new(Nothing, Nothing, "a", null, map),
-            new(Nothing, Nothing, "a", schema, new Struct(schema) { ["weight"] = "heavy", ["count"] = 1 }),
+            new(EmptyMap, EmptyMap, "a", null, map),
+            new(EmptyMap, EmptyMap, "a", schema, new Struct(schema) { ["weight"] = "heavy", ["count"] = 1 }),
         ];
 
         Assert.All(records, record => Assert.Matches(

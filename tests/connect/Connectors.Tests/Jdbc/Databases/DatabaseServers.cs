@@ -47,7 +47,7 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
                 RequirePackage(File.Exists(FirebirdServer.Program), "firebird3.0-server");
                 return Firebird.Create(name);
             case "oracle":
-                return EmptyOracle();
+                return ResetOracleSchema();
             default:
                 return new TestDatabase(kind, $"jdbc:sqlite:{Path.Combine(_folder, name)}.db");
         }
@@ -102,7 +102,7 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
     /// Drops all tables in the Oracle schema that the tests share. The schema must be empty on first use, so that only
     /// tables created by the tests are ever dropped.
     /// </summary>
-    private TestDatabase EmptyOracle()
+    private TestDatabase ResetOracleSchema()
     {
         var url = Environment.GetEnvironmentVariable("MILENA_ORACLE_URL");
         Skip.If(string.IsNullOrEmpty(url), "MILENA_ORACLE_URL names no server");

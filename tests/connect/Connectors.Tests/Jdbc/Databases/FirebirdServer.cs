@@ -38,7 +38,7 @@ internal sealed class FirebirdServer : IDisposable
 
     public TestDatabase Create(string name)
     {
-        FbConnection.CreateDatabase(ConnectionTo(name), pageSize: 8192, forcedWrites: false);
+        FbConnection.CreateDatabase(GetConnectionString(name), pageSize: 8192, forcedWrites: false);
         return new TestDatabase(
             "firebird", $"jdbc:firebirdsql://127.0.0.1:{_port}/{_root}/{name}.fdb?user=SYSDBA&password=hammer");
     }
@@ -63,7 +63,7 @@ internal sealed class FirebirdServer : IDisposable
         Directory.Delete(_root, recursive: true);
     }
 
-    private string ConnectionTo(string name) =>
+    private string GetConnectionString(string name) =>
         $"DataSource=127.0.0.1;Port={_port};Database={_root}/{name}.fdb;User=SYSDBA;Password=hammer;Charset=UTF8;Pooling=false";
 
     /// <remarks>Redirects standard input, because the server would treat an inherited socket as a client connection.</remarks>

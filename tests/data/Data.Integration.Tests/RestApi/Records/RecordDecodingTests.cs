@@ -32,14 +32,14 @@ public sealed class RecordDecodingTests
     [InlineData("")]
     [InlineData("{\"a\":1} 2")]
     [InlineData("\"\xFF\"")]
-    public async Task What_is_no_json_is_refused(string latin) =>
+    public async Task Invalid_json_is_rejected(string latin) =>
         Assert.Equal(
             40801,
             (await Assert.ThrowsAsync<RejectedException>(
                 () => ReadAsync(EmbeddedFormat.Json, Encoding.Latin1.GetBytes(latin)))).ErrorCode);
 
     [Fact]
-    public async Task The_data_tells_its_schema()
+    public async Task The_schema_id_is_read_from_the_data_prefix_or_a_header()
     {
         await _registry.RegisterAsync("a", new SchemaDefinition(SchemaFormat.Avro, "\"long\""));
         await _registry.RegisterAsync("b", new SchemaDefinition(SchemaFormat.Avro, "\"string\""));
@@ -58,7 +58,7 @@ public sealed class RecordDecodingTests
     [InlineData(new byte[] { 1, 2, 3 }, "without a schema registry")]
     [InlineData(new byte[] { 0, 0, 0, 0, 9, 1 }, "Schema 9 not found")]
     [InlineData(new byte[] { 0, 0, 0, 0, 1 }, "")]
-    public async Task Data_without_its_schema_is_refused(byte[] data, string reason)
+    public async Task Unframed_or_truncated_data_and_unknown_schema_ids_are_rejected(byte[] data, string reason)
     {
         await _registry.RegisterAsync("a", new SchemaDefinition(SchemaFormat.Avro, "\"long\""));
         var error = await Assert.ThrowsAsync<RejectedException>(() => ReadAsync(EmbeddedFormat.Avro, data));

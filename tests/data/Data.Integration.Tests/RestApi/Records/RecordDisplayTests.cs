@@ -20,7 +20,7 @@ public sealed class RecordDisplayTests
     [InlineData(503)]
     [InlineData(42901)]
     [InlineData(50001)]
-    public async Task A_stream_shows_data_by_its_schema_again_when_the_registry_is_well(int error)
+    public async Task Values_fall_back_to_binary_only_until_the_registry_recovers(int error)
     {
         var registry = new Failing { Error = error };
         await registry.Inner.RegisterAsync("a", new SchemaDefinition(SchemaFormat.Avro, "\"long\""));

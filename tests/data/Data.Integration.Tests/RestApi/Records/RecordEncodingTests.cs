@@ -22,7 +22,7 @@ public sealed class RecordEncodingTests
     [InlineData("\"S2Fma2Eh\"", "Kafka!")]
     [InlineData("\"S2Fma2\\u0045=\"", "Kafka")]
     [InlineData("\"\"", "")]
-    public async Task Bytes_come_in_base64(string json, string expected) =>
+    public async Task Binary_data_is_decoded_from_base64(string json, string expected) =>
         Assert.Equal(expected, await WriteTextAsync(new SchemaChoice { Format = EmbeddedFormat.Binary }, json));
 
     [Theory]
@@ -59,7 +59,7 @@ public sealed class RecordEncodingTests
     }
 
     [Fact]
-    public void Rules_of_the_schema_refuse_data_and_change_it()
+    public void Schema_rules_validate_and_transform_data()
     {
         using var rules = JsonDocument.Parse("""
             {"domainRules": [
@@ -86,7 +86,7 @@ public sealed class RecordEncodingTests
     [InlineData("\"S2Fma2E=x\"", "is not valid base64")]
     [InlineData("17", "not a JSON number")]
     [InlineData("true", "not a boolean")]
-    public async Task What_is_no_base64_is_refused(string json, string reason)
+    public async Task Invalid_base64_is_rejected(string json, string reason)
     {
         var error = await Assert.ThrowsAsync<RejectedException>(
             () => WriteTextAsync(new SchemaChoice { Format = EmbeddedFormat.Binary }, json));
@@ -102,14 +102,14 @@ public sealed class RecordEncodingTests
         """)]
     [InlineData("""["\ud83d", "\uD83D\n"]""", """["\ud83d","\uD83D\n"]""")]
     [InlineData("12345678901234567890.0123456789", "12345678901234567890.0123456789")]
-    public async Task Equal_json_is_written_as_equal_bytes(string json, string expected) =>
+    public async Task Json_whitespace_and_escapes_are_normalized(string json, string expected) =>
         Assert.Equal(expected, await WriteTextAsync(new SchemaChoice { Format = EmbeddedFormat.Json }, json));
 
     [Theory]
     [InlineData(EmbeddedFormat.Binary)]
     [InlineData(EmbeddedFormat.Json)]
     [InlineData(EmbeddedFormat.String)]
-    internal async Task Null_has_no_bytes(EmbeddedFormat format) =>
+    internal async Task Json_null_is_written_as_a_null_value(EmbeddedFormat format) =>
         Assert.Null(await WriteAsync(new SchemaChoice { Format = format }, "null"));
 
     [Fact]
@@ -185,7 +185,7 @@ public sealed class RecordEncodingTests
     }
 
     [Fact]
-    public async Task A_schema_that_cannot_be_used_is_refused_with_its_own_number()
+    public async Task Invalid_and_missing_schemas_are_rejected_with_distinct_error_codes()
     {
         await _registry.RegisterAsync("users-value", new SchemaDefinition(SchemaFormat.Avro, User));
         await AssertRejectedAsync(42205, new SchemaChoice { Format = EmbeddedFormat.Avro, Text = "{" });

@@ -16,7 +16,7 @@ public sealed class RemoteRegistryTests
     [InlineData(null, 1, null)]
     [InlineData(null, null, 1)]
     [InlineData(null, null, null)]
-    public async Task A_cached_id_outlasts_an_outage_but_not_its_deletion(string? text, int? id, int? version)
+    public async Task A_cached_id_is_used_during_an_outage_and_dropped_once_deleted(string? text, int? id, int? version)
     {
         var time = new FakeTimeProvider();
         using var server = new Registry();

@@ -8,7 +8,7 @@ namespace Milena.Data.Integration.Tests.RestApi.V2;
 public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task An_instance_goes_on_committing_when_another_one_has_got_some_of_its_partitions()
+    public async Task After_a_rebalance_an_instance_commits_only_the_partitions_it_still_owns()
     {
         await using var rest =
             await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
@@ -37,7 +37,7 @@ public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixt
     }
 
     [Fact]
-    public async Task After_another_subscription_no_record_of_the_old_one_comes()
+    public async Task Changing_the_subscription_discards_buffered_records_of_the_old_topic()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var old = await milena.Broker.NewTopicAsync();

@@ -9,7 +9,7 @@ namespace Milena.Data.Integration.Tests.RestApi.V2;
 public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task The_first_request_after_a_subscription_gives_the_records()
+    public async Task The_first_poll_after_subscribing_returns_records()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -67,7 +67,7 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     [Theory]
     [InlineData("jsonschema", """{"type":"object","properties":{"a":{"type":"integer"}}}""")]
     [InlineData("protobuf", """syntax = "proto3"; message Thing { int32 a = 1; }""")]
-    public async Task Other_schemas_are_written_and_read_as_well(string format, string schema)
+    public async Task Json_schema_and_protobuf_records_round_trip(string format, string schema)
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -82,7 +82,7 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     }
 
     [Fact]
-    public async Task A_subscription_may_be_a_pattern_for_whole_names()
+    public async Task A_subscription_pattern_must_match_the_whole_topic_name()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -106,7 +106,7 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     }
 
     [Fact]
-    public async Task Partitions_are_assigned_by_hand_and_read_from_any_place()
+    public async Task Manually_assigned_partitions_support_seeking()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync(partitions: 2);
@@ -143,7 +143,7 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     }
 
     [Fact]
-    public async Task Offsets_are_committed_by_hand()
+    public async Task Offsets_are_committed_only_on_request_when_auto_commit_is_off()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -178,7 +178,7 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     }
 
     [Fact]
-    public async Task A_deleted_instance_leaves_its_place_to_the_next_one()
+    public async Task A_new_instance_resumes_where_a_deleted_instance_stopped()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -192,7 +192,7 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     }
 
     [Fact]
-    public async Task Names_are_given_once_in_a_group()
+    public async Task Instance_names_are_unique_per_group_and_the_instance_count_is_limited()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { MaxInstances = 3 });
         var settings = RestV2.Parse("""{"name":"a/b c"}""");
@@ -216,7 +216,7 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     [InlineData("""{"consumer.request.timeout.ms":"x"}""", 42204, "consumer.request.timeout.ms")]
     [InlineData("""{"max.poll.records":"5"}""", 422, "no field 'max.poll.records'")]
     [InlineData("[", 400, "cannot be read")]
-    public async Task Settings_that_cannot_be_are_named(string settings, int code, string reason)
+    public async Task Invalid_instance_settings_are_rejected_with_the_reason(string settings, int code, string reason)
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         Assert.Contains(
@@ -226,7 +226,7 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     }
 
     [Fact]
-    public async Task An_advertised_address_leads_back_to_this_proxy()
+    public async Task The_base_uri_uses_the_advertised_url()
     {
         await using var rest = await RestInTest.StartAsync(
             milena.Broker, new RestOptions { AdvertisedUrl = new Uri("http://node-1.example:8082/") });

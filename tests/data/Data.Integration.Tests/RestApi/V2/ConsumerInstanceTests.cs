@@ -12,7 +12,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     [Theory]
     [InlineData(1)]
     [InlineData(30)]
-    public async Task A_record_larger_than_max_bytes_holds_nothing_up(int maxBytes)
+    public async Task A_record_larger_than_max_bytes_is_still_returned(int maxBytes)
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -27,7 +27,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_record_that_is_no_json_is_named_and_passed_over()
+    public async Task An_invalid_json_record_is_reported_and_skipped()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -46,7 +46,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_read_does_not_wait_longer_than_it_may_for_a_group_without_a_partition_left()
+    public async Task A_poll_honors_its_timeout_when_the_instance_has_no_partition()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -60,7 +60,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task An_instance_without_requests_does_not_hold_up_its_group()
+    public async Task An_idle_instance_does_not_block_a_rebalance()
     {
         await using var rest =
             await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
@@ -105,7 +105,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task An_instance_without_requests_ends_and_leaves_its_group()
+    public async Task An_idle_instance_expires_and_leaves_its_group()
     {
         var options = new RestOptions { Time = milena.Broker.Clock, InstanceTimeout = TimeSpan.FromSeconds(20) };
         await using var rest = await RestInTest.StartAsync(milena.Broker, options);
@@ -126,7 +126,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task Requests_for_one_instance_take_turns()
+    public async Task Concurrent_polls_of_one_instance_return_each_record_once()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -140,7 +140,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_deleted_instance_ends_the_request_that_waits_with_it()
+    public async Task Deleting_an_instance_completes_its_pending_poll()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var instance = await rest.SubscribeAsync(
@@ -154,7 +154,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_client_that_hangs_up_loses_no_records()
+    public async Task A_client_that_disconnects_during_a_poll_loses_no_records()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -175,7 +175,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_response_comes_when_there_are_records_and_not_when_the_time_is_over()
+    public async Task A_poll_returns_as_soon_as_records_are_available()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -188,7 +188,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     }
 
     [Fact]
-    public async Task Large_responses_are_whole()
+    public async Task Large_responses_are_not_truncated()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();

@@ -43,7 +43,7 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
     }
 
     [Fact]
-    public async Task A_record_that_fails_does_not_hide_the_others()
+    public async Task A_failed_record_gets_its_own_error_and_the_others_are_written()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -102,7 +102,7 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
     [InlineData("""{"records":[{"value":1}]}""", RestV2.Plain, 415, RestV2.Json)]
     [InlineData("""{"records":[{"value":1}]}""", "application/json", 415, RestV2.Json)]
     [InlineData("""{"records":[{"value":1}]}""", "application/x-www-form-urlencoded", 415, "Content-Type")]
-    public async Task A_request_with_a_mistake_writes_nothing(string body, string type, int code, string reason)
+    public async Task An_invalid_request_writes_nothing(string body, string type, int code, string reason)
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
@@ -125,7 +125,7 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
     }
 
     [Fact]
-    public async Task Equal_keys_come_to_one_partition_however_they_are_written()
+    public async Task Equal_json_keys_go_to_the_same_partition_regardless_of_formatting()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync(partitions: 50);

@@ -9,7 +9,7 @@ namespace Milena.Data.Integration.Tests.RestApi.V3;
 public sealed class GroupReadTests
 {
     [Fact]
-    public async Task Records_of_an_array_that_never_left_are_read_again_by_the_group()
+    public async Task Records_buffered_for_an_aborted_response_are_redelivered_to_the_group()
     {
         const int count = 40;
         await using var broker = await MilenaTestBroker.StartAsync();

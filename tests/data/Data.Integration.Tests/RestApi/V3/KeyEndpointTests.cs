@@ -8,7 +8,7 @@ namespace Milena.Data.Integration.Tests.RestApi.V3;
 
 public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
-    private const string One = """{"value":{"type":"STRING","data":"one"}}""";
+    private const string RecordJson = """{"value":{"type":"STRING","data":"one"}}""";
 
     private readonly string _topic = $"keys-{Guid.NewGuid():N}";
     private ClusterInTest _cluster = null!;
@@ -27,14 +27,14 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
-    public async Task An_append_needs_the_version_that_a_read_has_given()
+    public async Task Conditional_appends_and_reads_use_the_key_version_as_ETag()
     {
         var empty = await GetAsync("key=a");
         Assert.Equal(("\"-1\"", """{"version":-1,"records":[],"next_version":null}"""), (empty.Tag, empty.Body.Text));
-        Assert.Equal((200, "\"0\""), StatusOf(await PostAsync("key=a", One, ("If-Match", empty.Tag!))));
+        Assert.Equal((200, "\"0\""), StatusOf(await PostAsync("key=a", RecordJson, ("If-Match", empty.Tag!))));
         Assert.Equal(
             (200, "\"2\""),
-            StatusOf(await PostAsync("key=a", $$"""[{{One}}, {"value":null}]""", ("If-Match", "\"0\""))));
+            StatusOf(await PostAsync("key=a", $$"""[{{RecordJson}}, {"value":null}]""", ("If-Match", "\"0\""))));
         foreach (var stale in new[]
         {
             ("If-Match", "\"0\""),
@@ -43,7 +43,7 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
             ("If-None-Match", "*"),
         })
         {
-            var conflict = await PostAsync("key=a", One, stale);
+            var conflict = await PostAsync("key=a", RecordJson, stale);
             conflict.Body.AssertError(412);
             Assert.Equal(("\"2\"", 2), (conflict.Tag, (long)conflict.Body.Json["version"]!));
         }
@@ -52,8 +52,8 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         Assert.Equal((304, "\"2\""), StatusOf(await GetAsync("key=a", ("If-None-Match", "\"1\", W/\"2\""))));
         Assert.Equal((200, "\"2\""), StatusOf(await GetAsync("key=a", ("If-None-Match", "\"1\""))));
         Assert.Equal((412, "\"2\""), StatusOf(await GetAsync("key=a", ("If-Match", "\"1\""))));
-        Assert.Equal("""{"version":3}""", (await PostAsync("key=a", One)).Body.Text);
-        Assert.Equal(200, (await PostAsync("key=b", One, ("If-None-Match", "*"))).Body.Status);
+        Assert.Equal("""{"version":3}""", (await PostAsync("key=a", RecordJson)).Body.Text);
+        Assert.Equal(200, (await PostAsync("key=b", RecordJson, ("If-None-Match", "*"))).Body.Status);
     }
 
     [Fact]
@@ -63,16 +63,16 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         {
             Assert.Equal(
                 (200, "\"0\""),
-                StatusOf(await PostAsync("key=a", One, ("If-None-Match", "*"), ("Idempotency-Key", id))));
+                StatusOf(await PostAsync("key=a", RecordJson, ("If-None-Match", "*"), ("Idempotency-Key", id))));
         }
 
         Assert.Equal(
             (412, "\"0\""),
-            StatusOf(await PostAsync("key=a", One, ("If-None-Match", "*"), ("Idempotency-Key", "second"))));
+            StatusOf(await PostAsync("key=a", RecordJson, ("If-None-Match", "*"), ("Idempotency-Key", "second"))));
     }
 
     [Fact]
-    public async Task A_precondition_that_is_not_one_version_appends_nothing()
+    public async Task A_malformed_precondition_or_idempotency_header_is_rejected_and_appends_nothing()
     {
         string[] invalidTags =
         [
@@ -96,8 +96,8 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
             using var request = await RawRequest.OpenAsync(
                 _cluster.Rest,
                 $"{Path}?key=a",
-                headers: $"{headers}\r\nContent-Type: application/json\r\nContent-Length: {One.Length}\r\n");
-            await request.SendAsync(One);
+                headers: $"{headers}\r\nContent-Type: application/json\r\nContent-Length: {RecordJson.Length}\r\n");
+            await request.SendAsync(RecordJson);
             Assert.Equal((headers, "HTTP/1.1 400 Bad Request"), (headers, await request.ReadLineAsync(_ => true)));
         }
 
@@ -105,14 +105,14 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task Every_key_can_be_reached()
+    public async Task Keys_with_any_bytes_can_be_given_in_the_query()
     {
         string[] texts = ["", ".", "..", "a/b", "a%2Fb", "%", "%FF", "a b", "a+b", "a&key=b", "#?", "Zoë 🐧", "\0"];
         byte[][] keys = [.. texts.Select(Encoding.UTF8.GetBytes), [0xff], [0xfb, 0xef, 0xbe, 0xff]];
         foreach (var key in keys)
         {
             var escaped = string.Concat(key.Select(value => $"%{value:X2}"));
-            var appended = await PostAsync($"key={escaped}", One, ("If-None-Match", "*"));
+            var appended = await PostAsync($"key={escaped}", RecordJson, ("If-None-Match", "*"));
             Assert.Equal(
                 "one", Assert.Single((await Client.Keys.ReadPageAsync<byte[], string>(_topic, key)).Records).Value);
 
@@ -123,11 +123,11 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         }
 
         var longest = Convert.ToBase64String(Enumerable.Repeat((byte)0xff, KeyIndexes.MaxKeyBytes).ToArray());
-        Assert.Equal(200, (await PostAsync($"key_format=BINARY&key={longest}", One)).Body.Status);
+        Assert.Equal(200, (await PostAsync($"key_format=BINARY&key={longest}", RecordJson)).Body.Status);
     }
 
     [Fact]
-    public async Task Keys_have_the_bytes_and_partitions_that_producing_gives_them()
+    public async Task Keys_are_encoded_and_partitioned_as_by_the_produce_endpoint()
     {
         var avro = new JsonObject { ["type"] = "AVRO", ["schema"] = "\"string\"", ["data"] = "ada" };
         var json = new JsonObject { ["type"] = "JSON", ["data"] = new JsonObject { ["id"] = 1 } };
@@ -147,7 +147,7 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task Pages_have_each_record_once()
+    public async Task Paging_returns_each_record_once()
     {
         var records = Enumerable.Range(0, 1200).Select(i => $$$"""{"value":{"type":"JSON","data":{{{i}}}}}""");
         (await PostAsync("key=a", $"[{string.Join(',', records)}]")).Body.Expect(200);
@@ -169,18 +169,18 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task Errors_name_their_limit_or_cause_and_append_nothing()
     {
         var large = $$$"""{"value":{"type":"STRING","data":"{{{new string('x', 2 << 20)}}}"}}""";
-        Assert.Contains("4096", (await PostAsync($"key={new string('k', 4097)}", One)).Body.AssertError(40002));
+        Assert.Contains("4096", (await PostAsync($"key={new string('k', 4097)}", RecordJson)).Body.AssertError(40002));
         Assert.Contains(
-            "128", (await PostAsync("key=a", One, ("Idempotency-Key", new string('i', 129)))).Body.AssertError(40002));
+            "128", (await PostAsync("key=a", RecordJson, ("Idempotency-Key", new string('i', 129)))).Body.AssertError(40002));
         Assert.Contains(
             "10000",
-            (await PostAsync("key=a", $"[{string.Join(',', Enumerable.Repeat(One, 10_001))}]")).Body.AssertError(400));
+            (await PostAsync("key=a", $"[{string.Join(',', Enumerable.Repeat(RecordJson, 10_001))}]")).Body.AssertError(400));
         Assert.Contains("1048576", (await PostAsync("key=a", large)).Body.AssertError(413));
         Assert.Contains("10000", (await GetAsync("key=a&limit=10001")).Body.AssertError(400));
         string[] bodies =
         [
-            "", " ", "[]", "null", $"[{One},1]", $"[{One}", $"{One}{One}", $"[{One}]{One}",
-            $$$"""[{{{One}}},{"value":{"type":"BINARY","data":"?"}}]""", """{"key":{"type":"STRING","data":"b"}}""",
+            "", " ", "[]", "null", $"[{RecordJson},1]", $"[{RecordJson}", $"{RecordJson}{RecordJson}", $"[{RecordJson}]{RecordJson}",
+            $$$"""[{{{RecordJson}}},{"value":{"type":"BINARY","data":"?"}}]""", """{"key":{"type":"STRING","data":"b"}}""",
             """{"partition_id":0}""",
         ];
         foreach (var body in bodies)

@@ -64,7 +64,7 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
     }
 
     [Fact]
-    public async Task Each_operation_of_Confluents_is_documented()
+    public async Task Every_Confluent_operation_is_documented()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var documented = (await ReadOperationsAsync(cluster))
@@ -76,7 +76,7 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
     }
 
     [Fact]
-    public async Task Each_operation_says_what_it_does_and_which_parameters_it_has()
+    public async Task Each_operation_has_a_summary_its_path_parameters_and_valid_schema_references()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var schemas = (await cluster.Rest.GetAsync("/v3/openapi.json")).Expect(200)["components"]!["schemas"]!.AsObject();

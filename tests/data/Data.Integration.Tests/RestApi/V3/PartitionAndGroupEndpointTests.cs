@@ -7,7 +7,7 @@ namespace Milena.Data.Integration.Tests.RestApi.V3;
 public sealed class PartitionAndGroupEndpointTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task Partitions_lead_to_their_offsets_replicas_and_reassignments()
+    public async Task Partition_endpoints_return_offsets_replicas_and_reassignments()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync(partitions: 2);
@@ -92,7 +92,7 @@ public sealed class PartitionAndGroupEndpointTests(MilenaFixture milena) : IClas
     }
 
     [Fact]
-    public async Task A_cluster_without_an_authorizer_says_so()
+    public async Task Acl_requests_fail_on_a_cluster_without_an_authorizer()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var rule = JsonNode.Parse(

@@ -11,7 +11,7 @@ namespace Milena.Data.Integration.Tests.RestApi.V3;
 public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task A_record_is_written_with_all_that_the_request_says()
+    public async Task A_record_is_written_with_its_partition_headers_key_value_and_timestamp()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync(partitions: 3);
@@ -40,7 +40,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     [InlineData("""{"data":null}""", null)]
     [InlineData("""{"type":"STRING"}""", null)]
     [InlineData("null", null)]
-    public async Task Data_becomes_the_bytes_of_its_type(string value, string? expected)
+    public async Task Data_is_encoded_according_to_its_type(string value, string? expected)
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
@@ -76,7 +76,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_short_body_is_served_in_one_piece()
+    public async Task A_short_request_gets_an_unchunked_response()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
@@ -95,7 +95,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_response_comes_while_the_request_goes_on()
+    public async Task Responses_are_streamed_while_the_request_body_is_still_open()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
@@ -124,7 +124,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task An_error_for_one_record_leaves_the_others_alone()
+    public async Task An_invalid_record_does_not_affect_other_records()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
@@ -175,7 +175,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     [InlineData("""{"value":null},{"value":null}""", 2)]
     [InlineData("""[{"value":null}]""", 1)]
     [InlineData("""{"value":null}{"value":{"type":"STRING" """, 2)]
-    public async Task Where_the_next_record_cannot_be_found_the_stream_ends(string body, int results)
+    public async Task The_stream_ends_with_an_error_when_the_next_record_boundary_cannot_be_found(string body, int results)
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
@@ -184,7 +184,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_topic_comes_into_being_where_brokers_create_topics()
+    public async Task Producing_auto_creates_the_topic()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var responses = ParseResponseLines(
@@ -241,7 +241,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_batch_tells_apart_what_is_written_and_what_failed()
+    public async Task A_batch_response_lists_successes_and_failures_separately()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();

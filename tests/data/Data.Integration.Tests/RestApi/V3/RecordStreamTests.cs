@@ -12,7 +12,7 @@ namespace Milena.Data.Integration.Tests.RestApi.V3;
 public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task A_stream_begins_with_the_next_record_that_comes()
+    public async Task A_stream_starts_at_the_end_of_the_topic_by_default()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
@@ -32,7 +32,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task A_client_that_comes_back_goes_on_in_all_partitions_without_loss_or_repetition()
+    public async Task A_reconnecting_client_resumes_all_partitions_without_loss_or_duplicates()
     {
         const int count = 300;
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
@@ -60,7 +60,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task A_client_that_comes_back_before_its_first_record_does_not_miss_it()
+    public async Task A_client_that_reconnects_before_its_first_record_does_not_miss_it()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync(partitions: 2);
@@ -107,7 +107,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task Keys_and_values_are_shown_as_what_they_are()
+    public async Task The_value_format_is_detected_unless_it_is_specified()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
@@ -152,7 +152,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task Members_of_a_group_share_the_partitions_and_leave_when_their_clients_go()
+    public async Task A_group_stream_joins_the_group_and_leaves_it_on_disconnect()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync(partitions: 2);
@@ -187,7 +187,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task A_client_that_does_not_read_holds_nothing_up_but_itself()
+    public async Task A_stalled_client_does_not_block_other_clients()
     {
         // 40 MB in total, which exceeds the buffers between the proxy and the client.
         const int count = 4_000;
@@ -211,7 +211,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task A_silent_stream_tells_that_it_lives()
+    public async Task An_idle_stream_sends_keep_alive_comments()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
         await using var cluster = await ClusterInTest.StartAsync(broker, new RestOptions { Time = broker.Clock });
@@ -226,7 +226,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task A_stream_ends_in_order_when_its_proxy_stops()
+    public async Task A_stream_ends_gracefully_when_the_proxy_stops()
     {
         var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
@@ -239,7 +239,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task The_first_array_of_a_new_group_waits_until_it_shares_its_partitions_out()
+    public async Task The_first_json_read_of_a_new_group_waits_for_the_initial_rebalance()
     {
         await using var broker = await MilenaTestBroker.StartAsync(
             new TestBrokerOptions
@@ -267,7 +267,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     [Fact]
-    public async Task An_array_has_what_is_there_and_names_the_next_request()
+    public async Task A_json_read_returns_the_available_records_and_a_link_to_the_next_page()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();

@@ -7,7 +7,7 @@ namespace Milena.Data.Integration.Tests.RestApi.V3;
 public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]
-    public async Task The_cluster_leads_to_everything_in_it()
+    public async Task The_cluster_resource_links_to_its_related_resources()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         await cluster.CreateTopicAsync();
@@ -69,7 +69,7 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_topic_can_be_tried_out_and_its_replicas_be_chosen()
+    public async Task Topic_creation_supports_validate_only_and_explicit_replica_assignments()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         (await cluster.PostAsync("/topics", JsonNode.Parse("""{"topic_name":"trial","validate_only":true}""")!))
@@ -112,7 +112,7 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
         """{"topic_name":"a","partitions_count":"three"}""",
         "'partitions_count' must be a whole number up to 2147483647.")]
     [InlineData("""{"topic_name":"a","configs":{"retention.ms":"1"}}""", "'configs' must be an array.")]
-    public async Task A_body_of_another_shape_is_refused_in_the_words_of_the_api(string body, string reason)
+    public async Task Malformed_body_errors_name_API_fields_instead_of_dotnet_types(string body, string reason)
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var message = (await cluster.SendAsync(HttpMethod.Post, "/topics", body)).AssertError(400);
@@ -121,7 +121,7 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task Settings_of_a_topic_are_shown_changed_and_taken_back()
+    public async Task Topic_configs_can_be_read_changed_and_reset()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
@@ -181,7 +181,7 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task Settings_of_brokers_are_shown_changed_and_taken_back()
+    public async Task Broker_configs_can_be_read_changed_and_reset()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         (await cluster.PutAsync("/broker-configs/log.retention.ms", new JsonObject { ["value"] = "5000" })).Expect(204);

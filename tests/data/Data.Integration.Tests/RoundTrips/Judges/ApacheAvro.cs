@@ -63,7 +63,7 @@ internal sealed class ApacheAvro(TestNode node) : Way(node)
         var schema = _schemas.GetOrAdd(cell.Definition.Text, WithoutLogicalTypes);
         using var data = new MemoryStream();
         new GenericWriter<object?>(schema).Write(DatumOf(schema, row.Row), new BinaryEncoder(data));
-        return await Node.FramedAsync(cell, data.ToArray());
+        return await Node.AddSchemaPrefixAsync(cell, data.ToArray());
     }
 
     protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes)

@@ -28,7 +28,7 @@ internal sealed class ConfluentSerializers(TestNode node) : Way(node), IDisposab
     // The library supports only .NET's range of times. It also converts timestamps through a double when writing, which
     // loses a millisecond for dates far from 1970.
     public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
-        Spelling.IsFar(leaf, value)
+        Spelling.IsOutsideDotNetTimeRange(leaf, value)
         || (writer == this && leaf.Kind == Kind.Timestamp && Math.Abs((long)value) > 1L << 42);
 
     public override object Shown(Cell cell, Shape leaf, object value) => Spelling.InDotNet(leaf, value) switch

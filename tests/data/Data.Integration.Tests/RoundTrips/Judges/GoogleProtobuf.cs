@@ -22,7 +22,7 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
             : value;
 
     protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
-        await Node.FramedAsync(cell, EncodeMessage(cell.Row, row.Row!).ToByteArray());
+        await Node.AddSchemaPrefixAsync(cell, EncodeMessage(cell.Row, row.Row!).ToByteArray());
 
     protected override Task<object?> ReadAsync(Cell cell, byte[] bytes)
     {

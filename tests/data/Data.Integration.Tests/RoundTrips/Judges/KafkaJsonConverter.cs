@@ -14,7 +14,7 @@ internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
 
     // Kafka's converter reads "NaN", the infinities and -0.0 as 0, so those values are skipped.
     public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
-        cell.Lacks(leaf, value) || Trees.Json(value) == "-0.0";
+        cell.CannotRepresent(leaf, value) || Trees.Json(value) == "-0.0";
 
     public override bool Writes(Cell cell) => _java is not null && cell.Format == Format.Json;
 

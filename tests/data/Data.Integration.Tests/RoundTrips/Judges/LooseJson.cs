@@ -17,7 +17,7 @@ internal sealed class LooseJson(TestNode node, string name, Func<string, string>
     ];
 
     /// <summary>Changes 7.0 back to 7, because readers that pass JSON through keep the notation of numbers.</summary>
-    public static object? Tighten(object? row) =>
+    public static object? NormalizeNumber(object? row) =>
         row is Dictionary<string, object?> fields && fields.GetValueOrDefault("Z") is Trees.Number { Text: "7.0" }
             ? new Dictionary<string, object?>(fields) { ["Z"] = new Trees.Number("7") }
             : row;
@@ -25,5 +25,5 @@ internal sealed class LooseJson(TestNode node, string name, Func<string, string>
     public override bool Writes(Cell cell) => cell.IsJson && cell.Shape.Kind is Kind.Int32 or Kind.Text;
 
     protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
-        await Node.FramedAsync(cell, Encoding.UTF8.GetBytes(loosen(Trees.Json(row.Row))));
+        await Node.AddSchemaPrefixAsync(cell, Encoding.UTF8.GetBytes(loosen(Trees.Json(row.Row))));
 }

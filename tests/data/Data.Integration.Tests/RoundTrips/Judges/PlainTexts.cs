@@ -14,7 +14,7 @@ internal sealed partial class PlainTexts(TestNode node) : Way(node)
     public override bool Reads(Cell cell) => Writes(cell);
 
     /// <summary>Formats a row as a CSV line: the value V, quoted if it is a string, and the sentinel 7.</summary>
-    public static string LineOf(object? row) => row.At("V") switch
+    public static string FormatCsvLine(object? row) => row.At("V") switch
     {
         null => ",7",
         string text => $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\",7",
@@ -22,7 +22,7 @@ internal sealed partial class PlainTexts(TestNode node) : Way(node)
     };
 
     protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
-        await Node.FramedAsync(cell, Encoding.UTF8.GetBytes(cell.IsJson ? Trees.Json(row.Row) : LineOf(row.Row)));
+        await Node.AddSchemaPrefixAsync(cell, Encoding.UTF8.GetBytes(cell.IsJson ? Trees.Json(row.Row) : FormatCsvLine(row.Row)));
 
     protected override Task<object?> ReadAsync(Cell cell, byte[] bytes)
     {

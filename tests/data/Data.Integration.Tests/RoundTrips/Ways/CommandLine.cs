@@ -25,7 +25,7 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
                     as Rejection));
         }
 
-        await Node.SchemaAsync(cell);
+        await Node.RegisterSchemaAsync(cell);
         var results = new object?[rows.Count];
         var file = Path.Combine(Node.Folder, $"{cell.Topic}.txt");
         // One invalid line rejects the whole file, so record the error and retry without that line.

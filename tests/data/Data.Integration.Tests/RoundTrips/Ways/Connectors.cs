@@ -28,7 +28,7 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
             && (!IsCsv || cell.Shape is { Inner: null, Kind: not Kind.Bytes });
 
     public override bool Lacks(Cell cell, Shape leaf, object value) =>
-        Spelling.IsFar(leaf, value) || (IsCsv && value is float or double && Spelling.InJson(leaf, value) is string);
+        Spelling.IsOutsideDotNetTimeRange(leaf, value) || (IsCsv && value is float or double && Spelling.InJson(leaf, value) is string);
 
     public override object Taken(Cell cell, Shape leaf, object value) => Spelling.InText(leaf, value);
 
@@ -57,7 +57,7 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
             var name = $"{results.Count}.{ending}";
             var draft = Path.Combine(folder, "draft.tmp");
             File.WriteAllBytes(
-                draft, Encoding.UTF8.GetBytes(IsCsv ? $"V,Z\n{PlainTexts.LineOf(row.Row)}\n" : Trees.Json(row.Row)));
+                draft, Encoding.UTF8.GetBytes(IsCsv ? $"V,Z\n{PlainTexts.FormatCsvLine(row.Row)}\n" : Trees.Json(row.Row)));
             File.SetLastWriteTimeUtc(draft, DateTime.UtcNow.AddHours(-1));
             File.Move(draft, Path.Combine(folder, name));
             var records = new List<SourceRecord>();
@@ -70,8 +70,8 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
 
             results.Add(
                 records is [var only]
-                    ? await Guarded(() => BytesOfAsync(cell, new(only.ValueSchema, only.Value)))
-                    : new Rejection(context.Last));
+                    ? await CaptureResultAsync(() => SerializeAsync(cell, new(only.ValueSchema, only.Value)))
+                    : new Rejection(context.LastMessage));
         }
 
         return [.. results];
@@ -128,7 +128,7 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
         // Use only the records that ApacheAvro wrote. The base class already covers those of the other writers.
         var results = await Task.WhenAll(
             records.Select(record => record.Key.StartsWith(nameof(ApacheAvro), StringComparison.Ordinal)
-                ? Guarded(async () => await ValueOfAsync(cell, record.Bytes))
+                ? CaptureResultAsync(async () => await DeserializeAsync(cell, record.Bytes))
                 : Task.FromResult<object?>(new Unjudged())));
         if (format == "Parquet" && cell.Shape.Leaf.IsTime)
         {
@@ -230,9 +230,9 @@ internal sealed class PluginContext : ISourceTaskContext, ISinkTaskContext
     public ILogger Logger => NullLogger.Instance;
 
     /// <summary>The latest status message that the task reported.</summary>
-    public string Last { get; private set; } = "";
+    public string LastMessage { get; private set; } = "";
 
-    public void Tell(string subject, string? sentence) => Last = sentence ?? Last;
+    public void Tell(string subject, string? sentence) => LastMessage = sentence ?? LastMessage;
 
     public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
         IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => default;

@@ -18,7 +18,7 @@ internal class Converters(TestNode node) : Way(node), IDisposable
 
     /// <summary>A time outside .NET's range is returned as the underlying number of its logical type.</summary>
     public override object Shown(Cell cell, Shape leaf, object value) =>
-        Spelling.IsFar(leaf, value) ? Spelling.InAvro(leaf, value) : Spelling.InDotNet(leaf, value);
+        Spelling.IsOutsideDotNetTimeRange(leaf, value) ? Spelling.InAvro(leaf, value) : Spelling.InDotNet(leaf, value);
 
     public static Schema SchemaOf(Shape shape) => shape.Kind switch
     {
@@ -63,15 +63,15 @@ internal class Converters(TestNode node) : Way(node), IDisposable
     protected override bool IsRejection(Exception e) => e is DataException;
 
     protected override Task<object?> WriteAsync(Cell cell, Sent row) =>
-        BytesOfAsync(cell, new(SchemaOf(cell.Row), ValueOf(SchemaOf(cell.Row), row.Row)));
+        SerializeAsync(cell, new(SchemaOf(cell.Row), ValueOf(SchemaOf(cell.Row), row.Row)));
 
     protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes) =>
-        TreeOf((await ValueOfAsync(cell, bytes)).Value);
+        TreeOf((await DeserializeAsync(cell, bytes)).Value);
 
-    protected async Task<object?> BytesOfAsync(Cell cell, SchemaAndValue data) =>
+    protected async Task<object?> SerializeAsync(Cell cell, SchemaAndValue data) =>
         await GetOrStartConverter(cell).WriteAsync(cell.Topic, [], data, default);
 
-    protected async Task<SchemaAndValue> ValueOfAsync(Cell cell, byte[] bytes)
+    protected async Task<SchemaAndValue> DeserializeAsync(Cell cell, byte[] bytes)
     {
         Converter? converter;
         if (cell.Format != Format.Json)

@@ -13,7 +13,7 @@ internal sealed class Rest(TestNode node) : Way(node)
 
     public override async Task<object?[]> WriteAsync(Cell cell, IReadOnlyList<Sent> rows)
     {
-        var formatProperty = await Node.SchemaAsync(cell) is { } schema
+        var formatProperty = await Node.RegisterSchemaAsync(cell) is { } schema
             ? $"\"schema_id\":{schema.Id}"
             : $"\"type\":\"{TypeOf(cell)}\"";
         var body = rows.Select(

@@ -41,14 +41,14 @@ internal sealed class Serializers(TestNode node) : Way(node)
     // Skip maps written by SQL, which writes them as lists of entries, as ksqlDB does. Also skip numbers with too many
     // digits for a decimal, which System.Text.Json rounds.
     public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
-        (writer is SqlWay && cell.Shape.Levels.Any(level => level.Kind == Kind.Map)) || (Spelling.IsLong(value));
+        (writer is SqlWay && cell.Shape.Levels.Any(level => level.Kind == Kind.Map)) || (Spelling.ExceedsDecimalPrecision(value));
 
     public override bool Lacks(Cell cell, Shape leaf, object value) =>
-        Spelling.IsFar(leaf, value) || Spelling.IsLong(value);
+        Spelling.IsOutsideDotNetTimeRange(leaf, value) || Spelling.ExceedsDecimalPrecision(value);
 
     public override object Shown(Cell cell, Shape leaf, object value) => value switch
     {
-        BigDecimal when Spelling.IsLong(value) => throw new OverflowException(),
+        BigDecimal when Spelling.ExceedsDecimalPrecision(value) => throw new OverflowException(),
         BigDecimal number => (decimal)number,
         string symbol when leaf.Kind == Kind.Enum => (Colour)Array.IndexOf(Shape.Symbols, symbol),
         _ => Spelling.InDotNet(leaf, value),

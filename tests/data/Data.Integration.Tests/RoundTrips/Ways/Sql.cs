@@ -15,7 +15,7 @@ internal abstract class SqlWay(TestNode node) : Way(node)
 
     /// <summary>As in ksqlDB, the time 24:00 cannot be given as text, so it is passed as a number.</summary>
     public override object Taken(Cell cell, Shape leaf, object value) =>
-        leaf.Kind == Kind.Time && value is Samples.Day ? value : Spelling.InText(leaf, value);
+        leaf.Kind == Kind.Time && value is Samples.MillisecondsPerDay ? value : Spelling.InText(leaf, value);
 
     public override async Task<object?[]> WriteAsync(Cell cell, IReadOnlyList<Sent> rows)
     {
@@ -154,7 +154,7 @@ internal sealed class SqlPrint(TestNode node) : SqlWay(node)
         var values = text.Split('\n').Where(line => line.StartsWith("rowtime: ", StringComparison.Ordinal))
             .Select(line => line[(line.IndexOf(valuePrefix, StringComparison.Ordinal) + valuePrefix.Length)..^valueSuffix.Length])
             .ToList();
-        return await Task.WhenAll(records.Select((_, index) => Guarded(() => Task.FromResult(
+        return await Task.WhenAll(records.Select((_, index) => CaptureResultAsync(() => Task.FromResult(
             index < values.Count
                 ? Trees.Parse(values[index])
                 : new Rejection(text[Math.Max(0, text.Length - 200)..])))));

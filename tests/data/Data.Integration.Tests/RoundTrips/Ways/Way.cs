@@ -44,12 +44,12 @@ internal abstract class Way(TestNode node)
     /// For each row a <see cref="Rejection"/>; its bytes, if they have yet to be sent; or null, if it is in the topic.
     /// </returns>
     public virtual Task<object?[]> WriteAsync(Cell cell, IReadOnlyList<Sent> rows) =>
-        Task.WhenAll(rows.Select(row => Guarded(() => WriteAsync(cell, row))));
+        Task.WhenAll(rows.Select(row => CaptureResultAsync(() => WriteAsync(cell, row))));
 
     /// <param name="records">All records of the topic.</param>
     /// <returns>For each record a tree or a <see cref="Rejection"/>.</returns>
     public virtual async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records) =>
-        await Task.WhenAll(records.Select(record => Guarded(() => ReadAsync(cell, record.Bytes))));
+        await Task.WhenAll(records.Select(record => CaptureResultAsync(() => ReadAsync(cell, record.Bytes))));
 
     protected virtual Task<object?> WriteAsync(Cell cell, Sent row) => throw new NotSupportedException();
 
@@ -62,7 +62,7 @@ internal abstract class Way(TestNode node)
     /// Runs a step and returns its result, a <see cref="Rejection"/>, or the unexpected exception that it threw. The test
     /// can then report the exception together with the value, and continue.
     /// </summary>
-    protected async Task<object?> Guarded(Func<Task<object?>> step)
+    protected async Task<object?> CaptureResultAsync(Func<Task<object?>> step)
     {
         try
         {

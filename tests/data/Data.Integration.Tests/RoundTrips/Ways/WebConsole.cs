@@ -19,7 +19,7 @@ internal partial class WebConsole(TestNode node) : Way(node)
             return Spelling.InJsonOf(cell, leaf, value);
         }
 
-        if (!leaf.IsTime || Spelling.IsFar(leaf, value))
+        if (!leaf.IsTime || Spelling.IsOutsideDotNetTimeRange(leaf, value))
         {
             return Spelling.InJson(leaf, value);
         }
@@ -31,7 +31,7 @@ internal partial class WebConsole(TestNode node) : Way(node)
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records) =>
     [
         .. await Task.WhenAll(
-            (await Node.ShowAsync(cell, FormatOf(cell))).Select(record => Guarded(() => Task.FromResult(
+            (await Node.ReadAllRecordsAsync(cell, FormatOf(cell))).Select(record => CaptureResultAsync(() => Task.FromResult(
                 record.Value!.Problem is { } problem ? new Rejection(problem) : TreeOf(cell, record.Value.Text))))),
     ];
 
@@ -54,7 +54,7 @@ internal partial class WebConsole(TestNode node) : Way(node)
     protected override bool IsRejection(Exception e) => e is FormatException;
 
     protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
-        RecordWriter.Encode(TextOf(row), FormatOf(cell), await Node.SchemaAsync(cell), isShown: true);
+        RecordWriter.Encode(TextOf(row), FormatOf(cell), await Node.RegisterSchemaAsync(cell), isShown: true);
 
     // Trailing zeros of the fractional seconds, including the dot if the fraction is zero.
     [GeneratedRegex(@"\.000$|(?<=\.\d+?)0+$")]

@@ -12,7 +12,7 @@ namespace Milena.Operations.Tests.Mirrors.Back;
 /// </summary>
 internal static class Backlogs
 {
-    private const string Last = "last";
+    private const string LastRecordKey = "last";
 
     /// <summary>Writes batches with every codec, mixed with overlapping transactions that commit and abort.</summary>
     public static async Task WriteMixedAsync(MilenaClient client, string topic, int rounds = 2)
@@ -41,7 +41,7 @@ internal static class Backlogs
             await second.AbortAsync();
         }
 
-        await EndAsync(client, topic);
+        await WriteFinalRecordAsync(client, topic);
     }
 
     /// <summary>Transactions of four producers in a random order, with one record in each batch.</summary>
@@ -73,7 +73,7 @@ internal static class Backlogs
             await producer.DisposeAsync();
         }
 
-        await EndAsync(client, topic);
+        await WriteFinalRecordAsync(client, topic);
 
         async Task FinishAsync(Producer producer)
         {
@@ -85,12 +85,12 @@ internal static class Backlogs
     }
 
     /// <summary>Waits until all transaction markers are written, then writes a final record at which readers stop.</summary>
-    public static async Task EndAsync(MilenaClient client, string topic)
+    public static async Task WriteFinalRecordAsync(MilenaClient client, string topic)
     {
         await Wait.UntilAsync(
-            async () => await EndOfAsync(client, topic, stable: true) == await EndOfAsync(client, topic),
+            async () => await GetEndOffsetAsync(client, topic, stable: true) == await GetEndOffsetAsync(client, topic),
             () => "markers");
-        await SendAsync(client.Producer, topic, Last);
+        await SendAsync(client.Producer, topic, LastRecordKey);
     }
 
     public static async Task SendAsync(Producer producer, string topic, string key, int count = 1, int partition = 0)
@@ -105,7 +105,7 @@ internal static class Backlogs
         await producer.FlushAsync();
     }
 
-    public static async Task<long> EndOfAsync(
+    public static async Task<long> GetEndOffsetAsync(
         MilenaClient client, string topic, int partition = 0, bool stable = false) =>
         (await client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, stable))[partition].Offset!.Value;
 
@@ -115,8 +115,8 @@ internal static class Backlogs
     /// </summary>
     public static async Task AssertSameAsync(MilenaClient own, MilenaClient source, string topic)
     {
-        var end = await EndOfAsync(own, topic);
-        Assert.Equal((end, end), (await EndOfAsync(source, topic), await EndOfAsync(source, topic, stable: true)));
+        var end = await GetEndOffsetAsync(own, topic);
+        Assert.Equal((end, end), (await GetEndOffsetAsync(source, topic), await GetEndOffsetAsync(source, topic, stable: true)));
         Assert.Equal(
             await ReadAsync(own, topic, end, committed: false), await ReadAsync(source, topic, end, committed: false));
         Assert.Equal(
@@ -141,9 +141,9 @@ internal static class Backlogs
     {
         var tail = new SourceTail(0);
         var pace = new Pace(new ByteRate(null, TimeProvider.System), TimeProvider.System);
-        var end = until ?? await EndOfAsync(own, topic);
+        var end = until ?? await GetEndOffsetAsync(own, topic);
         var start = (await own.Admin.ListOffsetsAsync(topic, OffsetSpec.Earliest))[0].Offset!.Value;
-        var stableEnd = await EndOfAsync(own, topic, stable: true);
+        var stableEnd = await GetEndOffsetAsync(own, topic, stable: true);
         ClientException? lastError = null;
         await Wait.UntilAsync(
             async () =>
@@ -163,9 +163,9 @@ internal static class Backlogs
                     lastError = e;
                 }
 
-                return (until is null ? tail.Settled : tail.Next) == end;
+                return (until is null ? tail.VerifiedOffset : tail.NextOffset) == end;
             },
-            () => $"The replay is at {tail.Next} of {end}. {lastError}");
+            () => $"The replay is at {tail.NextOffset} of {end}. {lastError}");
     }
 
     public static async Task<List<string>> ReadAsync(MilenaClient client, string topic, long end, bool committed)

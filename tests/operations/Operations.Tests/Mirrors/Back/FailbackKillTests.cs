@@ -10,7 +10,7 @@ public sealed class FailbackKillTests
     private const string Name = "killed";
 
     [SkippableFact]
-    public async Task Both_clusters_are_killed_in_turn_while_transactions_flow_and_the_logs_end_up_the_same()
+    public async Task Failback_yields_identical_logs_when_both_clusters_are_killed_during_transactions()
     {
         Skip.IfNot(TestProfile.IsNightly, "Restarts brokers many times: nightly.");
         await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = [Name] });
@@ -20,7 +20,7 @@ public sealed class FailbackKillTests
         await target.WhenStoredAsync(Name, status => status.Topics.Count == 1);
         await target.Client.Admin.SwitchMirrorAsync(Name, [Name], now: false, Wait.Timeout);
         await Backlogs.WriteMixedAsync(target.Client, Name, rounds: 100);
-        var end = await Backlogs.EndOfAsync(target.Client, Name);
+        var end = await Backlogs.GetEndOffsetAsync(target.Client, Name);
 
         await target.Client.Admin.ReturnMirrorTopicsAsync(Name, [Name], finish: true);
         for (var kill = 1; kill <= 8; kill++)

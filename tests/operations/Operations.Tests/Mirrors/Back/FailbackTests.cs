@@ -15,7 +15,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 {
     private string? _mirror;
 
-    private MilenaClient Own => clusters.Own.Client;
+    private MilenaClient Target => clusters.Target.Client;
 
     private MilenaClient Source => clusters.Source.Client;
 
@@ -23,60 +23,60 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        if ((await Own.Admin.DescribeMirrorsAsync(_mirror))[0].Topics[0].State == MirrorState.Returning)
+        if ((await Target.Admin.DescribeMirrorsAsync(_mirror))[0].Topics[0].State == MirrorState.Returning)
         {
-            await Own.Admin.BeginMirrorSwitchAsync(_mirror!, [_mirror!], now: true, Wait.Timeout);
+            await Target.Admin.BeginMirrorSwitchAsync(_mirror!, [_mirror!], now: true, Wait.Timeout);
         }
 
-        await Own.Admin.StopMirrorAsync(_mirror!, deleteTopics: true);
+        await Target.Admin.StopMirrorAsync(_mirror!, deleteTopics: true);
     }
 
     [Fact]
-    public async Task Records_flow_while_applications_write_and_the_topic_follows_again_at_the_finish()
+    public async Task Failback_replays_while_producers_write_and_ends_with_the_topic_following_the_source()
     {
         const string Name = "back-whole";
-        await SwitchAsync(Name);
-        await Own.Admin.CreatePartitionsAsync(Name, 2);
-        await Backlogs.WriteMixedAsync(Own, Name, rounds: 1);
+        await MirrorAndCutOverAsync(Name);
+        await Target.Admin.CreatePartitionsAsync(Name, 2);
+        await Backlogs.WriteMixedAsync(Target, Name, rounds: 1);
 
-        await Own.Admin.ReturnMirrorTopicsAsync(Name, [Name]);
+        await Target.Admin.ReturnMirrorTopicsAsync(Name, [Name]);
         await WaitForNoteAsync(Name, "The source is in sync");
-        await using (var fresh = clusters.Own.CreateClient())
+        await using (var fresh = clusters.Target.CreateClient())
         {
             await Backlogs.SendAsync(fresh.Producer, Name, "added", count: 3, partition: 1);
         }
 
         // The failback cannot finish while a transaction is open.
-        await using var producer = Own.CreateProducer(
+        await using var producer = Target.CreateProducer(
             new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var open = await producer.BeginTransactionAsync();
         await Backlogs.SendAsync(producer, Name, "open");
         await Assert.ThrowsAsync<TimeoutException>(
-            () => Own.Admin.HandBackMirrorTopicsAsync(Name, [Name], TimeSpan.Zero));
+            () => Target.Admin.HandBackMirrorTopicsAsync(Name, [Name], TimeSpan.Zero));
         await WaitForNoteAsync(Name, "all transactions have ended");
         await open.CommitAsync();
-        await FinishAsync(Name);
+        await FinishFailbackAsync(Name);
 
-        await Backlogs.EndAsync(Source, Name);
+        await Backlogs.WriteFinalRecordAsync(Source, Name);
         await clusters.WhenCaughtUpAsync(Name);
-        await Backlogs.AssertSameAsync(Own, Source, Name);
-        Assert.Equal(3, await Backlogs.EndOfAsync(Source, Name, partition: 1));
-        await Assert.ThrowsAsync<ClientException>(async () => await Own.SendAsync(Name, "too", "late"));
+        await Backlogs.AssertSameAsync(Target, Source, Name);
+        Assert.Equal(3, await Backlogs.GetEndOffsetAsync(Source, Name, partition: 1));
+        await Assert.ThrowsAsync<ClientException>(async () => await Target.SendAsync(Name, "too", "late"));
 
         // A second cutover and failback work too.
         await clusters.SwitchAsync(Name, Name);
-        await Backlogs.EndAsync(Own, Name);
-        await FinishAsync(Name);
-        await Backlogs.AssertSameAsync(Own, Source, Name);
+        await Backlogs.WriteFinalRecordAsync(Target, Name);
+        await FinishFailbackAsync(Name);
+        await Backlogs.AssertSameAsync(Target, Source, Name);
     }
 
     [Fact]
-    public async Task A_writer_left_on_one_partition_of_the_source_is_reported_and_nothing_flows_to_any()
+    public async Task A_foreign_write_to_one_source_partition_blocks_failback_for_the_whole_topic()
     {
         const string Name = "back-foreign";
-        await SwitchAsync(Name, partitions: 2);
-        await Backlogs.SendAsync(Own.Producer, Name, "ours");
-        await Backlogs.SendAsync(Own.Producer, Name, "ours", partition: 1);
+        await MirrorAndCutOverAsync(Name, partitions: 2);
+        await Backlogs.SendAsync(Target.Producer, Name, "ours");
+        await Backlogs.SendAsync(Target.Producer, Name, "ours", partition: 1);
         await Backlogs.SendAsync(Source.Producer, Name, "theirs", partition: 1);
 
         Assert.True(
@@ -84,27 +84,27 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
                 Name, $"{Name}-1: another writer has written to the source since the cutover, at offset 0")).IsWarning);
         Assert.Contains("another writer", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
 
-        Assert.Equal(2, await Backlogs.EndOfAsync(Source, Name));
-        await Backlogs.SendAsync(Own.Producer, Name, "still ours");
+        Assert.Equal(2, await Backlogs.GetEndOffsetAsync(Source, Name));
+        await Backlogs.SendAsync(Target.Producer, Name, "still ours");
     }
 
     [Fact]
-    public async Task A_topic_to_which_nobody_wrote_here_follows_a_source_that_has_gone_on()
+    public async Task Failback_succeeds_despite_new_source_records_if_the_target_has_none()
     {
         const string Name = "back-unused";
-        await SwitchAsync(Name);
-        await Backlogs.EndAsync(Source, Name);
+        await MirrorAndCutOverAsync(Name);
+        await Backlogs.WriteFinalRecordAsync(Source, Name);
 
-        await FinishAsync(Name);
+        await FinishFailbackAsync(Name);
 
         await clusters.WhenCaughtUpAsync(Name);
-        await Backlogs.AssertSameAsync(Own, Source, Name);
+        await Backlogs.AssertSameAsync(Target, Source, Name);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task After_a_forced_switch_records_flow_only_if_the_source_has_aborted_the_open_transaction_too(
+    public async Task Failback_after_a_forced_cutover_requires_the_source_to_abort_the_open_transaction(
         bool commits)
     {
         var name = $"back-forced-{commits}";
@@ -116,10 +116,10 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await Backlogs.SendAsync(producer, name, "open");
         await clusters.StartAsync(name, name);
         await clusters.WhenCaughtUpAsync(name);
-        await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
-        await Backlogs.EndAsync(Own, name);
+        await Target.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
+        await Backlogs.WriteFinalRecordAsync(Target, name);
         Assert.Contains("has yet to abort", await GetFailbackErrorAsync(name), StringComparison.Ordinal);
-        await Own.Admin.BeginMirrorSwitchAsync(name, [name], now: true, Wait.Timeout);
+        await Target.Admin.BeginMirrorSwitchAsync(name, [name], now: true, Wait.Timeout);
 
         await (commits ? open.CommitAsync() : open.AbortAsync());
         await clusters.Source.WhenLeaderHasAsync(name, leader => leader.LastStableOffset >= 2);
@@ -130,44 +130,44 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
                 "aborted a transaction at offset 1, and the source has something",
                 await GetFailbackErrorAsync(name),
                 StringComparison.Ordinal);
-            Assert.Equal(2, await Backlogs.EndOfAsync(Source, name));
+            Assert.Equal(2, await Backlogs.GetEndOffsetAsync(Source, name));
         }
         else
         {
-            await FinishAsync(name);
-            await Backlogs.AssertSameAsync(Own, Source, name);
+            await FinishFailbackAsync(name);
+            await Backlogs.AssertSameAsync(Target, Source, name);
         }
     }
 
     [Theory]
     [InlineData("message.timestamp.type", "LogAppendTime", "CreateTime")]
     [InlineData("max.message.bytes", "120", "100000")]
-    public async Task A_setting_of_the_source_holds_all_records_back_until_it_is_changed(
+    public async Task An_incompatible_source_setting_blocks_failback_until_it_is_changed(
         string setting, string wrong, string right)
     {
         var name = $"back-{setting}";
-        await SwitchAsync(name);
+        await MirrorAndCutOverAsync(name);
         await SetAsync(wrong);
-        await Own.SendAsync(name, "small", "one");
-        await Own.SendAsync(name, "large", new string('x', 200));
+        await Target.SendAsync(name, "small", "one");
+        await Target.SendAsync(name, "large", new string('x', 200));
 
         Assert.Contains(setting, await GetFailbackErrorAsync(name), StringComparison.Ordinal);
-        Assert.Equal(2, await Backlogs.EndOfAsync(Source, name));
+        Assert.Equal(2, await Backlogs.GetEndOffsetAsync(Source, name));
 
         await SetAsync(right);
-        await FinishAsync(name);
-        await Backlogs.AssertSameAsync(Own, Source, name);
+        await FinishFailbackAsync(name);
+        await Backlogs.AssertSameAsync(Target, Source, name);
 
         Task SetAsync(string value) => Source.Admin.AlterConfigAsync(ConfigResource.Topic(name), setting, value);
     }
 
     [Fact]
-    public async Task A_source_that_takes_only_conditional_appends_gets_no_transaction_until_that_is_changed()
+    public async Task A_conditional_only_source_blocks_the_replay_of_transactions_until_it_is_changed()
     {
         const string Name = "back-conditional";
-        await SwitchAsync(Name);
+        await MirrorAndCutOverAsync(Name);
         await SetAsync("true");
-        await using var producer = Own.CreateProducer(
+        await using var producer = Target.CreateProducer(
             new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var transaction = await producer.BeginTransactionAsync();
         await Backlogs.SendAsync(producer, Name, "committed");
@@ -175,12 +175,12 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         Assert.Contains(
             $"{KeyIndexes.ConditionalOnlySetting}=false", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
-        Assert.Equal(2, await Backlogs.EndOfAsync(Source, Name));
+        Assert.Equal(2, await Backlogs.GetEndOffsetAsync(Source, Name));
 
         await SetAsync("false");
-        await Backlogs.EndAsync(Own, Name);
-        await FinishAsync(Name);
-        await Backlogs.AssertSameAsync(Own, Source, Name);
+        await Backlogs.WriteFinalRecordAsync(Target, Name);
+        await FinishFailbackAsync(Name);
+        await Backlogs.AssertSameAsync(Target, Source, Name);
 
         async Task SetAsync(string isConditionalOnly)
         {
@@ -199,50 +199,50 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Status_says_when_retention_will_close_the_way_and_deleted_records_close_it()
+    public async Task Status_notes_the_retention_deadline_and_deleted_records_make_failback_impossible()
     {
         const string Name = "back-deleted";
-        await SwitchAsync(Name);
-        await Backlogs.SendAsync(Own.Producer, Name, "ours", count: 3);
+        await MirrorAndCutOverAsync(Name);
+        await Backlogs.SendAsync(Target.Producer, Name, "ours", count: 3);
         Assert.False((await WaitForNoteAsync(Name, "Failback may become impossible by retention from 2")).IsWarning);
 
-        await Own.Admin.DeleteRecordsAsync(new TopicPartition(Name, 0), before: 4);
+        await Target.Admin.DeleteRecordsAsync(new TopicPartition(Name, 0), before: 4);
 
         Assert.Contains(
             "the records from offset 2 to 3 were deleted here",
             await GetFailbackErrorAsync(Name),
             StringComparison.Ordinal);
-        Assert.Equal(2, await Backlogs.EndOfAsync(Source, Name));
+        Assert.Equal(2, await Backlogs.GetEndOffsetAsync(Source, Name));
     }
 
     [Fact]
-    public async Task The_rate_limit_holds_records_back_and_status_counts_them()
+    public async Task Failback_obeys_the_rate_limit_and_status_reports_the_lag()
     {
         const string Name = "back-slow";
-        await SwitchAsync(Name);
-        await Own.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = "1024" });
-        await Own.SendAsync(Name, "large", new string('x', 900_000));
+        await MirrorAndCutOverAsync(Name);
+        await Target.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = "1024" });
+        await Target.SendAsync(Name, "large", new string('x', 900_000));
         for (var index = 0; index < 12; index++)
         {
-            await Own.SendAsync(Name, "more than one fetch", new string('y', 200_000));
+            await Target.SendAsync(Name, "more than one fetch", new string('y', 200_000));
         }
 
-        await Own.Admin.ReturnMirrorTopicsAsync(Name, [Name]);
+        await Target.Admin.ReturnMirrorTopicsAsync(Name, [Name]);
 
         await WaitForNoteAsync(Name, "The source is 12 behind");
 
         // Changing a setting restarts the mirror's supervisor, which resumes from the checkpoint stored as "back.0".
-        await clusters.Own.WhenStoredAsync(
+        await clusters.Target.WhenStoredAsync(
             Name, status => status.Topics[0].Description.Marks.GetValueOrDefault("back.0") == "3");
-        await Own.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
-        await FinishAsync(Name);
-        await Backlogs.AssertSameAsync(Own, Source, Name);
+        await Target.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
+        await FinishFailbackAsync(Name);
+        await Backlogs.AssertSameAsync(Target, Source, Name);
     }
 
     /// <summary>
     /// Mirrors a topic whose partition 0 has two records, and switches it. The mirror has the topic's name.
     /// </summary>
-    private async Task SwitchAsync(string name, int partitions = 1)
+    private async Task MirrorAndCutOverAsync(string name, int partitions = 1)
     {
         _mirror = name;
         await Source.Admin.CreateTopicAsync(name, partitions);
@@ -251,15 +251,15 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.SwitchAsync(name, name);
     }
 
-    private async Task FinishAsync(string name) =>
-        await Own.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
+    private async Task FinishFailbackAsync(string name) =>
+        await Target.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
 
     private async Task<string> GetFailbackErrorAsync(string name) =>
-        (await Assert.ThrowsAsync<MirrorRejectedException>(() => FinishAsync(name))).Message;
+        (await Assert.ThrowsAsync<MirrorRejectedException>(() => FinishFailbackAsync(name))).Message;
 
     private async Task<MirrorNote> WaitForNoteAsync(string name, string text)
     {
-        return Find(await clusters.Own.WhenReportedAsync(name, RoundKinds.Back, status => Find(status) is not null))!;
+        return Find(await clusters.Target.WhenReportedAsync(name, RoundKinds.Back, status => Find(status) is not null))!;
 
         MirrorNote? Find(MirrorStatus status) =>
             status.Rounds.SelectMany(round => round.Notes)

@@ -9,10 +9,10 @@ namespace Milena.Operations.Tests.Mirrors.Back;
 [Collection(TwoClusters.Name)]
 public sealed class KafkaFailbackTests(TwoClusters clusters)
 {
-    private MilenaClient Own => clusters.Own.Client;
+    private MilenaClient Target => clusters.Target.Client;
 
     [SkippableFact]
-    public async Task Kafka_gets_the_same_offsets_with_both_of_its_transaction_protocols()
+    public async Task Failback_to_Kafka_preserves_offsets_with_both_transaction_protocols()
     {
         Skip.IfNot(
             TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
@@ -24,14 +24,14 @@ public sealed class KafkaFailbackTests(TwoClusters clusters)
             "transaction.max.timeout.ms=600000");
         var servers = $"127.0.0.1:{kafka.Port}";
         await using var source = MilenaClient.Connect(servers);
-        var replays = new Replays(Own, servers);
+        var replays = new Replays(Target, servers);
 
-        await replays.OfMixedBatchesAsync("kafka-mixed", hasEpochs: true);
-        await replays.BySupervisorsThatDieAfterEachWriteAsync("kafka-dying");
-        await replays.BySupervisorsThatOverlapAsync("kafka-overlap", rounds: 30);
-        await replays.OfATransactionThatTheSourceAbortsAsync("kafka-aborted");
-        await replays.OfACompactedLogAsync("kafka-compacted", hasEpochs: true);
-        await replays.OfALogThatLosesWhatHasFlowedBackAsync("kafka-gone", seed: 1);
+        await replays.VerifyMixedBatchesAsync("kafka-mixed", hasEpochs: true);
+        await replays.VerifyCrashAfterEachWriteAsync("kafka-dying");
+        await replays.VerifyConcurrentReplaysAsync("kafka-overlap", rounds: 30);
+        await replays.VerifyAbortBySourceAsync("kafka-aborted");
+        await replays.VerifyCompactedLogAsync("kafka-compacted", hasEpochs: true);
+        await replays.VerifyDeletionDuringReplayAsync("kafka-gone", seed: 1);
         await CutOverAndFailBackAsync(source, servers, "kafka-whole");
 
         await source.Admin.UpdateFeaturesAsync(
@@ -39,27 +39,27 @@ public sealed class KafkaFailbackTests(TwoClusters clusters)
         await Wait.UntilAsync(
             async () => !await SourceTransactions.HasEpochsAsync(source, CancellationToken.None),
             () => "the downgrade");
-        await replays.OfACompactedLogAsync("older-compacted", hasEpochs: false);
+        await replays.VerifyCompactedLogAsync("older-compacted", hasEpochs: false);
         await CutOverAndFailBackAsync(source, servers, "older-whole");
     }
 
     private async Task CutOverAndFailBackAsync(MilenaClient source, string servers, string name)
     {
         await source.Admin.CreateTopicAsync(name, 1);
-        await Backlogs.EndAsync(source, name);
+        await Backlogs.WriteFinalRecordAsync(source, name);
         var settings = TwoClusters.SettingsOf(clusters.Source, name, ("bootstrap.servers", servers));
-        await Own.Admin.StartMirrorAsync(name, settings);
-        await clusters.Own.WhenStoredAsync(name, status => status.Topics.Count == 1);
+        await Target.Admin.StartMirrorAsync(name, settings);
+        await clusters.Target.WhenStoredAsync(name, status => status.Topics.Count == 1);
         await clusters.SwitchAsync(name, name);
-        await Backlogs.WriteMixedAsync(Own, name);
+        await Backlogs.WriteMixedAsync(Target, name);
 
-        await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: true);
+        await Target.Admin.ReturnMirrorTopicsAsync(name, [name], finish: true);
 
-        await clusters.Own.WhenStoredAsync(name, status => status.Topics[0].State == MirrorState.Following);
-        await Backlogs.EndAsync(source, name);
-        var end = await Backlogs.EndOfAsync(source, name);
-        await clusters.Own.WhenCopiedAsync(name, end);
-        await Backlogs.AssertSameAsync(Own, source, name);
-        await Own.Admin.StopMirrorAsync(name, deleteTopics: true);
+        await clusters.Target.WhenStoredAsync(name, status => status.Topics[0].State == MirrorState.Following);
+        await Backlogs.WriteFinalRecordAsync(source, name);
+        var end = await Backlogs.GetEndOffsetAsync(source, name);
+        await clusters.Target.WhenCopiedAsync(name, end);
+        await Backlogs.AssertSameAsync(Target, source, name);
+        await Target.Admin.StopMirrorAsync(name, deleteTopics: true);
     }
 }

@@ -14,7 +14,7 @@ namespace Milena.Operations.Tests.Mirrors.Back;
 /// <param name="own">A client of the mirror's target cluster, whose records are replayed to the source.</param>
 internal sealed class Replays(MilenaClient own, string sourceServers)
 {
-    public async Task OfMixedBatchesAsync(string topic, bool hasEpochs)
+    public async Task VerifyMixedBatchesAsync(string topic, bool hasEpochs)
     {
         await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic);
@@ -30,7 +30,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
                 $"{batch.Header.Attributes} {batch.Outcome?.ToString() ?? Convert.ToHexString(batch.Bytes.Span[RecordBatchHeader.Size..])}");
     }
 
-    public async Task BySupervisorsThatDieAfterEachWriteAsync(string topic)
+    public async Task VerifyCrashAfterEachWriteAsync(string topic)
     {
         await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic, rounds: 1);
@@ -62,7 +62,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         Assert.True(crashCount >= 14, $"Only {crashCount} supervisors have died.");
     }
 
-    public async Task BySupervisorsThatOverlapAsync(string topic, int rounds)
+    public async Task VerifyConcurrentReplaysAsync(string topic, int rounds)
     {
         await using var source = await CreateTopicsAndConnectAsync(topic);
         await using var second = MilenaClient.Connect(sourceServers);
@@ -74,7 +74,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         await Backlogs.AssertSameAsync(own, source, topic);
     }
 
-    public async Task OfATransactionThatTheSourceAbortsAsync(string topic)
+    public async Task VerifyAbortBySourceAsync(string topic)
     {
         await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic, rounds: 1);
@@ -85,35 +85,35 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
             async () =>
             {
                 await Assert.ThrowsAsync<OperationCanceledException>(() => Backlogs.ReplayAsync(own, crashingClient, topic));
-                transactionStart = await Backlogs.EndOfAsync(source, topic, stable: true);
-                return transactionStart < await Backlogs.EndOfAsync(source, topic);
+                transactionStart = await Backlogs.GetEndOffsetAsync(source, topic, stable: true);
+                return transactionStart < await Backlogs.GetEndOffsetAsync(source, topic);
             },
             () => "an open transaction");
 
         // Fencing the replay's producer writes the same abort marker as a transaction timeout would.
         (await source.Admin.FenceProducersAsync([$"milena-back-{topic}-0-c0"])).ThrowIfFailed();
         await Wait.UntilAsync(
-            async () => await Backlogs.EndOfAsync(source, topic, stable: true) > transactionStart, () => "the marker");
-        var end = await Backlogs.EndOfAsync(source, topic);
+            async () => await Backlogs.GetEndOffsetAsync(source, topic, stable: true) > transactionStart, () => "the marker");
+        var end = await Backlogs.GetEndOffsetAsync(source, topic);
 
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(() => Backlogs.ReplayAsync(own, source, topic));
 
         Assert.Contains(
             $"the replayed transaction that begins at offset {transactionStart} (Abort)", error.Message, StringComparison.Ordinal);
         Assert.Contains($"agree below offset {transactionStart};", error.Message, StringComparison.Ordinal);
-        Assert.Equal(end, await Backlogs.EndOfAsync(source, topic));
+        Assert.Equal(end, await Backlogs.GetEndOffsetAsync(source, topic));
     }
 
     /// <summary>
     /// Deletes records on the target once they are replayed, as compaction might. Each new replay then finds open
     /// transactions on the source whose records no longer exist on the target.
     /// </summary>
-    public async Task OfALogThatLosesWhatHasFlowedBackAsync(string topic, int seed)
+    public async Task VerifyDeletionDuringReplayAsync(string topic, int seed)
     {
         var random = new Random(seed);
         await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteOverlappingAsync(own, topic, random);
-        var end = await Backlogs.EndOfAsync(own, topic);
+        var end = await Backlogs.GetEndOffsetAsync(own, topic);
         var committed = await Backlogs.ReadAsync(own, topic, end, committed: true);
 
         for (var offset = random.Next(1, 5); offset < end; offset += random.Next(1, 5))
@@ -125,11 +125,11 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         await Backlogs.ReplayAsync(own, source, topic);
         await own.Admin.DeleteRecordsAsync(new TopicPartition(topic, 0), end);
         await Backlogs.ReplayAsync(own, source, topic);
-        Assert.Equal(end, await Backlogs.EndOfAsync(source, topic, stable: true));
+        Assert.Equal(end, await Backlogs.GetEndOffsetAsync(source, topic, stable: true));
         Assert.Equal(committed, await Backlogs.ReadAsync(source, topic, end, committed: true));
     }
 
-    public async Task OfACompactedLogAsync(string topic, bool hasEpochs)
+    public async Task VerifyCompactedLogAsync(string topic, bool hasEpochs)
     {
         await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic, rounds: 1);
@@ -173,7 +173,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         await source.Admin.CreateTopicAsync(topic, 1);
         await own.Admin.CreateTopicAsync(
             topic, 1, configs: new Dictionary<string, string> { ["segment.ms"] = "300000" });
-        await Backlogs.EndOfAsync(source, topic);
+        await Backlogs.GetEndOffsetAsync(source, topic);
         return source;
     }
 

@@ -13,7 +13,7 @@ public sealed class RoundTripTests(TwoClusters clusters)
     private const int Partitions = 4;
 
     [SkippableFact]
-    public async Task A_topic_changes_hands_four_times_while_brokers_are_killed_and_restarted()
+    public async Task Two_cutovers_and_failbacks_survive_broker_kills()
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts three nodes, and restarts each.");
         var source = clusters.Source.Client;
@@ -25,7 +25,7 @@ public sealed class RoundTripTests(TwoClusters clusters)
 
         // Partition 1 becomes empty with a non-zero start offset. Partition 2 loses only its first record.
         await source.Admin.DeleteRecordsAsync(
-            new TopicPartition(Name, 1), before: await Backlogs.EndOfAsync(source, Name, partition: 1));
+            new TopicPartition(Name, 1), before: await Backlogs.GetEndOffsetAsync(source, Name, partition: 1));
         await source.Admin.DeleteRecordsAsync(new TopicPartition(Name, 2), before: 1);
         await admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(clusters.Source, Name));
         await target.UntilAsync(Name, status => status.Topics.Count == 1 && status.Health == MirrorHealth.InStep);

@@ -8,12 +8,12 @@ internal sealed class Deployment
 {
     public const string Mirror = "first";
 
-    private readonly string _run;
+    private readonly string _runPrefix;
 
     /// <param name="run">The prefix of this run's topics and groups.</param>
     public Deployment(Site source, string run)
     {
-        _run = run;
+        _runPrefix = run;
         Source = Active = source;
         History = new History(NameOf(Names.Stock));
     }
@@ -28,8 +28,8 @@ internal sealed class Deployment
     public Site Active { get; set; }
 
     /// <summary>Converts a name in the plan to the name used in the clusters, by adding the run's prefix.</summary>
-    public string NameOf(string name) => $"{_run}-{name}";
+    public string NameOf(string name) => $"{_runPrefix}-{name}";
 
     public async Task<List<TopicListing>> ListTopicsAsync(Site site) =>
-        [.. (await site.Admin.ListTopicsAsync()).Where(topic => topic.Name.StartsWith(_run, StringComparison.Ordinal))];
+        [.. (await site.Admin.ListTopicsAsync()).Where(topic => topic.Name.StartsWith(_runPrefix, StringComparison.Ordinal))];
 }

@@ -79,7 +79,7 @@ public sealed class FailoverModelTests(ITestOutputHelper output)
             seeds = Enumerable.Range(bounds[0], bounds[^1] - bounds[0] + 1);
         }
 
-        return seeds.Select(seed => ($"Seed {seed}", PlanGenerator.Draw(seed, isSourceKafka)));
+        return seeds.Select(seed => ($"Seed {seed}", PlanGenerator.Generate(seed, isSourceKafka)));
     }
 
     private async Task RunAsync(IEnumerable<(string Name, Plan Plan)> runs, int? kafkaPort)

@@ -14,7 +14,7 @@ internal enum Outcome
 /// <summary>A record that a producer has sent, and what has become of it.</summary>
 internal sealed class SentRecord(int id, TopicPartition partition, DateTimeOffset timestamp)
 {
-    private const int Keys = 3;
+    private const int KeyCount = 3;
 
     public int Id => id;
 
@@ -22,7 +22,7 @@ internal sealed class SentRecord(int id, TopicPartition partition, DateTimeOffse
 
     public DateTimeOffset Timestamp => timestamp;
 
-    public string Key => $"key{id % Keys}";
+    public string Key => $"key{id % KeyCount}";
 
     /// <summary>Every 29th value is large, so that one fetch does not always return all records.</summary>
     public string Value =>
@@ -77,23 +77,23 @@ internal sealed class History(string compactedTopic)
     }
 
     /// <summary>The records of a topic that each of its applications has to process.</summary>
-    public IEnumerable<SentRecord> ToProcess(string topic) =>
+    public IEnumerable<SentRecord> GetRecordsToProcess(string topic) =>
         Records.Where(
             record => record.Partition.Topic == topic
                 && record is { Outcome: Outcome.Committed, IsLost: false }
                 && !IsSuperseded(record));
 
     /// <summary>The records that a topic has to hold.</summary>
-    public IEnumerable<SentRecord> ToKeep(string topic) => ToProcess(topic).Where(record => !record.IsPurged);
+    public IEnumerable<SentRecord> GetRecordsToKeep(string topic) => GetRecordsToProcess(topic).Where(record => !record.IsPurged);
 
-    public void Violate(string invariant, string details) => Violations.Enqueue($"{invariant}: {details}");
+    public void AddViolation(string invariant, string details) => Violations.Enqueue($"{invariant}: {details}");
 
     /// <summary>Records a violation if there are any <paramref name="offenders"/>.</summary>
     public void ExpectNone<T>(IEnumerable<T> offenders, string invariant, string details)
     {
         if (offenders.ToList() is { Count: > 0 } found)
         {
-            Violate(invariant, $"{details} ({found.Count}): {string.Join(", ", found.Take(6))}");
+            AddViolation(invariant, $"{details} ({found.Count}): {string.Join(", ", found.Take(6))}");
         }
     }
 

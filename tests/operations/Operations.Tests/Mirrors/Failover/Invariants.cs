@@ -13,7 +13,7 @@ internal static class Invariants
     /// <param name="log">A topic's committed records, while no transaction is open.</param>
     public static void AcknowledgedRecordsSurvive(
         this History history, string topic, IReadOnlyList<StoredRecord> log) => history.ExpectNone(
-        history.ToKeep(topic).ExceptBy(log.Select(record => record.Id), record => record.Id),
+        history.GetRecordsToKeep(topic).ExceptBy(log.Select(record => record.Id), record => record.Id),
         nameof(AcknowledgedRecordsSurvive),
         "not in the log");
 
@@ -90,7 +90,7 @@ internal static class Invariants
     /// </param>
     public static void StateMatchesTheRecords(
         this History history, string topic, IReadOnlyDictionary<int, int> counts) => history.ExpectNone(
-        history.ToProcess(topic)
+        history.GetRecordsToProcess(topic)
             .CountBy(record => record.Partition.Partition)
             .Where(truth => counts.GetValueOrDefault(truth.Key) != truth.Value)
             .Select(

@@ -52,7 +52,7 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
     /// <summary>Lets the mirror copy only this many offsets beyond the current end of each partition.</summary>
     public async Task LagAsync(string topic, int offsets)
     {
-        var ends = await deployment.Source.EndsAsync(topic);
+        var ends = await deployment.Source.GetEndOffsetsAsync(topic);
         var described = await deployment.Source.Admin.DescribeTopicAsync(topic);
         Link.Limit(described.Id, ends.ToDictionary(end => end.Key.Partition, end => end.Value + offsets));
     }
@@ -78,11 +78,11 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
         var source = deployment.Source;
         var target = deployment.Target!;
         await target.RunRoundAsync(Name);
-        foreach (var topic in (await deployment.ListTopicsAsync(source)).Where(topic => !Link.Limits(topic.Id)))
+        foreach (var topic in (await deployment.ListTopicsAsync(source)).Where(topic => !Link.IsLimited(topic.Id)))
         {
             if (deployment.Active == source)
             {
-                await WhenCopiedAsync(topic.Name, await source.EndsAsync(topic.Name), target);
+                await WhenCopiedAsync(topic.Name, await source.GetEndOffsetsAsync(topic.Name), target);
             }
             else if (IsReturning)
             {
@@ -102,13 +102,13 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
         Link.Heal();
     }
 
-    public async Task BackAsync()
+    public async Task StartFailbackAsync()
     {
         await Admin.ReturnMirrorTopicsAsync(Name, await ListTopicNamesAsync(), finish: false);
         IsReturning = true;
     }
 
-    public async Task FinishAsync()
+    public async Task FinishFailbackAsync()
     {
         await Admin.HandBackMirrorTopicsAsync(Name, await ListTopicNamesAsync(), Wait.Timeout);
         deployment.Active = deployment.Source;
@@ -134,7 +134,7 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
         var isCompacted = topic == deployment.NameOf(Names.Stock);
         if (!isCompacted)
         {
-            return await deployment.Target!.EndsAsync(topic, isStable: true);
+            return await deployment.Target!.GetEndOffsetsAsync(topic, isStable: true);
         }
 
         var stableRecords = await deployment.Target!.ReadStableAsync(topic);
@@ -145,7 +145,7 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
     private Task WhenCopiedAsync(string topic, Dictionary<TopicPartition, long> ends, Site copy) => Wait.UntilAsync(
         async () =>
         {
-            var reached = await copy.EndsAsync(topic);
+            var reached = await copy.GetEndOffsetsAsync(topic);
             if (ends.All(end => reached.GetValueOrDefault(end.Key, -1) >= end.Value))
             {
                 return true;

@@ -11,7 +11,7 @@ internal sealed class PlanGenerator
     private readonly string[] _applications;
     private readonly string[] _inputs;
     private bool _isSourceKafka;
-    private bool _canGoBack;
+    private bool _canFailBack;
     private Phase _phase = Phase.Following;
 
     private PlanGenerator(int seed, bool isSourceKafka)
@@ -34,9 +34,9 @@ internal sealed class PlanGenerator
         Stopped,
     }
 
-    public static Plan Draw(int seed, bool isSourceKafka) => new PlanGenerator(seed, isSourceKafka).Draw();
+    public static Plan Generate(int seed, bool isSourceKafka) => new PlanGenerator(seed, isSourceKafka).Generate();
 
-    private Plan Draw()
+    private Plan Generate()
     {
         for (var left = _random.Next(1, MaxTransitions + 1); left > 0; left--)
         {
@@ -55,14 +55,14 @@ internal sealed class PlanGenerator
             case Phase.Following when OneIn(2):
                 Add("Switch");
                 _phase = Phase.Switched;
-                _canGoBack = true;
+                _canFailBack = true;
                 break;
             case Phase.Following:
                 AddForcedSwitch();
                 _phase = Phase.Switched;
-                _canGoBack = false;
+                _canFailBack = false;
                 break;
-            case Phase.Switched when _canGoBack && !OneIn(5):
+            case Phase.Switched when _canFailBack && !OneIn(5):
                 Add("Back");
                 _phase = Phase.Returning;
                 break;
@@ -73,7 +73,7 @@ internal sealed class PlanGenerator
             case Phase.Returning:
                 Add("Sync", "Force");
                 _phase = Phase.Switched;
-                _canGoBack = false;
+                _canFailBack = false;
                 break;
             case Phase.Switched:
                 Add("Stop");
@@ -207,7 +207,7 @@ internal sealed class PlanGenerator
         Add(DrawWriteStep(Names.Plain, Names.Repartition));
         AddOneIn(1, _phase == Phase.Returning, "Sync");
         Add("Purge");
-        _canGoBack &= _phase != Phase.Switched;
+        _canFailBack &= _phase != Phase.Switched;
     }
 
     private string DrawWriteStep(string producer, string topic) =>

@@ -115,7 +115,7 @@ internal sealed class Scenario : IAsyncDisposable
         StepKind.LoseSource => Mirror.LoseSourceAsync(),
         StepKind.Switch => SwitchAsync(),
         StepKind.Force => Mirror.IsReturning ? CancelFailbackAsync() : ForceCutoverAsync(),
-        StepKind.Back => Mirror.BackAsync(),
+        StepKind.Back => Mirror.StartFailbackAsync(),
         StepKind.Finish => FinishFailbackAsync(),
         StepKind.Stop => Mirror.StopAsync(),
         StepKind.Mirror => MirrorAgainAsync(),
@@ -156,7 +156,7 @@ internal sealed class Scenario : IAsyncDisposable
 
     private static Task MoveAsync(GroupApplication group)
     {
-        group.Move();
+        group.MoveToTarget();
         return group.RunAsync();
     }
 
@@ -232,7 +232,7 @@ internal sealed class Scenario : IAsyncDisposable
         foreach (var topic in Inputs)
         {
             var survivingIds = (await _deployment.Active.ReadCommittedAsync(topic)).Select(record => record.Id).ToHashSet();
-            History.LossIsReported(History.ToKeep(topic).Where(record => !survivingIds.Contains(record.Id)), topics, gaps);
+            History.LossIsReported(History.GetRecordsToKeep(topic).Where(record => !survivingIds.Contains(record.Id)), topics, gaps);
             foreach (var record in History.Records.Where(
                 record => record.Partition.Topic == topic && !survivingIds.Contains(record.Id)))
             {
@@ -256,7 +256,7 @@ internal sealed class Scenario : IAsyncDisposable
     private async Task FinishFailbackAsync()
     {
         await _writers.CommitAllAsync();
-        await Mirror.FinishAsync();
+        await Mirror.FinishFailbackAsync();
         await CheckLogsAsync(_deployment.Active);
     }
 

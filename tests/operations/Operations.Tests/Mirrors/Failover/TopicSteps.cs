@@ -44,9 +44,9 @@ internal sealed class TopicSteps(Deployment deployment, Writers writers)
 
     public async Task AddPartitionAsync(string topic)
     {
-        var total = (await Site.EndsAsync(topic)).Count + 1;
+        var total = (await Site.GetEndOffsetsAsync(topic)).Count + 1;
         await Site.Admin.CreatePartitionsAsync(topic, total);
-        await Wait.UntilAsync(async () => (await Site.EndsAsync(topic)).Count == total);
+        await Wait.UntilAsync(async () => (await Site.GetEndOffsetsAsync(topic)).Count == total);
     }
 
     /// <summary>
@@ -55,7 +55,7 @@ internal sealed class TopicSteps(Deployment deployment, Writers writers)
     public async Task CompactAsync()
     {
         var topic = deployment.NameOf(Names.Stock);
-        var stable = await Site.EndsAsync(topic, isStable: true);
+        var stable = await Site.GetEndOffsetsAsync(topic, isStable: true);
         await writers.TopUpAsync(topic);
         await Site.Admin.AlterConfigAsync(ConfigResource.Topic(topic), CompactionLag, "0");
         await Wait.UntilAsync(

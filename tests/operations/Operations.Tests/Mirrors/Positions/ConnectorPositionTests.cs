@@ -16,14 +16,14 @@ public sealed class ConnectorPositionTests : IAsyncLifetime
     private const string Name = "lines";
 
     private readonly MilenaSite _source = new([ConnectModule.Port]);
-    private readonly MilenaSite _own = new([ConnectModule.Port]);
+    private readonly MilenaSite _target = new([ConnectModule.Port]);
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-positions-");
 
     public async Task InitializeAsync()
     {
-        await Task.WhenAll(_source.StartAsync(), _own.StartAsync());
+        await Task.WhenAll(_source.StartAsync(), _target.StartAsync());
         await _source.Admin.CreateTopicAsync(Name, partitions: 1);
-        await _own.Admin.StartMirrorAsync(Name, new Dictionary<string, string>
+        await _target.Admin.StartMirrorAsync(Name, new Dictionary<string, string>
         {
             ["bootstrap.servers"] = _source.Address,
             ["topics"] = Name,
@@ -31,15 +31,15 @@ public sealed class ConnectorPositionTests : IAsyncLifetime
             ["connect.url"] = $"{_source.UrlOf(ConnectModule.Port)}",
         });
         await Wait.WhenAsync(
-            () => _own.RunRoundAsync(Name),
-            () => _own.Admin.DescribeMirrorsAsync(Name),
+            () => _target.RunRoundAsync(Name),
+            () => _target.Admin.DescribeMirrorsAsync(Name),
             mirrors => mirrors[0].Topics.Count == 1);
-        await _own.Admin.PauseMirrorAsync(Name, [Name]);
+        await _target.Admin.PauseMirrorAsync(Name, [Name]);
     }
 
     public async Task DisposeAsync()
     {
-        await _own.DisposeAsync();
+        await _target.DisposeAsync();
         await _source.DisposeAsync();
         _folder.Delete(recursive: true);
     }
@@ -54,10 +54,10 @@ public sealed class ConnectorPositionTests : IAsyncLifetime
             partition: new() { ["filename"] = "file" },
             offset: new() { ["position"] = 30 });
 
-        await _own.RunRoundAsync(Name);
+        await _target.RunRoundAsync(Name);
 
         Assert.Empty(
-            (await _own.SendAsync(
+            (await _target.SendAsync(
                 ConnectModule.Port, HttpMethod.Get, $"connectors/{Name}/offsets"))!["offsets"]!.AsArray());
     }
 
@@ -70,13 +70,13 @@ public sealed class ConnectorPositionTests : IAsyncLifetime
             "topics",
             partition: new() { ["kafka_topic"] = Name, ["kafka_partition"] = 0 },
             offset: new() { ["kafka_offset"] = 3 });
-        await using var client = _own.Connect();
+        await using var client = _target.Connect();
 
         await Wait.WhenAsync(
-            () => _own.RunRoundAsync(Name),
+            () => _target.RunRoundAsync(Name),
             () => MirrorDrill.RunAsync(client, Name),
             found => found.Positions is [{ Kind: "connector", SourceOffset: 3 }]);
-        await _own.RunRoundAsync(Name);
+        await _target.RunRoundAsync(Name);
 
         var drill = await MirrorDrill.RunAsync(client, Name);
         Assert.Equal(new("connector", Name, new(Name, 0), 3, 0, null, new(0, 2)), Assert.Single(drill.Positions));

@@ -22,7 +22,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
     private MilenaClient Source => _source.Client;
 
-    private MilenaClient Own => clusters.Own.Client;
+    private MilenaClient Target => clusters.Target.Client;
 
     private string Output => $"{_name}-out";
 
@@ -30,52 +30,52 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public Task DisposeAsync() => Own.Admin.StopMirrorAsync(_name, deleteTopics: true);
+    public Task DisposeAsync() => Target.Admin.StopMirrorAsync(_name, deleteTopics: true);
 
     [Theory]
     [InlineData(false, false)]
     [InlineData(false, true)]
     [InlineData(true, true)]
-    public async Task Closing_failback_keeps_the_offsets_that_have_flowed_back(bool isShare, bool withNewSupervisor)
+    public async Task Cancelling_a_failback_keeps_the_offsets_that_were_copied_back(bool isShare, bool withNewSupervisor)
     {
         await StartAsync($"p-closed-{isShare}-{withNewSupervisor}");
         await CommitAsync(Source, 10, isShare);
         await clusters.SwitchAsync(_name, _name);
-        await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
-        await clusters.Own.RunRoundAsync(_name);
-        await SendAsync(Own, _name, 5);
-        await CommitAsync(Own, 15, isShare);
-        await clusters.Own.WhenRoundsYieldAsync(
+        await Target.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
+        await clusters.Target.RunRoundAsync(_name);
+        await SendAsync(Target, _name, 5);
+        await CommitAsync(Target, 15, isShare);
+        await clusters.Target.WhenRoundsYieldAsync(
             _name, MirrorEvents.Groups, () => GetOffsetAsync(Source, isShare), offset => offset == 15);
         await RunGroupsRoundAsync();
 
         await ForceCutoverAsync(_name);
         if (withNewSupervisor)
         {
-            await Own.Admin.ChangeMirrorAsync(_name, new Dictionary<string, string?> { ["groups.wait.ms"] = "20000" });
+            await Target.Admin.ChangeMirrorAsync(_name, new Dictionary<string, string?> { ["groups.wait.ms"] = "20000" });
         }
 
         await RunGroupsRoundAsync();
-        Assert.Equal(15, await GetOffsetAsync(Own, isShare));
+        Assert.Equal(15, await GetOffsetAsync(Target, isShare));
     }
 
     [Fact]
-    public async Task No_offset_is_copied_over_the_records_of_a_writer_that_starts_at_the_source_while_records_flow_back()
+    public async Task Offsets_do_not_advance_over_records_written_to_the_source_during_failback()
     {
         await StartAsync("p-stray");
         await clusters.SwitchAsync(_name, _name);
-        await SendAsync(Own, _name, 2);
-        await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
+        await SendAsync(Target, _name, 2);
+        await Target.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
         await _source.WhenCopiedAsync(_name, end: 12);
-        await clusters.Own.RunRoundAsync(_name, RoundKinds.Back);
+        await clusters.Target.RunRoundAsync(_name, RoundKinds.Back);
 
         await SendAsync(Source, _name, 4);
-        await clusters.Own.WhenReportedAsync(_name, RoundKinds.Back, status => status.Health == MirrorHealth.Failing);
-        await SendAsync(Own, _name, 4);
+        await clusters.Target.WhenReportedAsync(_name, RoundKinds.Back, status => status.Health == MirrorHealth.Failing);
+        await SendAsync(Target, _name, 4);
         await CommitAsync(Source, 16);
-        await CommitAsync(Own, 15, group: $"{_name}-here");
+        await CommitAsync(Target, 15, group: $"{_name}-here");
         await RunGroupsRoundAsync();
-        Assert.Equal((12, 12), (await GetOffsetAsync(Own), await GetOffsetAsync(Source, group: $"{_name}-here")));
+        Assert.Equal((12, 12), (await GetOffsetAsync(Target), await GetOffsetAsync(Source, group: $"{_name}-here")));
         await ForceCutoverAsync(_name);
     }
 
@@ -83,26 +83,26 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     public async Task A_topic_that_cannot_be_mirrored_holds_no_group_back()
     {
         await StartAsync("p-refused", ("groups.writers", "p-refused"));
-        await Own.Admin.CreateTopicAsync("p-refused-taken", partitions: 1);
+        await Target.Admin.CreateTopicAsync("p-refused-taken", partitions: 1);
         await Source.Admin.CreateTopicAsync("p-refused-taken", partitions: 1);
         await SendAsync(Source, "p-refused-taken", 1);
-        await Own.Admin.ChangeMirrorAsync(_name, new Dictionary<string, string?> { ["topics"] = "p-refused.*" });
-        await clusters.Own.WhenReportedAsync(_name, RoundKinds.Topics, status => status.Health == MirrorHealth.Failing);
+        await Target.Admin.ChangeMirrorAsync(_name, new Dictionary<string, string?> { ["topics"] = "p-refused.*" });
+        await clusters.Target.WhenReportedAsync(_name, RoundKinds.Topics, status => status.Health == MirrorHealth.Failing);
 
         await CommitAsync(Source, 7);
 
         Assert.Equal(
             7,
-            await clusters.Own.WhenRoundsYieldAsync(
-                _name, MirrorEvents.Groups, () => GetOffsetAsync(Own), offset => offset == 7));
+            await clusters.Target.WhenRoundsYieldAsync(
+                _name, MirrorEvents.Groups, () => GetOffsetAsync(Target), offset => offset == 7));
     }
 
     [Fact]
-    public async Task A_planned_switch_takes_the_last_offsets_although_another_topic_lags()
+    public async Task A_planned_cutover_copies_the_final_offsets_although_another_topic_lags()
     {
         await StartAsync("p-planned", ("groups.writers", "p-planned"));
         await PauseTopicAsync(Output);
-        await clusters.Own.RunRoundAsync(_name);
+        await clusters.Target.RunRoundAsync(_name);
         await SendAsync(Source, Output, 1);
         await CommitAsync(Source, 7);
         await RunGroupsRoundAsync();
@@ -110,7 +110,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.SwitchAsync(_name, _name);
         await RunGroupsRoundAsync();
 
-        Assert.Equal(7, await GetOffsetAsync(Own));
+        Assert.Equal(7, await GetOffsetAsync(Target));
         await ForceCutoverAsync(Output);
     }
 
@@ -121,7 +121,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await PauseTopicAsync(_name);
         await SendAsync(Source, _name, 20);
         await CommitAsync(Source, 30, isShare: true);
-        await using var consumer = Own.CreateShareConsumer<string, string>([_name], _name);
+        await using var consumer = Target.CreateShareConsumer<string, string>([_name], _name);
         var first = consumer.NextBatchAsync(_timeout).AsTask();
         await WhenStableAsync();
         var drill = await RunDrillAsync();
@@ -129,7 +129,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(new OffsetSpan(10, 29), drill.Partitions.Single(gap => gap.Partition == Input).MissingOffsets);
 
         await ForceCutoverAsync(_name);
-        await SendAsync(Own, _name, 31);
+        await SendAsync(Target, _name, 31);
         Assert.Equal(10, (await first)[0].Offset);
     }
 
@@ -139,14 +139,14 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await StartAsync("p-waits");
         await PauseTopicAsync(_name);
         await CommitAsync(Source, 13);
-        await using var consumer = Own.CreateConsumer<string, string>(
+        await using var consumer = Target.CreateConsumer<string, string>(
             [_name], _name, new() { GroupProtocol = GroupProtocol.Consumer, OffsetReset = OffsetReset.Earliest });
         var first = consumer.NextAsync(_timeout).AsTask();
         await WhenStableAsync();
-        await Wait.WhenAsync(clusters.Own.NextChangeAsync, () => GetOffsetAsync(Own), offset => offset == 13);
+        await Wait.WhenAsync(clusters.Target.NextChangeAsync, () => GetOffsetAsync(Target), offset => offset == 13);
 
         await ForceCutoverAsync(_name);
-        await SendAsync(Own, _name, 5);
+        await SendAsync(Target, _name, 5);
         Assert.Equal(10, (await first).Offset);
     }
 
@@ -156,27 +156,27 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await StartAsync("p-grows");
         await CommitAsync(Source, 10);
         await Source.Admin.CreatePartitionsAsync(_name, 2);
-        await clusters.Own.WhenReportedAsync(
+        await clusters.Target.WhenReportedAsync(
             _name, RoundKinds.Topics, status => status.Topics[0].Description.PartitionCount == 2);
         await clusters.SwitchAsync(_name, _name);
-        Assert.Equal(new(0), (await Own.Admin.ListGroupOffsetsAsync(_name))[new(_name, 1)]);
+        Assert.Equal(new(0), (await Target.Admin.ListGroupOffsetsAsync(_name))[new(_name, 1)]);
 
-        await Own.Admin.CreatePartitionsAsync(_name, 3);
-        await using var consumer = Own.CreateConsumer<string, string>(_name);
+        await Target.Admin.CreatePartitionsAsync(_name, 3);
+        await using var consumer = Target.CreateConsumer<string, string>(_name);
         Assert.Equal(0, Assert.Single(await consumer.CommittedAsync([new(_name, 2)], _timeout)).Value.Offset);
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task An_exactly_once_application_continues_after_its_last_results_that_arrived(bool isSourceLost)
+    public async Task An_exactly_once_application_resumes_after_its_last_mirrored_output(bool isSourceLost)
     {
         await using var lost = isSourceLost ? await MilenaTestBroker.StartAsync() : null;
         _source = lost ?? _source;
         await StartAsync($"p-once-{isSourceLost}", ("groups.readers", ".*-reader"));
         await using var producer = CreateProducer();
         await ProcessAsync(producer, upTo: 4);
-        await clusters.Own.WhenCopiedAsync(Output, end: 2);
+        await clusters.Target.WhenCopiedAsync(Output, end: 2);
         await RunGroupsRoundAsync();
 
         await PauseTopicAsync(Output);
@@ -184,7 +184,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await CommitAsync(Source, 9, group: $"{_name}-reader");
         await RunGroupsRoundAsync();
         Assert.Contains(
-            (await clusters.Own.StatusAsync(_name)).Rounds.SelectMany(round => round.Notes),
+            (await clusters.Target.StatusAsync(_name)).Rounds.SelectMany(round => round.Notes),
             note => note.Subject == $"group {_name}"
                 && note.Text.Contains($"{Output}-0 up to offset 3", StringComparison.Ordinal));
         Assert.Equal(
@@ -195,7 +195,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
             (await RunDrillAsync()).Positions);
 
         // A tool that fetches offsets like a consumer gets the source's offset. The cutover must revert that offset.
-        await using var tool = Own.CreateConsumer<string, string>(_name);
+        await using var tool = Target.CreateConsumer<string, string>(_name);
         Assert.Equal(9, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
         await (lost?.KillAsync() ?? Task.CompletedTask);
         await ForceCutoverAsync(_name, Output);
@@ -205,20 +205,20 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
             Assert.Equal(4, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
         }
 
-        Assert.Equal((4, 9), (await GetOffsetAsync(Own), await GetOffsetAsync(Own, group: $"{_name}-reader")));
+        Assert.Equal((4, 9), (await GetOffsetAsync(Target), await GetOffsetAsync(Target, group: $"{_name}-reader")));
     }
 
     [Fact]
-    public async Task Results_that_the_switch_aborts_do_not_count_as_arrived_and_are_reported()
+    public async Task Output_aborted_by_the_cutover_does_not_count_as_mirrored_and_is_reported()
     {
         await StartAsync("p-aborts");
         await using var producer = CreateProducer();
         await ProcessAsync(producer, upTo: 4);
         await using var open = await producer.BeginTransactionAsync();
         await producer.SendAsync(Output, null, "result"u8.ToArray());
-        await clusters.Own.WhenCopiedAsync(Output, end: 3);
+        await clusters.Target.WhenCopiedAsync(Output, end: 3);
         await RunGroupsRoundAsync();
-        Assert.Equal(4, await GetOffsetAsync(Own));
+        Assert.Equal(4, await GetOffsetAsync(Target));
         Assert.Equal(2, (await RunDrillAsync()).Partitions.Single(gap => gap.Partition.Topic == Output).AbortedFrom);
 
         await PauseTopicAsync(Output);
@@ -226,7 +226,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await open.CommitAsync();
         var switched = await ForceCutoverAsync(_name, Output);
         await RunGroupsRoundAsync();
-        Assert.Equal(4, await GetOffsetAsync(Own));
+        Assert.Equal(4, await GetOffsetAsync(Target));
         Assert.Contains(
             "aborted in partition 0, from offset 2.",
             switched.Single(topic => topic.Name == Output).Note,
@@ -238,7 +238,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     [InlineData("writer", "", 0)]
     [InlineData("streams", "AgAAAYvP5WgA", 0)]
     [InlineData("dated", "time=2026-01-01", 8)]
-    public async Task Results_without_transactions_hold_back_only_groups_that_are_known_to_write(
+    public async Task Non_transactional_output_delays_only_the_offsets_of_known_writers(
         string kind, string metadata, long expected)
     {
         await StartAsync($"p-{kind}", ("groups.writers", ".*writer"));
@@ -246,15 +246,15 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await SendAsync(Source, Output, 3);
         (await Source.Admin.AlterGroupOffsetsAsync(_name, CreateInputOffsets(8, metadata))).ThrowIfFailed();
         await RunGroupsRoundAsync();
-        Assert.Equal(expected, await GetOffsetAsync(Own));
+        Assert.Equal(expected, await GetOffsetAsync(Target));
 
-        await Own.Admin.ResumeMirrorAsync(_name, [Output]);
+        await Target.Admin.ResumeMirrorAsync(_name, [Output]);
         await clusters.SwitchAsync(_name, Output);
-        Assert.Equal(new(8, metadata), (await Own.Admin.ListGroupOffsetsAsync(_name))[Input]);
+        Assert.Equal(new(8, metadata), (await Target.Admin.ListGroupOffsetsAsync(_name))[Input]);
     }
 
     [Fact]
-    public async Task A_query_gets_the_offsets_whose_results_arrived_also_after_the_last_round()
+    public async Task A_querys_offsets_are_copied_once_its_output_is_mirrored_even_after_the_last_round()
     {
         await StartAsync("p-query");
         const string Group = "_confluent-ksql-default_query_CSAS_OUT_1";
@@ -266,18 +266,18 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(
             new("query", "CSAS_OUT_1", Input, 5, 2, new(2, 4), null), Assert.Single((await RunDrillAsync()).Positions));
 
-        await Own.Admin.ResumeMirrorAsync(_name, [Output]);
-        await clusters.Own.WhenCopiedAsync(Output, end: 3);
+        await Target.Admin.ResumeMirrorAsync(_name, [Output]);
+        await clusters.Target.WhenCopiedAsync(Output, end: 3);
         await offsets.CutAsync(Context(), [], _timeout);
-        Assert.Equal(5, await GetOffsetAsync(Own, group: Group));
+        Assert.Equal(5, await GetOffsetAsync(Target, group: Group));
 
         await ForceCutoverAsync(Output);
         await SendAsync(Source, Output, 4);
         Assert.True((await CopyAsync(9)).IsSet);
-        Assert.Equal(5, await GetOffsetAsync(Own, group: Group));
+        Assert.Equal(5, await GetOffsetAsync(Target, group: Group));
 
         MirrorContext Context() =>
-            clusters.Own.RunningNodes().Single().Context.Get<MirrorsService>().FindContext(_name)!;
+            clusters.Target.RunningNodes().Single().Context.Get<MirrorsService>().FindContext(_name)!;
 
         Task<(bool IsSet, string? Pending)> CopyAsync(long offset) =>
             offsets.CopyAsync(
@@ -285,7 +285,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_application_of_the_streams_library_without_state_waits_for_its_results()
+    public async Task Offsets_of_a_stateless_Streams_application_wait_until_its_output_is_mirrored()
     {
         await StartAsync("p-library");
         await PauseTopicAsync(Output);
@@ -297,7 +297,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         }
 
         await RunGroupsRoundAsync();
-        Assert.Equal((10, 0), (await GetOffsetAsync(Source), await GetOffsetAsync(Own)));
+        Assert.Equal((10, 0), (await GetOffsetAsync(Source), await GetOffsetAsync(Target)));
     }
 
     [Theory]
@@ -312,7 +312,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await CommitAsync(input: 8, subscriptions, 0);
 
         await RunGroupsRoundAsync();
-        Assert.Equal(0, await GetOffsetAsync(Own));
+        Assert.Equal(0, await GetOffsetAsync(Target));
     }
 
     [Fact]
@@ -328,13 +328,13 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.SwitchAsync(_name, other.Topic);
         await RunGroupsRoundAsync();
 
-        Assert.Equal(0, await GetOffsetAsync(Own));
+        Assert.Equal(0, await GetOffsetAsync(Target));
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_forced_switch_undoes_what_a_tool_has_fetched_also_without_a_released_or_a_pending_position(
+    public async Task A_forced_cutover_reverts_an_offset_fetched_by_a_tool_even_without_a_released_or_pending_position(
         bool isPaused)
     {
         await StartAsync($"p-tool-{isPaused}", ("groups.writers", "p-tool.*"));
@@ -349,18 +349,18 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await SendAsync(Source, Output, 1);
         await CommitAsync(Source, 9);
         await RunGroupsRoundAsync();
-        await using var tool = Own.CreateConsumer<string, string>(_name);
+        await using var tool = Target.CreateConsumer<string, string>(_name);
         Assert.Equal(9, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
 
         await ForceCutoverAsync(_name, Output);
 
-        Assert.Equal(isPaused ? 4 : 0, await GetOffsetAsync(Own));
+        Assert.Equal(isPaused ? 4 : 0, await GetOffsetAsync(Target));
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Inputs_are_read_again_whose_repartitioned_records_were_purged_before_their_results_arrived(
+    public async Task Input_is_reread_if_repartition_records_were_purged_before_their_output_was_mirrored(
         bool isPointKnown)
     {
         await StartAsync($"p-purged-{isPointKnown}");
@@ -371,19 +371,19 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         }
 
         await RepartitionAsync(records: isPointKnown ? 8 : 10, input: 10, read: 5);
-        Assert.Equal(10, await GetOffsetAsync(Own));
+        Assert.Equal(10, await GetOffsetAsync(Target));
         await PauseTopicAsync(Output);
         await SendAsync(Source, Output, 5);
         await CommitAsync(input: 10, repartition, 10);
         await Source.Admin.DeleteRecordsAsync(repartition, before: 10);
         await SendAsync(Source, repartition.Topic, 1);
-        await clusters.Own.WhenLeaderHasAsync(repartition.Topic, leader => leader.StartOffset == 10);
+        await clusters.Target.WhenLeaderHasAsync(repartition.Topic, leader => leader.StartOffset == 10);
         await RunGroupsRoundAsync();
         var notes = (await RunDrillAsync()).Notes;
 
         await ForceCutoverAsync(_name, Output, repartition.Topic);
 
-        Assert.Equal(isPointKnown ? 2 : 10, await GetOffsetAsync(Own));
+        Assert.Equal(isPointKnown ? 2 : 10, await GetOffsetAsync(Target));
         Assert.Equal(
             !isPointKnown,
             notes.Any(note => note.Note.Text.Contains($"deleted from {repartition.Topic}", StringComparison.Ordinal)));
@@ -391,32 +391,32 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         async Task RepartitionAsync(int records, long input, long read)
         {
             await SendAsync(Source, repartition.Topic, records);
-            await clusters.Own.WhenCopiedAsync(repartition.Topic, end: input);
+            await clusters.Target.WhenCopiedAsync(repartition.Topic, end: input);
             await CommitAsync(input, repartition, read);
             await RunGroupsRoundAsync();
         }
     }
 
     [Fact]
-    public async Task Offsets_flow_back_after_their_results()
+    public async Task Failback_copies_offsets_only_after_their_output()
     {
         await StartAsync("p-returns", ("groups.writers", "p-returns"));
         await clusters.SwitchAsync(_name, _name, Output);
-        await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name, Output], finish: false);
-        await clusters.Own.RunRoundAsync(_name, RoundKinds.Back);
-        await CommitAsync(Own, 4);
-        await clusters.Own.WhenRoundsYieldAsync(
+        await Target.Admin.ReturnMirrorTopicsAsync(_name, [_name, Output], finish: false);
+        await clusters.Target.RunRoundAsync(_name, RoundKinds.Back);
+        await CommitAsync(Target, 4);
+        await clusters.Target.WhenRoundsYieldAsync(
             _name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 4);
         await PauseTopicAsync(Output);
-        await clusters.Own.RunRoundAsync(_name, RoundKinds.Back);
+        await clusters.Target.RunRoundAsync(_name, RoundKinds.Back);
 
-        await SendAsync(Own, Output, 5);
-        await CommitAsync(Own, 9);
+        await SendAsync(Target, Output, 5);
+        await CommitAsync(Target, 9);
         await RunGroupsRoundAsync();
         Assert.Equal(4, await GetOffsetAsync(Source));
 
-        await Own.Admin.ResumeMirrorAsync(_name, [Output]);
-        await clusters.Own.WhenRoundsYieldAsync(
+        await Target.Admin.ResumeMirrorAsync(_name, [Output]);
+        await clusters.Target.WhenRoundsYieldAsync(
             _name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 9);
         await ForceCutoverAsync(_name, Output);
     }
@@ -429,27 +429,27 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await StartAsync($"p-reset-{kind}", ("groups.writers", ".*writer"));
         await CommitAsync(Source, 9);
         await clusters.SwitchAsync(_name, _name);
-        await CommitAsync(Own, 3);
+        await CommitAsync(Target, 3);
 
-        await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
+        await Target.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
 
-        await clusters.Own.WhenRoundsYieldAsync(
+        await clusters.Target.WhenRoundsYieldAsync(
             _name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 3);
         await ForceCutoverAsync(_name);
     }
 
     [Fact]
-    public async Task Offsets_wait_visibly_for_results_that_the_source_does_not_take()
+    public async Task Failback_reports_offsets_that_wait_for_output_which_cannot_be_copied_back()
     {
         await StartAsync("p-blocked", ("groups.writers", "p-blocked"));
         await clusters.SwitchAsync(_name, _name, Output);
         await SendAsync(Source, Output, 1);
-        await SendAsync(Own, Output, 5);
-        await CommitAsync(Own, 9);
+        await SendAsync(Target, Output, 5);
+        await CommitAsync(Target, 9);
 
-        await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name, Output], finish: false);
+        await Target.Admin.ReturnMirrorTopicsAsync(_name, [_name, Output], finish: false);
 
-        await clusters.Own.WhenReportedAsync(
+        await clusters.Target.WhenReportedAsync(
             _name, MirrorEvents.Groups, status => status.Rounds.SelectMany(round => round.Notes)
                 .Any(note => note.Subject == $"group {_name}"
                     && note.Text.Contains($"{Output}-0 up to offset 4", StringComparison.Ordinal)));
@@ -458,7 +458,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_forced_cutover_reports_the_records_that_only_an_offset_proves()
+    public async Task A_forced_cutover_reports_missing_records_inferred_from_a_committed_offset()
     {
         await StartAsync("p-proves");
         await PauseTopicAsync(_name);
@@ -486,21 +486,21 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await Source.Admin.CreateTopicAsync(name, partitions: 1);
         await Source.Admin.CreateTopicAsync(Output, partitions: 1);
         await SendAsync(Source, name, 10);
-        await Own.Admin.StartMirrorAsync(
+        await Target.Admin.StartMirrorAsync(
             name, TwoClusters.SettingsOf(_source, $"{name},{Output}", [("groups", $"{name}.*"), .. settings]));
-        await clusters.Own.WhenReportedAsync(name, RoundKinds.Topics, status => status.Topics.Count == 2);
-        await clusters.Own.WhenCopiedAsync(name, end: 10);
-        await clusters.Own.WhenCopiedAsync(Output, end: 0);
+        await clusters.Target.WhenReportedAsync(name, RoundKinds.Topics, status => status.Topics.Count == 2);
+        await clusters.Target.WhenCopiedAsync(name, end: 10);
+        await clusters.Target.WhenCopiedAsync(Output, end: 0);
     }
 
     private async Task<TopicPartition> AddTopicAsync(string suffix)
     {
         var topic = $"{_name}-{suffix}";
         await Source.Admin.CreateTopicAsync(topic, partitions: 1);
-        await Own.Admin.ChangeMirrorAsync(
+        await Target.Admin.ChangeMirrorAsync(
             _name, new Dictionary<string, string?> { ["topics"] = $"{_name},{Output},{topic}" });
-        await clusters.Own.WhenReportedAsync(_name, RoundKinds.Topics, status => status.Topics.Count == 3);
-        await clusters.Own.WhenCopiedAsync(topic, end: 0);
+        await clusters.Target.WhenReportedAsync(_name, RoundKinds.Topics, status => status.Topics.Count == 3);
+        await clusters.Target.WhenCopiedAsync(topic, end: 0);
         return new(topic, 0);
     }
 
@@ -553,16 +553,16 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     private Task<bool> WhenStableAsync() => Wait.WhenAsync(
-        clusters.Own.NextChangeAsync,
-        async () => (await Own.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (_name, "Stable")),
+        clusters.Target.NextChangeAsync,
+        async () => (await Target.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (_name, "Stable")),
         isStable => isStable);
 
-    private Task PauseTopicAsync(string topic) => Own.Admin.PauseMirrorAsync(_name, [topic]);
+    private Task PauseTopicAsync(string topic) => Target.Admin.PauseMirrorAsync(_name, [topic]);
 
-    private Task RunGroupsRoundAsync() => clusters.Own.RunRoundAsync(_name, MirrorEvents.Groups);
+    private Task RunGroupsRoundAsync() => clusters.Target.RunRoundAsync(_name, MirrorEvents.Groups);
 
-    private Task<MirrorDrill> RunDrillAsync() => MirrorDrill.RunAsync(Own, _name);
+    private Task<MirrorDrill> RunDrillAsync() => MirrorDrill.RunAsync(Target, _name);
 
     private Task<IReadOnlyList<MirrorTopic>> ForceCutoverAsync(params string[] topics) =>
-        Own.Admin.SwitchMirrorAsync(_name, topics, now: true, Wait.Timeout);
+        Target.Admin.SwitchMirrorAsync(_name, topics, now: true, Wait.Timeout);
 }

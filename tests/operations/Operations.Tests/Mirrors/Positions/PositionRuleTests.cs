@@ -19,7 +19,7 @@ public sealed class PositionRuleTests
     [InlineData(120, 120L, 110L, 0, 10, true, 110)]
     [InlineData(110, 10L, 110L, 0, 110, true, 110)]
     [InlineData(4, 4L, 110L, 0, 10, true, 4)]
-    public void A_position_is_the_newest_with_results_within_the_shared_records(
+    public void The_newest_offset_with_mirrored_output_is_chosen_within_the_records_both_clusters_have(
         long source, long? released, long? stored, long start, long sharedEnd, bool hasFlowedBack, long expected) =>
         Assert.Equal(
             expected,
@@ -31,7 +31,7 @@ public sealed class PositionRuleTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void No_record_without_its_result_is_skipped_and_none_is_repeated_that_a_round_had_seen_with_it(int seed)
+    public void The_chosen_offset_neither_skips_unmirrored_output_nor_repeats_input_known_to_be_complete(int seed)
     {
         var random = new Random(seed);
         var outputs = Enumerable.Range(0, 3).Select(index => new TopicPartition("results", index)).ToList();

@@ -30,13 +30,13 @@ public sealed class RewindPointsTests
             }
 
             Release();
-            Assert.InRange(points.Safe?[chain[0]].Offset ?? 0, 0, read[topics]);
+            Assert.InRange(points.SafePosition?[chain[0]].Offset ?? 0, 0, read[topics]);
         }
 
-        Assert.InRange(points.Safe![chain[0]].Offset, read[0] - 500, read[0]);
+        Assert.InRange(points.SafePosition![chain[0]].Offset, read[0] - 500, read[0]);
         Array.Fill(read, read[0]);
         Release();
-        Assert.Equal(read[0], points.Safe[chain[0]].Offset);
+        Assert.Equal(read[0], points.SafePosition[chain[0]].Offset);
 
         void Release() => points.Add(
             chain.Zip(read).ToDictionary(pair => pair.First, pair => new CommittedOffset(pair.Second)),

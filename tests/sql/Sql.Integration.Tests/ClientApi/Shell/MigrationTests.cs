@@ -34,7 +34,7 @@ public sealed partial class MigrationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Versions_run_once_and_in_their_order()
+    public async Task Migrations_run_once_and_in_order()
     {
         await CreateMigrationAsync("make widgets", "CREATE STREAM ${name};");
         await CreateMigrationAsync("more, and \"better\"", "CREATE STREAM b; -- last\n");
@@ -68,7 +68,7 @@ public sealed partial class MigrationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_version_that_fails_is_noted_and_can_run_again()
+    public async Task A_failed_migration_is_recorded_and_can_be_retried()
     {
         await CreateMigrationAsync("first", "CREATE STREAM a;");
         await CreateMigrationAsync("second", "CREATE broken;");
@@ -83,7 +83,7 @@ public sealed partial class MigrationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_file_that_changed_after_it_ran_stops_everything()
+    public async Task Modifying_an_applied_migration_fails_validate_and_apply()
     {
         await CreateMigrationAsync("first", "CREATE STREAM a;");
         Assert.Equal(ExitCodes.Success, await RunAsync("apply"));
@@ -99,7 +99,7 @@ public sealed partial class MigrationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_dry_run_shows_the_statements_alone()
+    public async Task A_dry_run_prints_the_statements_without_running_them()
     {
         await CreateMigrationAsync("first", "CREATE STREAM a;");
         await File.WriteAllTextAsync(Path.Combine(_folder, "migrations", "notes.sql"), "");

@@ -8,7 +8,7 @@ namespace Milena.Sql.Integration.Tests.ClientApi.Shell;
 public sealed class ResultFormatTests : ShellTest
 {
     [Fact]
-    public async Task Rows_stand_in_a_table()
+    public async Task Rows_are_printed_as_a_table()
     {
         await TypeAsync("SELECT * FROM widgets;");
         Assert.Equal(
@@ -25,7 +25,7 @@ public sealed class ResultFormatTests : ShellTest
     }
 
     [Fact]
-    public async Task A_table_is_no_wider_than_the_terminal_and_loses_nothing()
+    public async Task A_table_wraps_to_the_terminal_width_without_losing_text()
     {
         await TypeAsync("SELECT * FROM widgets;", width: 32);
         var lines = Output.Split('\n');
@@ -56,7 +56,7 @@ public sealed class ResultFormatTests : ShellTest
     }
 
     [Fact]
-    public void A_query_that_goes_on_shows_its_columns_before_the_first_row()
+    public void A_push_query_prints_its_header_before_the_first_row()
     {
         using var output = new StringWriter();
         using var screen = new Screen(new Terminal(output, output), () => 30);
@@ -73,7 +73,7 @@ public sealed class ResultFormatTests : ShellTest
     }
 
     [Fact]
-    public async Task Programs_get_lines_of_JSON_or_CSV()
+    public async Task Output_can_be_JSON_lines_or_CSV()
     {
         Assert.Equal(0, await RunAsync("--output", "json", "-e", "SELECT * FROM widgets"));
         Assert.Equal("""{"ID":"a","WEIGHT_G":120,"COLOUR":"RED"}""", Output.Split('\n')[0]);
@@ -92,7 +92,7 @@ public sealed class ResultFormatTests : ShellTest
             RowPrinter.FormatCsvLine(["=1+1", "@SUM(1,2)", "-5", "-1.5E+20", "a=1", ""]));
 
     [Fact]
-    public async Task Results_to_other_statements_are_tables_and_sentences()
+    public async Task Non_query_results_are_printed_as_tables_and_messages()
     {
         await TypeAsync("CREATE STREAM widgets; DESCRIBE widgets;");
         Assert.Equal(

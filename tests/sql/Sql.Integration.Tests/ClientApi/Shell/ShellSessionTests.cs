@@ -12,7 +12,7 @@ namespace Milena.Sql.Integration.Tests.ClientApi.Shell;
 public sealed class ShellSessionTests : ShellTest
 {
     [Fact]
-    public async Task Settings_and_variables_hold_for_what_follows()
+    public async Task Settings_and_variables_apply_to_later_statements()
     {
         await TypeAsync("""
             SET 'auto.offset.reset' = 'earliest';
@@ -58,7 +58,7 @@ public sealed class ShellSessionTests : ShellTest
     [InlineData("spool '/no/such/folder/file'", "/no/such/folder")]
     [InlineData("server ftp://x", "'ftp://x' is no address")]
     [InlineData("help me", "Try: help")]
-    public async Task What_cannot_be_done_is_said_in_a_sentence(string statement, string expected)
+    public async Task An_invalid_command_fails_with_an_explanation(string statement, string expected)
     {
         Assert.Equal(ExitCodes.Failure, await RunAsync("-e", statement));
         Assert.Contains(expected, Errors, StringComparison.Ordinal);
@@ -100,7 +100,7 @@ public sealed class ShellSessionTests : ShellTest
     }
 
     [Fact]
-    public async Task A_file_in_a_code_page_is_read_and_the_guess_is_reported()
+    public async Task A_non_UTF8_file_is_read_and_the_guessed_encoding_is_reported()
     {
         var file = Path.GetTempFileName();
         try
@@ -121,7 +121,7 @@ public sealed class ShellSessionTests : ShellTest
     }
 
     [Fact]
-    public async Task Files_hold_statements_and_commands()
+    public async Task Script_files_can_contain_shell_commands_but_cannot_recurse()
     {
         var folder = Directory.CreateTempSubdirectory("milena-sql-");
         try
@@ -158,7 +158,7 @@ public sealed class ShellSessionTests : ShellTest
     [InlineData("-- nothing", "")]
     [InlineData("", "")]
     [InlineData("help\nSELECT\noutput;\nexit;", "help|SELECT\noutput;|exit;")]
-    public async Task Scripts_are_divided_at_semicolons_that_are_no_text(string script, string expected) =>
+    public async Task Scripts_are_split_at_semicolons_outside_quotes_and_comments(string script, string expected) =>
         Assert.Equal(
             expected,
             string.Join(
@@ -173,7 +173,7 @@ public sealed class ShellSessionTests : ShellTest
     [InlineData("/* SELECT 1;", false)]
     [InlineData("exit", true)]
     [InlineData("", true)]
-    public void Enter_ends_what_is_complete(string typed, bool isComplete) =>
+    public void IsComplete_detects_whether_the_input_can_be_submitted(string typed, bool isComplete) =>
         Assert.Equal(isComplete, StatementReader.IsComplete(typed));
 
     [Theory]
@@ -181,7 +181,7 @@ public sealed class ShellSessionTests : ShellTest
     [InlineData("SELECT * FROM `my", "`my widgets`")]
     [InlineData("SELECT * FROM widgets WHERE we", "WEIGHT_G,WEEKS(")]
     [InlineData("sel", "SELECT")]
-    public async Task Tab_offers_words_and_the_names_of_the_server(string typed, string expected)
+    public async Task Completion_offers_keywords_and_names_from_the_server(string typed, string expected)
     {
         using var sql = new SqlClient(Server.Address);
         Assert.Equal(expected, string.Join(',', await new Completion(() => sql).FindAsync(typed, typed.Length)));

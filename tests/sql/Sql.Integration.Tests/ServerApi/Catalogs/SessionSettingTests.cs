@@ -29,7 +29,7 @@ public sealed class SessionSettingTests(CatalogInTest catalog, RealPostgres real
     [InlineData("iso_8601")]
     [InlineData("sql_standard")]
     [InlineData("postgres_verbose")]
-    public Task Intervals_of_seed_1_are_written_and_read_as_in_PostgreSQL(string style)
+    public Task Random_intervals_are_formatted_and_parsed_as_in_PostgreSQL(string style)
     {
         var random = new Random(1);
         int RandomComponent(int max)
@@ -68,7 +68,7 @@ public sealed class SessionSettingTests(CatalogInTest catalog, RealPostgres real
         """);
 
     [SkippableFact]
-    public async Task Every_setting_that_a_user_of_PostgreSQL_may_change_takes_its_default()
+    public async Task Every_user_setting_of_PostgreSQL_accepts_its_default_value()
     {
         // Three settings are excluded:
         // - force_parallel_mode was renamed in version 16.

@@ -41,7 +41,7 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
         """);
 
     [SkippableFact]
-    public Task Every_built_in_type_has_the_number_and_names_that_PostgreSQL_has() => AssertHasAllAsync("""
+    public Task Every_built_in_type_has_the_same_OID_and_names_as_in_PostgreSQL() => AssertHasAllAsync("""
         SELECT concat_ws(' ', oid, typname, oid::regtype, typtype, typcategory, typarray) FROM pg_type
         WHERE oid < 10000 AND typtype <> 'c' AND typname NOT LIKE '\_%'
         """);
@@ -65,7 +65,7 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
     }
 
     [SkippableFact]
-    public async Task Every_system_function_gives_a_result_or_an_error_about_its_call()
+    public async Task No_system_function_is_undefined_or_fails_with_an_internal_error()
     {
         Skip.IfNot(TestProfile.IsNightly, "it runs some 500 statements");
         var calls = await catalog.QueryAsync($"""
@@ -141,12 +141,12 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
     [InlineData("PREPARE TRANSACTION 'a'")]
     [InlineData("SET DateStyle = German")]
     [InlineData("SET standard_conforming_strings = off")]
-    public async Task What_must_not_seem_to_work_is_not_supported(string statement) =>
+    public async Task Unsupported_features_fail_with_feature_not_supported(string statement) =>
         Assert.Equal(
             "0A000", (await Assert.ThrowsAsync<PostgresException>(() => catalog.QueryAsync(statement))).SqlState);
 
     [Fact]
-    public async Task A_session_knows_the_addresses_of_its_connection()
+    public async Task Inet_functions_return_the_connection_addresses()
     {
         Assert.Equal(
             [$"127.0.0.1|127.0.0.1|{catalog.Port}|t"],
@@ -158,7 +158,7 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
     }
 
     [Fact]
-    public async Task A_text_is_checked_against_a_type() => Assert.Equal(
+    public async Task Input_validation_functions_check_text_against_a_type() => Assert.Equal(
         ["t|f|f|22003"],
         await catalog.QueryAsync("""
             SELECT pg_input_is_valid('42', 'integer'), pg_input_is_valid('abcd', 'varchar(3)'), pg_input_is_valid('x', 'date'),

@@ -23,7 +23,7 @@ public sealed class ToolQueryTests(CatalogInTest catalog)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task A_query_like_that_of_a_tool_is_served(string name)
+    public async Task Catalog_queries_of_tools_return_the_expected_rows(string name)
     {
         var lines = Cases[name].ToLookup(line => line.StartsWith("=> ", StringComparison.Ordinal));
         Assert.Equal(

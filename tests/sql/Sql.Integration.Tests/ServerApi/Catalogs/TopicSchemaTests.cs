@@ -35,7 +35,7 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
     }
 
     [Fact]
-    public async Task A_value_outside_of_the_sample_fails_one_query_and_is_counted_by_the_next()
+    public async Task An_unsampled_value_of_another_type_fails_one_query_and_widens_the_column_for_the_next()
     {
         await Client.Admin.CreateTopicAsync("prices", partitions: 1);
         var integerPrices = Enumerable.Repeat("""{"price": 1}""", TopicSampler.Records).ToList();

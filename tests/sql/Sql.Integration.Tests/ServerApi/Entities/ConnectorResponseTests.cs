@@ -34,12 +34,12 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Create_a_connector_and_hide_its_settings_in_the_text()
+    public async Task CREATE_CONNECTOR_masks_settings_in_the_statement_text_and_rejects_duplicates()
     {
         Assert.Equal(
             """{"@type":"connector_info","statementText":"CREATE SINK CONNECTOR `DW` WITH ('connector.class'='S3Connector', 'topics'='[string]', 'tasks.max'='[string]');","info":{"name":"DW","""
             + """ "config":{"connector.class":"S3Connector","topics":"widgets","tasks.max":"2","name":"DW"},"tasks":[{"connector":"DW","task":0}],"type":"sink"}}""".TrimStart(),
-            await _harness.JsonAsync(
+            await _harness.GetJsonAsync(
                 "CREATE SINK CONNECTOR dw WITH ('connector.class' = 'S3Connector', 'topics' = 'widgets', 'tasks.max' = 2);"));
 
         const string duplicateTemplate = "CREATE SINK CONNECTOR {0}dw WITH ('connector.class' = 'S3Connector')";
@@ -52,7 +52,7 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Say_what_the_worker_refuses()
+    public async Task Worker_errors_are_reported()
     {
         await AssertRejectedAsync(
             "CREATE SINK CONNECTOR dw WITH ('connector.class' = 'Nope')",
@@ -64,7 +64,7 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
         Assert.Equal(
             "The connector DW needs the property 'connector.class'. SHOW CONNECTOR PLUGINS lists what there is.",
             (await Assert.ThrowsAsync<SqlException>(
-                () => _harness.EntityAsync("CREATE SINK CONNECTOR dw WITH ('topics' = 'a')"))).Message);
+                () => _harness.GetEntityAsync("CREATE SINK CONNECTOR dw WITH ('topics' = 'a')"))).Message);
         Assert.Equal(
             "Connector 'DW' does not exist.",
             (await _harness.QueryAsync<WarningEntity>("DROP CONNECTOR IF EXISTS dw")).Message);
@@ -74,15 +74,15 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
     public async Task List_describe_and_drop_connectors()
     {
         _harness.Run("CREATE STREAM widgets (a INT) WITH (KAFKA_TOPIC='widgets', VALUE_FORMAT='JSON', PARTITIONS=1);");
-        await _harness.EntityAsync("CREATE SINK CONNECTOR `my sink/1` WITH ('connector.class' = 'S3Connector')");
+        await _harness.GetEntityAsync("CREATE SINK CONNECTOR `my sink/1` WITH ('connector.class' = 'S3Connector')");
         Assert.Equal(
             """{"@type":"connector_list","statementText":"SHOW CONNECTORS;","warnings":[],"connectors":[{"name":"my sink/1","type":"sink","className":"S3Connector","state":"RUNNING (1/1 tasks RUNNING)"}]}""",
-            await _harness.JsonAsync("SHOW CONNECTORS"));
+            await _harness.GetJsonAsync("SHOW CONNECTORS"));
         Assert.Empty((await _harness.QueryAsync<ConnectorList>("SHOW SOURCE CONNECTORS")).Connectors);
         Assert.Single((await _harness.QueryAsync<ConnectorList>("SHOW SINK CONNECTORS")).Connectors);
         Assert.Equal(
             """{"@type":"connector_plugins_list","statementText":"SHOW CONNECTOR PLUGINS;","warnings":[],"connectorsPlugins":[{"className":"S3Connector","type":"sink","version":"1.0"}]}""",
-            await _harness.JsonAsync("SHOW CONNECTOR PLUGINS"));
+            await _harness.GetJsonAsync("SHOW CONNECTOR PLUGINS"));
 
         var described = await _harness.QueryAsync<ConnectorDescription>("DESCRIBE CONNECTOR `my sink/1`");
         Assert.Equal(
@@ -93,17 +93,17 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
 
         Assert.Equal(
             """{"@type":"drop_connector","statementText":"DROP CONNECTOR `my sink/1`;","connectorName":"my sink/1"}""",
-            await _harness.JsonAsync("DROP CONNECTOR `my sink/1`"));
+            await _harness.GetJsonAsync("DROP CONNECTOR `my sink/1`"));
         Assert.Empty(_connectors);
     }
 
     [Fact]
-    public async Task Say_that_no_worker_responds()
+    public async Task An_unreachable_worker_is_reported()
     {
         var address = new Uri($"http://127.0.0.1:{FreePorts.One()}");
         using var absent = new ConnectWorker(address, Wait.Timeout);
         var error = await Assert.ThrowsAsync<RejectedException>(
-            () => new StatementHarness(absent).EntityAsync("SHOW CONNECTORS"));
+            () => new StatementHarness(absent).GetEntityAsync("SHOW CONNECTORS"));
         Assert.Equal(50300, error.ErrorCode);
         Assert.StartsWith(
             $"Failed to list connectors: Kafka Connect does not respond at {address}",
@@ -169,7 +169,7 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
 
     private async Task AssertRejectedAsync(string statement, int code, string message)
     {
-        var error = await Assert.ThrowsAsync<RejectedException>(() => _harness.EntityAsync(statement));
+        var error = await Assert.ThrowsAsync<RejectedException>(() => _harness.GetEntityAsync(statement));
         Assert.Equal((code, message), (error.ErrorCode, error.Message));
     }
 }

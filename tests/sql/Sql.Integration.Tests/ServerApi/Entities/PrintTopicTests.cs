@@ -14,7 +14,7 @@ public sealed class PrintTopicTests
     private static readonly DateTimeOffset Time = DateTimeOffset.FromUnixTimeMilliseconds(1588344313111);
 
     [Fact]
-    public async Task Show_time_key_value_and_partition() => Assert.Equal(
+    public async Task Prints_time_key_value_and_partition() => Assert.Equal(
         [
             "Key format: KAFKA_INT or KAFKA_STRING",
             "Value format: JSON or KAFKA_STRING",
@@ -23,7 +23,7 @@ public sealed class PrintTopicTests
         await PrintAsync([[new(2, Time, [0, 0, 0, 7], Utf8("""{"a": 12}"""))]]));
 
     [Fact]
-    public async Task Tell_formats_again_when_records_rule_some_out()
+    public async Task Reprints_the_possible_formats_when_a_record_rules_one_out()
     {
         Assert.Equal(
             [
@@ -43,7 +43,7 @@ public sealed class PrintTopicTests
     }
 
     [Fact]
-    public async Task Show_the_windows_of_keys()
+    public async Task Prints_the_window_bounds_of_windowed_keys()
     {
         byte[] start = ToBigEndian(1234567890123), end = ToBigEndian(1234567899999);
         Assert.Equal(
@@ -56,7 +56,7 @@ public sealed class PrintTopicTests
     }
 
     [Fact]
-    public async Task Show_any_bytes() =>
+    public async Task Escapes_bytes_of_an_unknown_format() =>
         Assert.Equal(
             ("unknown (neither UTF-8 text nor another format that PRINT reads)", @"\xFFa\x5C"),
             await PrintKeyAsync([0xff, (byte)'a', (byte)'\\']));
@@ -65,7 +65,7 @@ public sealed class PrintTopicTests
     [InlineData("AVRO", """{"A": 1, "B": ["x", "y"]}""")]
     [InlineData("JSON_SR", """{"A":1,"B":["x","y"]}""")]
     [InlineData("PROTOBUF", """A: 1 B: "x" B: "y" """)]
-    public async Task Show_data_with_registered_schemas(string format, string shown)
+    public async Task Decodes_values_with_registered_schemas(string format, string shown)
     {
         var registry = new MemoryRegistry();
         var rows = RowFormat.Create(
@@ -82,7 +82,7 @@ public sealed class PrintTopicTests
     }
 
     [Fact]
-    public async Task End_at_their_limit_and_skip_records_between()
+    public async Task Respects_LIMIT_and_INTERVAL()
     {
         PrintedRecord[] five = [Value("0"), Value("1"), Value("2"), Value("3"), Value("4")];
         var lines = await PrintAsync(

@@ -15,10 +15,10 @@ public sealed class SourceAndQueryResponseTests
     {
         Assert.Equal(
             """{"@type":"streams","statementText":"show streams;","streams":[{"type":"STREAM","name":"WIDGETS","topic":"widgets","keyFormat":"KAFKA","valueFormat":"JSON","isWindowed":false},{"type":"STREAM","name":"WIDGETS_RED","topic":"WIDGETS_RED","keyFormat":"KAFKA","valueFormat":"JSON","isWindowed":false}]}""",
-            await _harness.JsonAsync("show streams;"));
+            await _harness.GetJsonAsync("show streams;"));
         Assert.Equal(
             """{"@type":"tables","statementText":"LIST TABLES;","tables":[{"type":"TABLE","name":"HEAVY","topic":"HEAVY","keyFormat":"KAFKA","valueFormat":"JSON","isWindowed":true}]}""",
-            await _harness.JsonAsync("LIST TABLES"));
+            await _harness.GetJsonAsync("LIST TABLES"));
     }
 
     [Fact]
@@ -30,7 +30,7 @@ public sealed class SourceAndQueryResponseTests
         Assert.Equal(["CSAS_WIDGETS_RED_0", "CTAS_HEAVY_1"], queries.Select(query => query.Id));
         Assert.Equal("ERROR", queries[1].State);
         Assert.Equal(1, queries[1].StatusCount["ERROR"]);
-        Assert.Contains(RedQuery, await _harness.JsonAsync("SHOW QUERIES"), StringComparison.Ordinal);
+        Assert.Contains(RedQuery, await _harness.GetJsonAsync("SHOW QUERIES"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -46,11 +46,11 @@ public sealed class SourceAndQueryResponseTests
             + """{"name":"HEAD","schema":{"type":"BYTES","fields":null,"memberSchema":null}}"""
             + """],"type":"STREAM","timestamp":"","statistics":"","errorStats":"","extended":false,"keyFormat":"KAFKA","valueFormat":"JSON","topic":"WIDGETS_RED","partitions":3,"replication":1"""
             + ""","statement":"CREATE STREAM widgets_red AS SELECT * FROM widgets WHERE colour='RED';","queryOffsetSummaries":[],"sourceConstraints":[],"clusterStatistics":[],"clusterErrorStats":[]}}""",
-            await _harness.JsonAsync("DESCRIBE widgets_red"));
+            await _harness.GetJsonAsync("DESCRIBE widgets_red"));
     }
 
     [Fact]
-    public async Task Tell_what_was_made_of_a_stream_and_which_columns_are_headers()
+    public async Task DESCRIBE_lists_dependent_sources_and_header_columns()
     {
         var widgets = (await _harness.QueryAsync<SourceDescriptionEntity>("DESCRIBE widgets")).SourceDescription;
         Assert.Equal(["WIDGETS_RED", "HEAVY"], widgets.SourceConstraints);
@@ -60,7 +60,7 @@ public sealed class SourceAndQueryResponseTests
     }
 
     [Fact]
-    public async Task Tell_how_far_the_queries_of_a_table_have_come()
+    public async Task DESCRIBE_EXTENDED_shows_query_offsets()
     {
         var table = Assert.Single(
             (await _harness.QueryAsync<SourceDescriptionList>("DESCRIBE TABLES EXTENDED")).SourceDescriptions);
@@ -71,12 +71,12 @@ public sealed class SourceAndQueryResponseTests
     }
 
     [Fact]
-    public async Task Name_streams_that_differ_in_case()
+    public async Task DESCRIBE_suggests_a_name_that_differs_only_in_case()
     {
         _harness.Run("CREATE STREAM `Parts` (a INT) WITH (KAFKA_TOPIC='parts', VALUE_FORMAT='JSON', PARTITIONS=1)");
         Assert.Equal(
             "There is no stream or table 'PARTS'.\nDid you mean \"Parts\" (STREAM)?",
-            (await Assert.ThrowsAsync<SqlException>(() => _harness.EntityAsync("DESCRIBE parts"))).Message);
+            (await Assert.ThrowsAsync<SqlException>(() => _harness.GetEntityAsync("DESCRIBE parts"))).Message);
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class SourceAndQueryResponseTests
             query.ExecutionPlan[..query.ExecutionPlan.IndexOf("`ID`", StringComparison.Ordinal)]);
         Assert.Equal(
             "No query has the id CSAS_NO_1. SHOW QUERIES lists the ids.",
-            (await Assert.ThrowsAsync<SqlException>(() => _harness.EntityAsync("EXPLAIN csas_no_1"))).Message);
+            (await Assert.ThrowsAsync<SqlException>(() => _harness.GetEntityAsync("EXPLAIN csas_no_1"))).Message);
     }
 
     [Theory]

@@ -50,18 +50,18 @@ internal sealed class StatementHarness
     }
 
     /// <summary>Returns the response as JSON, omitting a trailing empty <c>warnings</c> array.</summary>
-    public async Task<string> JsonAsync(string statement)
+    public async Task<string> GetJsonAsync(string statement)
     {
         var json = JsonSerializer.Serialize<IReadOnlyList<Entity>>(
-            [await EntityAsync(statement) ?? throw new InvalidOperationException("There is no response.")],
+            [await GetEntityAsync(statement) ?? throw new InvalidOperationException("There is no response.")],
             EntityJson.Relaxed.IReadOnlyListEntity);
         return json[1..^1].Replace(""","warnings":[]}""", "}", StringComparison.Ordinal);
     }
 
     public async Task<T> QueryAsync<T>(string statement)
-        where T : Entity => Assert.IsType<T>(await EntityAsync(statement));
+        where T : Entity => Assert.IsType<T>(await GetEntityAsync(statement));
 
-    public Task<Entity?> EntityAsync(string statement) =>
+    public Task<Entity?> GetEntityAsync(string statement) =>
         _responses.RespondAsync(
             Assert.Single(_engine.Parse(StatementTexts.Substitute(statement, Session.Variables))),
             _engine.Catalog,

@@ -19,7 +19,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 /// </remarks>
 public sealed class SavedPlanTests
 {
-    private const string Newest = "4.jsonl";
+    private const string NewestPlanFile = "4.jsonl";
 
     private static readonly Guid OrdersTopic = new("0e2fd1f5-3c0f-4e0a-9d57-1a4a3ad3c8f1");
 
@@ -82,7 +82,7 @@ public sealed class SavedPlanTests
     {
         using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
-        var lines = ReadPlanLines(Newest).Take(8).Index().ToList();
+        var lines = ReadPlanLines(NewestPlanFile).Take(8).Index().ToList();
         foreach (var (number, line) in lines.Append(lines[^1]))
         {
             var statement = Assert.Single(engine.Parse((string)line["statement"]!));
@@ -101,7 +101,7 @@ public sealed class SavedPlanTests
         using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
         var number = 0;
-        var saved = ReadPlanLines(Newest).ToList();
+        var saved = ReadPlanLines(NewestPlanFile).ToList();
         var written = new List<string>();
         foreach (var line in saved)
         {
@@ -133,7 +133,7 @@ public sealed class SavedPlanTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_join_goes_on_the_way_it_began(bool isNew)
+    public void A_replaced_join_keeps_the_repartitioning_of_its_original_plan(bool isNew)
     {
         using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
@@ -183,7 +183,7 @@ public sealed class SavedPlanTests
         "0.12345678901234567890123456789012",
         "query-with-exact-literals")]
     [InlineData("n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.3333333333333333333333", "query")]
-    public void A_new_query_has_exact_numbers_and_earlier_nodes_wait_at_its_literals(
+    public void A_new_query_computes_exactly_and_exact_literals_get_their_own_plan_kind(
         string value, string type, string result, string kind)
     {
         var (plan, schema, record) = Run(value, value, isEarlier: false);
@@ -203,7 +203,7 @@ public sealed class SavedPlanTests
         "n / 3.00000000000000000000",
         "DECIMAL(52, 22)",
         "33333333.3333333333333333333330")]
-    public void A_query_of_an_earlier_version_keeps_its_numbers(
+    public void A_query_of_an_earlier_version_keeps_its_numeric_types_and_rounding(
         string value, string readEarlierAs, string type, string result)
     {
         var (_, schema, record) = Run(value, readEarlierAs, isEarlier: true);

@@ -19,7 +19,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 /// </remarks>
 public sealed class SavedViewTests
 {
-    private const string Newest = "1.jsonl";
+    private const string NewestPlanFile = "1.jsonl";
 
     private static readonly string Folder = Checkout.PathOf("tests/sql/Sql.Integration.Tests/ServerApi/Plans/Views");
     private static readonly JsonSerializerOptions Readable = new()
@@ -91,14 +91,14 @@ public sealed class SavedViewTests
             File.WriteAllLines(path, written);
         }
 
-        Assert.Equal(File.ReadLines(Path.Combine(Folder, Newest)), written);
+        Assert.Equal(File.ReadLines(Path.Combine(Folder, NewestPlanFile)), written);
     }
 
     [Fact]
-    public void A_version_that_does_not_know_a_plan_reaches_it_and_waits()
+    public void An_older_version_stops_at_a_newer_view_plan_instead_of_skipping_it()
     {
         using var host = new TestHost();
-        var line = JsonNode.Parse(File.ReadLines(Path.Combine(Folder, Newest)).Last())!;
+        var line = JsonNode.Parse(File.ReadLines(Path.Combine(Folder, NewestPlanFile)).Last())!;
         // Earlier versions have only this parser, and skip a statement that it refuses.
         Assert.Single(Parser.Parse((string)line["statement"]!, host.CreateEngine().Catalog.Types));
         line["plan"]!["view"]!["version"] = SavedView.CurrentVersion + 1;

@@ -51,7 +51,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     [Fact]
     public async Task Rows_are_written_at_the_commit_and_never_after_a_rollback_or_an_error()
     {
-        await server.CreateAsync("written", "id INT KEY, seen TIMESTAMP");
+        await server.CreateStreamAsync("written", "id INT KEY, seen TIMESTAMP");
         await using var connection = await server.Source.OpenConnectionAsync();
         await connection.ExecuteAsync("BEGIN; INSERT INTO written VALUES (1); ROLLBACK");
         Assert.Equal(
@@ -92,7 +92,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     }
 
     [SkippableFact]
-    public async Task Subqueries_within_each_other_do_not_overflow_the_stack()
+    public async Task Deeply_nested_subqueries_do_not_overflow_the_stack()
     {
         Skip.IfNot(TestProfile.IsNightly, "It takes seconds to plan.");
         var sum = string.Concat(Enumerable.Repeat("+1", 300));
@@ -121,7 +121,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     [InlineData("repeat('x', 1000000)", "*, *, *, *", 4, "54000")]
     [InlineData("1", "*, *, *, *, *, *, *, *, *, *, *, *, *, *, *, *, *", 3, "54000")]
     [InlineData("repeat('x', 9000000)", "encode(convert_to(x, 'UTF8'), 'hex') x", 1, "54000")]
-    public async Task Values_that_grow_with_each_query_of_a_WITH_end_at_a_limit(
+    public async Task Values_that_grow_through_chained_CTEs_fail_at_a_limit(
         string first, string next, int queries, string state)
     {
         var chain = string.Concat(
@@ -134,10 +134,10 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     }
 
     [Fact]
-    public async Task A_cursor_gives_rows_as_they_come_and_a_parameter_stays_a_value()
+    public async Task A_push_query_cursor_streams_rows_and_its_parameter_cannot_inject_SQL()
     {
         const string Name = "x' OR name <> 'y";
-        await server.CreateAsync("news", "id INT KEY, name STRING");
+        await server.CreateStreamAsync("news", "id INT KEY, name STRING");
         await using var connection = await server.Source.OpenConnectionAsync();
         await connection.ExecuteAsync(
             "DECLARE fresh CURSOR WITH HOLD FOR SELECT id FROM news WHERE name = @Name EMIT CHANGES", new { Name });
@@ -151,7 +151,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     }
 
     [Fact]
-    public async Task A_copy_of_changes_ends_when_it_is_cancelled_and_the_connection_goes_on()
+    public async Task Cancelling_a_COPY_of_a_push_query_keeps_the_connection_usable()
     {
         await using var connection = await server.Source.OpenConnectionAsync();
         await connection.ExecuteAsync("SET auto.offset.reset = 'earliest'");
@@ -191,7 +191,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     [Fact]
     public async Task A_prepared_statement_is_refused_once_its_columns_have_changed()
     {
-        await server.CreateAsync("growing", "id INT");
+        await server.CreateStreamAsync("growing", "id INT");
         await using var connection = await server.Source.OpenConnectionAsync();
         await using var command = new NpgsqlCommand("SELECT * FROM growing", connection);
         await command.PrepareAsync();
@@ -210,7 +210,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     public async Task Entity_Framework_queries_and_adds_entities()
     {
         Skip.IfNot(TestProfile.IsNightly, "building the model takes seconds");
-        await server.CreateAsync("sales", "id INT KEY, city STRING, amount DECIMAL(9, 2), seen TIMESTAMP");
+        await server.CreateStreamAsync("sales", "id INT KEY, city STRING, amount DECIMAL(9, 2), seen TIMESTAMP");
         await using var shop = new Shop(new DbContextOptionsBuilder().UseNpgsql(server.Source).Options);
         var day = new DateTime(2026, 5, 1, 0, 0, 0, DateTimeKind.Utc);
         shop.AddRange(

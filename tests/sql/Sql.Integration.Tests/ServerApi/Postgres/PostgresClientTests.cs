@@ -25,7 +25,7 @@ public sealed class PostgresClientTests(PostgresInTest server)
     }
 
     [SkippableFact]
-    public async Task Psql_is_notified_of_what_is_not_supported() => Assert.Equal(
+    public async Task Unsupported_statements_fail_with_the_expected_SQLSTATE() => Assert.Equal(
         ["0A000", "0A000", "0A000", "0A000", "0A000", "55000", "0A000", "42501", "25001"],
         (await PostgresInTest.PsqlAsync(server.Port, """
             DELETE FROM orders;
@@ -44,7 +44,7 @@ public sealed class PostgresClientTests(PostgresInTest server)
     [SkippableFact]
     public async Task An_insert_returns_the_values_that_it_stores()
     {
-        await server.CreateAsync("returned", "id STRING KEY, price DECIMAL(5, 1), seen TIMESTAMP, note STRING");
+        await server.CreateStreamAsync("returned", "id STRING KEY, price DECIMAL(5, 1), seen TIMESTAMP, note STRING");
         var lines = (await PostgresInTest.PsqlAsync(server.Port, """
             \t on
             INSERT INTO returned (seen, id, price) VALUES ('2026-05-01 12:00:00.0006', gen_random_uuid(), 1.26) RETURNING *;
@@ -113,7 +113,7 @@ public sealed class PostgresClientTests(PostgresInTest server)
         Skip.IfNot(TestProfile.IsNightly, "it needs the package python3-psycopg");
         Skip.IfNot(
             Directory.Exists("/usr/lib/python3/dist-packages/psycopg"), "the package python3-psycopg is not installed");
-        await server.CreateAsync(
+        await server.CreateStreamAsync(
             "python",
             "id BIGINT KEY, tags ARRAY<STRING>, place STRUCT<x INT, name STRING>, counts MAP<STRING, INT>, born DATE");
         const string Program = """
@@ -150,7 +150,7 @@ public sealed class PostgresClientTests(PostgresInTest server)
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts a JVM");
         Skip.IfNot(File.Exists(Driver), "the package libpostgresql-jdbc-java is not installed");
-        await server.CreateAsync("java", "id INT KEY, name STRING, seen TIMESTAMP");
+        await server.CreateStreamAsync("java", "id INT KEY, name STRING, seen TIMESTAMP");
         const string Program = """
             import java.sql.*;
             public class Client {

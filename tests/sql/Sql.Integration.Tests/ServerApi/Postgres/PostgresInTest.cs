@@ -60,14 +60,14 @@ public sealed class PostgresInTest : IAsyncLifetime
         await _broker.InitializeAsync();
         Sql = await SqlInTest.StartAsync(_broker, "postgres");
         Port = Sql.ListenForPostgres();
-        await CreateAsync("orders", "id INT KEY, city STRING, amount DECIMAL(9, 2), ordered_at TIMESTAMP");
+        await CreateStreamAsync("orders", "id INT KEY, city STRING, amount DECIMAL(9, 2), ordered_at TIMESTAMP");
         await Sql.RunAsync(
             "INSERT INTO orders VALUES (1, 'Oslo', 10.50, '2026-05-01T12:30:15.250'); INSERT INTO orders VALUES (2, 'Lima', 7.00, '2026-05-02');"
                 + "INSERT INTO orders (id, city) VALUES (3, 'Oslo');");
         Source = NpgsqlDataSource.Create(ConnectionString);
     }
 
-    public Task CreateAsync(string stream, string columns) =>
+    public Task CreateStreamAsync(string stream, string columns) =>
         Sql.RunAsync(
             $"CREATE STREAM {stream} ({columns}) WITH (KAFKA_TOPIC='{stream}', VALUE_FORMAT='JSON', PARTITIONS=1);");
 

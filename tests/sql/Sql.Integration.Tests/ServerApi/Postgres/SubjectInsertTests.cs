@@ -7,7 +7,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
 public sealed class SubjectInsertTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task Statements_streams_of_rows_and_queries_write_with_the_schema_of_the_subject()
+    public async Task All_insert_paths_write_with_the_schema_of_the_subject()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "subject_");
         var registered = await sql.Schemas.RegisterAsync("orders-value", new SchemaDefinition(SchemaFormat.Avro, """

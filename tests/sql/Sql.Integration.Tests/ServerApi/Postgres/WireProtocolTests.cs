@@ -79,7 +79,7 @@ public sealed class WireProtocolTests(PostgresInTest server)
     }
 
     [Fact]
-    public async Task Sessions_share_one_limit_for_what_they_keep_and_give_it_back_when_they_end()
+    public async Task Sessions_share_one_memory_budget_and_release_their_part_when_they_end()
     {
         var memory = new ServiceMemory(maxBytes: 100);
         ClientSession Open() =>

@@ -46,7 +46,7 @@ public sealed class CompactedSourceTests : IAsyncLifetime
     [Theory]
     [InlineData(AclPermission.Allow)]
     [InlineData(AclPermission.Deny)]
-    public async Task A_view_that_was_paused_while_a_tombstone_came_and_went_loses_the_row(
+    public async Task A_paused_view_deletes_a_row_whose_tombstone_was_already_compacted_away(
         AclPermission toPurgedOffsets)
     {
         // The view must recover with and without ClusterAction, the permission needed to query the purged offsets.
@@ -80,7 +80,7 @@ public sealed class CompactedSourceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_running_task_that_falls_behind_commits_no_later_record_before_the_deletion()
+    public async Task A_lagging_task_applies_a_compacted_deletion_before_committing_later_records()
     {
         await CreateTopicAsync("compact");
         await _client.Admin.CreateTopicAsync("copy", 1);

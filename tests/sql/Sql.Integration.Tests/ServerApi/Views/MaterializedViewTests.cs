@@ -23,7 +23,7 @@ public sealed class MaterializedViewTests(PostgresInTest server)
     [InlineData("bag", "SELECT count(*) AS n FROM {0} GROUP BY seen")]
     public async Task A_view_and_a_view_of_it_have_the_types_and_values_of_the_query(string name, string query)
     {
-        await server.CreateAsync($"{name}_in", "k STRING, d DECIMAL(9, 2), seen TIMESTAMP");
+        await server.CreateStreamAsync($"{name}_in", "k STRING, d DECIMAL(9, 2), seen TIMESTAMP");
         query = string.Format(null, query, $"{name}_in");
         await RunAsync(
             $"INSERT INTO {name}_in VALUES ('a', 1.10, '2026-01-01'), ('a', 2.25, '2026-01-02'), (NULL, NULL, NULL)");
@@ -41,7 +41,7 @@ public sealed class MaterializedViewTests(PostgresInTest server)
     [Fact]
     public async Task A_view_is_dropped_with_its_topic_and_created_again_from_the_beginning()
     {
-        await server.CreateAsync("again", "n INT");
+        await server.CreateStreamAsync("again", "n INT");
         await RunAsync(
             "CREATE MATERIALIZED VIEW public.again_total (total) WITH (kafka_topic = 'again-out') AS SELECT count(*) FROM again WITH DATA");
         await RunAsync("REFRESH MATERIALIZED VIEW again_total");
@@ -50,13 +50,13 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         await RunAsync("CREATE MATERIALIZED VIEW again_copy AS SELECT * FROM again_total");
 
         Assert.Contains(
-            "takes no INSERT", await RejectAsync("INSERT INTO again_total VALUES (1)"), StringComparison.Ordinal);
+            "takes no INSERT", await GetErrorMessageAsync("INSERT INTO again_total VALUES (1)"), StringComparison.Ordinal);
         Assert.Equal(
             ["n integer", "0"],
             await RunAsync(
                 "SELECT has_table_privilege('again_total', 'INSERT')::int + pg_relation_is_updatable('again_total', false) AS n"));
         Assert.Contains(
-            "[AGAIN_COPY]", await RejectAsync("DROP MATERIALIZED VIEW again_total"), StringComparison.Ordinal);
+            "[AGAIN_COPY]", await GetErrorMessageAsync("DROP MATERIALIZED VIEW again_total"), StringComparison.Ordinal);
         await RunAsync("DROP MATERIALIZED VIEW again_copy");
         await RunAsync("DROP MATERIALIZED VIEW again_total");
         Assert.DoesNotContain(await server.Sql.Client.Admin.ListTopicsAsync(), topic => topic.Name == "again-out");
@@ -69,18 +69,18 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         await server.Sql.RunAsync($"{Create} REFRESH MATERIALIZED VIEW again_total;");
         Assert.Equal(["[11]"], await server.Sql.QueryAsync("SELECT * FROM again_total;"));
         Assert.Contains(
-            "Use DROP MATERIALIZED VIEW", await RejectAsync("DROP TABLE again_total"), StringComparison.Ordinal);
+            "Use DROP MATERIALIZED VIEW", await GetErrorMessageAsync("DROP TABLE again_total"), StringComparison.Ordinal);
         await server.Sql.RunAsync("DROP MATERIALIZED VIEW again_total; DROP STREAM again;");
-        await server.CreateAsync("again_other", "n INT");
+        await server.CreateStreamAsync("again_other", "n INT");
         var createOnNonEmptyTopic =
             "CREATE MATERIALIZED VIEW again_total WITH (kafka_topic = 'again') AS SELECT sum(n) FROM again_other";
-        Assert.Contains("already has records", await RejectAsync(createOnNonEmptyTopic), StringComparison.Ordinal);
+        Assert.Contains("already has records", await GetErrorMessageAsync(createOnNonEmptyTopic), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_view_keeps_its_rows_and_the_time_zone_of_its_session()
     {
-        await server.CreateAsync("zoned", "n INT");
+        await server.CreateStreamAsync("zoned", "n INT");
         await RunAsync("INSERT INTO zoned (rowtime, n) VALUES (date_trunc('day', now()) - interval '1 hour', 1)");
         await RunAsync(
             "SET TIME ZONE 'Asia/Tokyo'",
@@ -98,7 +98,7 @@ public sealed class MaterializedViewTests(PostgresInTest server)
     }
 
     [Fact]
-    public async Task Both_ports_warn_of_state_without_a_bound_and_explain_the_plan()
+    public async Task HTTP_and_PostgreSQL_both_warn_of_unbounded_state_and_EXPLAIN_shows_the_warning()
     {
         const string Query = "SELECT a.id, b.city FROM orders a JOIN orders b ON a.amount = b.amount";
         var response = (await server.Sql.RunAsync($"CREATE MATERIALIZED VIEW warned AS {Query};"))[0]!;
@@ -128,7 +128,7 @@ public sealed class MaterializedViewTests(PostgresInTest server)
     [Fact]
     public async Task A_cursor_gets_the_current_rows_and_then_their_changes()
     {
-        await server.CreateAsync("followed", "k STRING");
+        await server.CreateStreamAsync("followed", "k STRING");
         await RunAsync("CREATE MATERIALIZED VIEW followed_counts AS SELECT count(*) AS n FROM followed GROUP BY k");
         for (var i = 0; i < 2; i++)
         {
@@ -197,6 +197,6 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         return result;
     }
 
-    private async Task<string> RejectAsync(string statement) =>
+    private async Task<string> GetErrorMessageAsync(string statement) =>
         (await Assert.ThrowsAsync<PostgresException>(() => RunAsync(statement))).MessageText;
 }

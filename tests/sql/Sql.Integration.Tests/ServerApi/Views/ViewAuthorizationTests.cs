@@ -12,7 +12,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Views;
 public sealed class ViewAuthorizationTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task A_user_gets_no_view_or_push_query_of_a_topic_that_it_may_not_read()
+    public async Task Views_and_push_queries_require_Read_on_all_source_topics()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "rights_");
         await sql.RunAsync("""

@@ -58,7 +58,7 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
     [InlineData("offsets", "has no offsets")]
     [InlineData("state", "with its state is deleted")]
     [InlineData("rows", "was deleted, or is a copy")]
-    public async Task A_view_that_has_lost_a_part_fails_and_says_so(string lost, string reason)
+    public async Task A_view_fails_with_a_reason_if_its_offsets_state_or_topic_are_lost(string lost, string reason)
     {
         await using var sql = await SqlInTest.StartAsync(broker, $"{lost}_");
         await sql.RunAsync($"""
@@ -94,12 +94,12 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
         Assert.Contains(reason, failures.Values.Single().ErrorMessage, StringComparison.Ordinal);
         Assert.Contains(
             "has failed",
-            (string?)(await sql.RejectAsync("REFRESH MATERIALIZED VIEW v;", 40001))["message"],
+            (string?)(await sql.AssertRejectedAsync("REFRESH MATERIALIZED VIEW v;", 40001))["message"],
             StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_view_in_a_file_of_statements_goes_on_after_a_restart_but_not_after_an_edit()
+    public async Task A_view_from_a_queries_file_resumes_after_a_restart_but_fails_after_an_edit()
     {
         var file = Path.GetTempFileName();
         try

@@ -8,9 +8,9 @@ namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
 /// <summary>KIP-848 from a member's point of view.</summary>
 public sealed class ConsumerHeartbeatTests
 {
-    private static readonly ConsumerGroupSettings AtOnce = new() { AssignmentInterval = new(0, 0, 15_000) };
+    private static readonly ConsumerGroupSettings ImmediateAssignment = new() { AssignmentInterval = new(0, 0, 15_000) };
 
-    private readonly GroupHarness _harness = new(new GroupSettings { Consumer = AtOnce })
+    private readonly GroupHarness _harness = new(new GroupSettings { Consumer = ImmediateAssignment })
     {
         Cluster = TestCluster.With(("a", 4), ("b", 2)),
     };
@@ -25,9 +25,9 @@ public sealed class ConsumerHeartbeatTests
     }
 
     [Fact]
-    public void A_broker_that_does_not_name_the_protocol_refuses_it()
+    public void Heartbeat_is_rejected_when_the_consumer_protocol_is_disabled()
     {
-        var harness = new GroupHarness(new GroupSettings { Consumer = AtOnce with { IsServed = false } })
+        var harness = new GroupHarness(new GroupSettings { Consumer = ImmediateAssignment with { IsServed = false } })
         {
             Cluster = _harness.Cluster,
         };
@@ -35,7 +35,7 @@ public sealed class ConsumerHeartbeatTests
     }
 
     [Fact]
-    public void A_second_consumer_waits_until_the_first_has_given_its_share_up()
+    public void A_second_consumer_gets_partitions_only_after_the_first_has_revoked_them()
     {
         var first = Consumer("m1");
         var second = Consumer("m2");
@@ -54,16 +54,16 @@ public sealed class ConsumerHeartbeatTests
 
     [Fact]
     [Trait("Set", "Full")]
-    public void A_hundred_consumers_keep_what_stays_theirs_when_another_comes()
+    public void Adding_a_consumer_to_a_group_of_100_moves_only_the_partitions_it_receives()
     {
         _harness.Cluster = TestCluster.With(("a", 1_000));
         var consumers = Enumerable.Range(0, 100).Select(index => Consumer($"m{index:000}")).ToList();
-        Settle(consumers);
+        HeartbeatUntilStable(consumers);
         var before = consumers.ToDictionary(consumer => consumer.Id, consumer => consumer.Owned.ToHashSet());
 
         consumers.Add(Consumer("m100"));
         var minOwnedCount = consumers.ToDictionary(consumer => consumer.Id, consumer => consumer.Owned.Count);
-        Settle(
+        HeartbeatUntilStable(
             consumers,
             () => consumers.ForEach(
                 consumer => minOwnedCount[consumer.Id] = Math.Min(minOwnedCount[consumer.Id], consumer.Owned.Count)));
@@ -103,7 +103,7 @@ public sealed class ConsumerHeartbeatTests
     }
 
     [Fact]
-    public void A_silent_consumer_loses_its_partitions_after_the_session_of_its_group()
+    public void A_silent_consumer_is_removed_after_the_session_timeout_configured_for_its_group()
     {
         _harness.Cluster = _harness.Cluster.WithGroupSetting("group", "consumer.session.timeout.ms", "50000");
         Consumer("m1").Heartbeat();
@@ -114,11 +114,11 @@ public sealed class ConsumerHeartbeatTests
     }
 
     [Fact]
-    public void A_static_consumer_that_went_away_finds_its_share_under_a_new_id()
+    public void A_static_consumer_keeps_its_assignment_when_it_rejoins_with_a_new_member_id()
     {
         var first = Consumer("m1", "one");
         var second = Consumer("m2", "two");
-        Settle([first, second]);
+        HeartbeatUntilStable([first, second]);
         var assignment = first.Owned.ToHashSet();
         var epoch = _harness.Group("group").Generation;
 
@@ -141,7 +141,7 @@ public sealed class ConsumerHeartbeatTests
     }
 
     [Fact]
-    public void A_regular_expression_follows_the_topics_that_come_and_go()
+    public void A_regex_subscription_tracks_created_and_deleted_topics()
     {
         var consumer = Consumer("m1");
         consumer.Topics = [];
@@ -164,7 +164,7 @@ public sealed class ConsumerHeartbeatTests
     [InlineData(@"\Qa.b\E.*", "a.b-c")]
     [InlineData("[]a.b^-]+c", "a.b-c")]
     [InlineData("[^]x]*7", "order17")]
-    public void Regular_expressions_are_those_of_Kafka(string pattern, string matching)
+    public void Regex_subscriptions_use_the_same_syntax_as_Kafka(string pattern, string matching)
     {
         _harness.Cluster = TestCluster.With(("order17", 1), ("a.b-c", 1), ("axb-c:", 1), ("ORDER", 1));
         var consumer = Consumer("m1");
@@ -181,7 +181,7 @@ public sealed class ConsumerHeartbeatTests
     [InlineData("[[:vowel:]]")]
     [InlineData(@"(a)\1")]
     [InlineData("(a{1000}){1000}")]
-    public void A_regular_expression_that_is_wrong_or_costs_too_much_is_refused(string pattern)
+    public void An_invalid_or_too_expensive_regex_is_rejected(string pattern)
     {
         var consumer = Consumer("m1");
         consumer.Pattern = pattern;
@@ -214,14 +214,14 @@ public sealed class ConsumerHeartbeatTests
     }
 
     [Fact]
-    public void A_commit_of_an_older_epoch_counts_for_partitions_that_stayed()
+    public void A_commit_with_an_older_epoch_is_accepted_only_for_partitions_that_did_not_move()
     {
         _harness.TopicIds["a"] = TestCluster.IdOf("a");
         var first = Consumer("m1");
         var second = Consumer("m2");
-        Settle([first]);
+        HeartbeatUntilStable([first]);
         var epoch = first.Epoch;
-        Settle([first, second]);
+        HeartbeatUntilStable([first, second]);
 
         Assert.True(first.Epoch > epoch);
         Assert.Equal(ErrorCode.None, Commit("m1", epoch, 9, first.Owned.First().Partition));
@@ -230,13 +230,13 @@ public sealed class ConsumerHeartbeatTests
     }
 
     [Fact]
-    public void A_group_is_listed_described_and_deleted_as_what_it_is()
+    public void A_consumer_group_can_be_listed_described_and_deleted()
     {
         var consumer = Consumer("m1");
         consumer.Heartbeat();
         var listed = Assert.Single(
             _harness.Send(new ListGroupsRequest { TypesFilter = ["consumer"] }, 5)
-                .Respond<ListGroupsResponse>()
+                .GetResponse<ListGroupsResponse>()
                 .Groups);
         Assert.Equal(
             ("group", "consumer", "Stable", "consumer"),
@@ -244,7 +244,7 @@ public sealed class ConsumerHeartbeatTests
 
         var described = Assert.Single(
             _harness.Send(new ConsumerGroupDescribeRequest { GroupIds = ["group"] }, 1)
-                .Respond<ConsumerGroupDescribeResponse>()
+                .GetResponse<ConsumerGroupDescribeResponse>()
                 .Groups);
         Assert.Equal(
             ("Stable", 2, 2, "uniform"),
@@ -260,12 +260,12 @@ public sealed class ConsumerHeartbeatTests
     private ErrorCode DeleteGroup() =>
         Assert.Single(
             _harness.Send(new DeleteGroupsRequest { GroupsNames = ["group"] }, 2)
-                .Respond<DeleteGroupsResponse>()
+                .GetResponse<DeleteGroupsResponse>()
                 .Results).ErrorCode;
 
     private SimulatedConsumer Consumer(string id, string? instanceId = null) => new(_harness, "group", id, instanceId);
 
-    private void Settle(List<SimulatedConsumer> consumers, Action? afterEachRound = null)
+    private void HeartbeatUntilStable(List<SimulatedConsumer> consumers, Action? afterEachRound = null)
     {
         // No time passes, so a round that changes nothing would only repeat.
         var hasChanged = true;
@@ -294,7 +294,7 @@ public sealed class ConsumerHeartbeatTests
             GenerationIdOrMemberEpoch = epoch,
             Topics = [new() { Name = "a", Partitions = [new() { PartitionIndex = partition, CommittedOffset = 5 }] }],
         };
-        var response = _harness.Send(request, version).Respond<OffsetCommitResponse>();
+        var response = _harness.Send(request, version).GetResponse<OffsetCommitResponse>();
         var topic = Assert.Single(response.Topics);
         return Assert.Single(topic.Partitions).ErrorCode;
     }

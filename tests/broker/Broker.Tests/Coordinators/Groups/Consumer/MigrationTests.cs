@@ -15,7 +15,7 @@ public sealed class MigrationTests
     private int _generation;
 
     [Fact]
-    public void A_classic_consumer_whose_id_no_record_can_hold_is_refused()
+    public void A_classic_join_with_a_client_id_too_long_to_store_is_rejected()
     {
         var harness = CreateHarness(MigrationPolicy.Bidirectional);
         new SimulatedConsumer(harness, "group", "new").Heartbeat();
@@ -27,11 +27,11 @@ public sealed class MigrationTests
             ProtocolType = "consumer",
             Protocols = [new() { Name = "range", Metadata = Subscription([]) }],
         }, 3, clientId: new string('c', short.MaxValue));
-        Assert.Equal(ErrorCode.InvalidRequest, joined.Respond<JoinGroupResponse>().ErrorCode);
+        Assert.Equal(ErrorCode.InvalidRequest, joined.GetResponse<JoinGroupResponse>().ErrorCode);
     }
 
     [Fact]
-    public void A_classic_group_takes_a_consumer_of_the_newer_protocol_in_and_returns_when_it_leaves()
+    public void A_classic_group_upgrades_when_a_consumer_protocol_member_joins_and_downgrades_when_it_leaves()
     {
         var harness = CreateHarness(MigrationPolicy.Bidirectional);
         Assert.Equal([0, 1, 2, 3], JoinAsClassicMember(harness, assigns: [0, 1, 2, 3]));
@@ -57,7 +57,7 @@ public sealed class MigrationTests
     }
 
     [Fact]
-    public void A_group_keeps_its_protocol_and_its_members_where_the_policy_says_so()
+    public void A_classic_group_rejects_consumer_protocol_members_when_migration_is_disabled()
     {
         var harness = CreateHarness(MigrationPolicy.Disabled);
         JoinAsClassicMember(harness, assigns: [0, 1, 2, 3]);
@@ -99,11 +99,11 @@ public sealed class MigrationTests
         };
 
     private static ListGroupsResponse.ListedGroup ListSingleGroup(GroupHarness harness) =>
-        Assert.Single(harness.Send(new ListGroupsRequest(), 5).Respond<ListGroupsResponse>().Groups);
+        Assert.Single(harness.Send(new ListGroupsRequest(), 5).GetResponse<ListGroupsResponse>().Groups);
 
     private ErrorCode Heartbeat(GroupHarness harness) =>
         harness.Send(new HeartbeatRequest { GroupId = "group", MemberId = _classicId, GenerationId = _generation }, 4)
-            .Respond<HeartbeatResponse>().ErrorCode;
+            .GetResponse<HeartbeatResponse>().ErrorCode;
 
     /// <summary>Sends JoinGroup and SyncGroup as the classic member, and returns its assigned partitions.</summary>
     /// <param name="assigns">The partitions that the member assigns to itself if it is the group leader.</param>
@@ -121,7 +121,7 @@ public sealed class MigrationTests
                 Protocols = [new() { Name = "cooperative-sticky", Metadata = Subscription(owned ?? []) }],
             }, 9);
             harness.AdvanceUntilResponse(ticket);
-            return ticket.Respond<JoinGroupResponse>();
+            return ticket.GetResponse<JoinGroupResponse>();
         }
 
         var joined = Join();
@@ -143,7 +143,7 @@ public sealed class MigrationTests
             Assignments = joined.Leader == _classicId
                 ? [new() { MemberId = _classicId, Assignment = Assignment(assigns!) }]
                 : [],
-        }, 5).Respond<SyncGroupResponse>();
+        }, 5).GetResponse<SyncGroupResponse>();
         Assert.Equal(ErrorCode.None, synced.ErrorCode);
         Assert.True(ConsumerProtocolAssignment.TryRead(synced.Assignment[2..], 1, out var assignment));
         return [.. assignment.AssignedPartitions.SelectMany(topic => topic.Partitions)];

@@ -25,7 +25,7 @@ public sealed class RandomizedConsumerGroupTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Whatever_consumers_do_no_partition_has_two_of_them_and_in_the_end_each_has_one(int seed)
+    public void No_partition_ever_has_two_owners_and_each_eventually_has_one(int seed)
     {
         var random = new Random(seed);
         var harness = new GroupHarness(seed: seed) { Cluster = TestCluster.With(("a", 7), ("b", 3)) };
@@ -84,7 +84,7 @@ public sealed class RandomizedConsumerGroupTests
             KeepAlive(consumers, harness, TimeSpan.FromMilliseconds(random.Next(400)));
         }
 
-        Settle(consumers, harness, ref groupEpoch);
+        HeartbeatUntilStable(consumers, harness, ref groupEpoch);
         Assert.True(groupEpoch > 10, $"Only {groupEpoch} epochs: the consumers did next to nothing.");
     }
 
@@ -93,14 +93,14 @@ public sealed class RandomizedConsumerGroupTests
     {
         harness.Advance(time);
         foreach (var consumer in consumers.Where(
-            consumer => consumer.IsMember && harness.Now - consumer.LastHeard > TimeSpan.FromSeconds(5)))
+            consumer => consumer.IsMember && harness.Now - consumer.LastHeartbeatAt > TimeSpan.FromSeconds(5)))
         {
             consumer.Reconcile();
             consumer.Heartbeat();
         }
     }
 
-    private static void Settle(List<SimulatedConsumer> consumers, GroupHarness harness, ref int groupEpoch)
+    private static void HeartbeatUntilStable(List<SimulatedConsumer> consumers, GroupHarness harness, ref int groupEpoch)
     {
         var until = harness.Now + SettlesWithin;
         while (!AreAllPartitionsOwned(consumers, harness.Cluster) || harness.Group("group").State != GroupState.Stable)
@@ -119,7 +119,7 @@ public sealed class RandomizedConsumerGroupTests
 
     private static bool AreAllPartitionsOwned(List<SimulatedConsumer> consumers, MetadataImage cluster)
     {
-        var subscribed = SimulatedConsumer.AllOf(cluster, consumers.SelectMany(consumer => consumer.Topics).Distinct())
+        var subscribed = SimulatedConsumer.GetAllPartitions(cluster, consumers.SelectMany(consumer => consumer.Topics).Distinct())
             .ToHashSet();
         return consumers.TrueForAll(consumer => consumer.IsReconciled)
             && subscribed.SetEquals(consumers.SelectMany(consumer => consumer.Owned));

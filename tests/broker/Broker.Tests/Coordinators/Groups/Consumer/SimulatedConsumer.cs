@@ -13,7 +13,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
     private HashSet<(Guid Topic, int Partition)> _target = [];
     private bool _mustReportOwned;
     private bool _lostResponse;
-    private bool _hasSubscribed;
+    private bool _hasSubscriptionChanged;
 
     /// <summary>The highest epoch that the member had under its id: it must not get a lower one.</summary>
     private int _highestEpoch;
@@ -37,7 +37,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
 
     public TimeSpan Interval { get; private set; }
 
-    public DateTimeOffset LastHeard { get; private set; }
+    public DateTimeOffset LastHeartbeatAt { get; private set; }
 
     /// <summary>The error of the last heartbeat.</summary>
     public ErrorCode Error { get; private set; }
@@ -46,8 +46,8 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
     public ConsumerGroupHeartbeatResponse Heartbeat(bool isResponseLost = false, bool saysAll = false)
     {
         saysAll |= !IsMember || _lostResponse;
-        var response = harness.Send(BuildHeartbeat(saysAll), 1).Respond<ConsumerGroupHeartbeatResponse>();
-        LastHeard = harness.Now;
+        var response = harness.Send(BuildHeartbeat(saysAll), 1).GetResponse<ConsumerGroupHeartbeatResponse>();
+        LastHeartbeatAt = harness.Now;
         _lostResponse = isResponseLost;
         if (!isResponseLost)
         {
@@ -60,7 +60,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
     public void Subscribe(params string[] topics)
     {
         Topics = topics;
-        _hasSubscribed = IsMember;
+        _hasSubscriptionChanged = IsMember;
     }
 
     /// <summary>Takes one step towards the target assignment: revokes if necessary, otherwise adds.</summary>
@@ -87,7 +87,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
                 InstanceId = instanceId,
             },
             1)
-            .Respond<ConsumerGroupHeartbeatResponse>();
+            .GetResponse<ConsumerGroupHeartbeatResponse>();
         ResetMembership();
         return response;
     }
@@ -120,7 +120,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
             request.ServerAssignor = Assignor;
         }
 
-        if (sendsAllFields || _hasSubscribed)
+        if (sendsAllFields || _hasSubscriptionChanged)
         {
             request.SubscribedTopicNames = [.. Topics];
             request.SubscribedTopicRegex = Pattern ?? "";
@@ -146,7 +146,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         Epoch = 0;
         _mustReportOwned = false;
         _lostResponse = false;
-        _hasSubscribed = false;
+        _hasSubscriptionChanged = false;
         Owned = [];
         _target = [];
     }
@@ -168,7 +168,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         Epoch = response.MemberEpoch;
         _highestEpoch = response.MemberEpoch;
         _mustReportOwned = false;
-        _hasSubscribed = false;
+        _hasSubscriptionChanged = false;
         Interval = TimeSpan.FromMilliseconds(response.HeartbeatIntervalMs);
         if (response.Assignment is { } assignment)
         {
@@ -183,7 +183,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
     /// <summary>Whether the consumer owns exactly its target assignment and has reported that.</summary>
     public bool IsReconciled => IsMember && !_mustReportOwned && !_lostResponse && Owned.SetEquals(_target);
 
-    public static IEnumerable<(Guid Topic, int Partition)> AllOf(MetadataImage cluster, IEnumerable<string> topics) =>
+    public static IEnumerable<(Guid Topic, int Partition)> GetAllPartitions(MetadataImage cluster, IEnumerable<string> topics) =>
         topics.Select(cluster.FindTopic).OfType<TopicImage>()
             .SelectMany(
                 topic => Enumerable.Range(0, topic.Partitions.Length), (topic, partition) => (topic.Id, partition));

@@ -42,11 +42,11 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
 
     /// <summary>Joins, or sends the next heartbeat.</summary>
     /// <param name="isLost">Whether the response does not reach the member.</param>
-    public StreamsGroupHeartbeatResponse Beat(Action<StreamsGroupHeartbeatRequest>? change = null, bool isLost = false)
+    public StreamsGroupHeartbeatResponse SendHeartbeat(Action<StreamsGroupHeartbeatRequest>? change = null, bool isLost = false)
     {
         var request = Request();
         change?.Invoke(request);
-        var response = harness.Send(request, 0).Respond<StreamsGroupHeartbeatResponse>();
+        var response = harness.Send(request, 0).GetResponse<StreamsGroupHeartbeatResponse>();
         _mustReport = isLost || response.ActiveTasks is not null;
         if (isLost)
         {
@@ -55,7 +55,7 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
 
         if (response.ErrorCode != ErrorCode.None || response.MemberEpoch < 0)
         {
-            Forget();
+            ResetMembership();
             return response;
         }
 
@@ -70,10 +70,10 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
         return response;
     }
 
-    public void Leave() => Assert.Equal(ErrorCode.None, Beat(request => request.MemberEpoch = -1).ErrorCode);
+    public void Leave() => Assert.Equal(ErrorCode.None, SendHeartbeat(request => request.MemberEpoch = -1).ErrorCode);
 
     /// <summary>Drops all tasks; the next heartbeat joins.</summary>
-    public void Forget()
+    public void ResetMembership()
     {
         Epoch = 0;
         Active = [];

@@ -12,27 +12,27 @@ public sealed class StreamsGroupMembershipTests
 {
     private const string App = StreamThread.Group;
 
-    private static readonly GroupSettings AtOnce = new()
+    private static readonly GroupSettings ImmediateAssignment = new()
     {
         Streams = new() { InitialDelay = new(0, 0, 10_000), AssignmentInterval = new(0, 0, 0) },
     };
 
-    private readonly GroupHarness _harness = new(AtOnce) { Cluster = TestCluster.With(("in", 4), ("log", 4)) };
+    private readonly GroupHarness _harness = new(ImmediateAssignment) { Cluster = TestCluster.With(("in", 4), ("log", 4)) };
 
     [Fact]
-    public void A_task_goes_to_its_new_owner_only_after_the_former_has_given_it_up()
+    public void A_task_is_reassigned_only_after_its_previous_owner_has_revoked_it()
     {
         var one = JoinMember("one");
         var two = JoinMember("two");
         Assert.Equal((4, 0), (one.Active.Length, two.Active.Length));
-        one.Beat();
+        one.SendHeartbeat();
         Assert.Equal(["0_0", "0_1"], one.Active);
         _harness.FailOver();
-        two.Beat();
+        two.SendHeartbeat();
         Assert.Empty(two.Active);
         Assert.Equal(GroupState.Reconciling, _harness.Group(App).State);
-        one.Beat();
-        two.Beat();
+        one.SendHeartbeat();
+        two.SendHeartbeat();
         Assert.Equal(["0_2", "0_3"], two.Active);
         Assert.Equal(GroupState.Stable, _harness.Group(App).State);
     }
@@ -59,42 +59,42 @@ public sealed class StreamsGroupMembershipTests
         _harness.Cluster = _harness.Cluster.WithTopic("plain", 4);
         var one = Thread("one");
         var two = Thread("two");
-        Settle(one);
-        Settle(one, two);
+        HeartbeatUntilStable(one);
+        HeartbeatUntilStable(one, two);
         Assert.Equal(["0_0", "0_1", "1_0", "1_1"], one.Active);
         Assert.Equal(["0_2", "0_3", "1_2", "1_3"], two.Active);
     }
 
     [Fact]
-    public void The_first_members_wait_for_each_other()
+    public void The_first_assignment_waits_for_the_initial_rebalance_delay()
     {
         _harness.Cluster = _harness.Cluster.WithGroupSetting(App, "streams.initial.rebalance.delay.ms", "3000");
         var one = new StreamThread(_harness, "one");
         var two = new StreamThread(_harness, "two");
-        Assert.Equal([StreamsStatus.AssignmentDelayed], StreamThread.StatusOf(one.Beat()));
+        Assert.Equal([StreamsStatus.AssignmentDelayed], StreamThread.StatusOf(one.SendHeartbeat()));
         _harness.Advance(TimeSpan.FromSeconds(1));
-        Assert.Equal(2_000, two.Beat().HeartbeatIntervalMs);
+        Assert.Equal(2_000, two.SendHeartbeat().HeartbeatIntervalMs);
         _harness.Advance(TimeSpan.FromSeconds(2));
-        Assert.All([one, two], member => Assert.Empty(member.Beat().Status!));
+        Assert.All([one, two], member => Assert.Empty(member.SendHeartbeat().Status!));
         Assert.Equal((2, 2), (one.Active.Length, two.Active.Length));
     }
 
     [Fact]
-    public void The_tasks_of_a_silent_member_go_to_their_standby_copies()
+    public void The_tasks_of_a_timed_out_member_move_to_their_standby_replicas()
     {
         _harness.Cluster = TestCluster.With(("in", 2), ("log", 2));
         StreamThread[] members = [JoinMember("one"), JoinMember("two"), JoinMember("three"), JoinMember("four")];
         _harness.Cluster = _harness.Cluster.WithGroupSetting(App, "streams.num.standby.replicas", "1");
-        Settle(members);
+        HeartbeatUntilStable(members);
         var silent = members.Single(member => member.Active.Contains("0_0"));
         var standbyMember = members.Single(member => member.Standby.Contains("0_0"));
         members = [.. members.Where(member => member != silent)];
         _harness.Advance(TimeSpan.FromSeconds(30));
-        Settle(members);
+        HeartbeatUntilStable(members);
         _harness.Advance(TimeSpan.FromSeconds(30));
-        Settle(members);
+        HeartbeatUntilStable(members);
         Assert.Equal(["0_0"], standbyMember.Active);
-        Assert.Equal(ErrorCode.UnknownMemberId, silent.Beat().ErrorCode);
+        Assert.Equal(ErrorCode.UnknownMemberId, silent.SendHeartbeat().ErrorCode);
     }
 
     [Fact]
@@ -102,23 +102,23 @@ public sealed class StreamsGroupMembershipTests
     {
         var one = JoinMember("one");
         var two = JoinMember("two");
-        one.Beat(isLost: true);
+        one.SendHeartbeat(isLost: true);
         _harness.FailOver();
         _harness.Advance(TimeSpan.FromSeconds(20));
-        two.Beat();
+        two.SendHeartbeat();
         Assert.Equal(4, two.Active.Length);
-        Assert.Equal(ErrorCode.UnknownMemberId, one.Beat().ErrorCode);
+        Assert.Equal(ErrorCode.UnknownMemberId, one.SendHeartbeat().ErrorCode);
     }
 
     [Fact]
-    public void A_member_commits_with_an_older_epoch_only_for_tasks_that_it_had_then()
+    public void A_commit_with_an_older_epoch_is_accepted_only_for_tasks_owned_in_that_epoch()
     {
         var one = JoinMember("one");
         var two = JoinMember("two");
-        Settle(one, two);
+        HeartbeatUntilStable(one, two);
         var older = one.Epoch;
         two.Leave();
-        one.Beat();
+        one.SendHeartbeat();
         _harness.FailOver();
         var producer = new TransactionalProducer(7, 0);
 
@@ -134,30 +134,30 @@ public sealed class StreamsGroupMembershipTests
     }
 
     [Fact]
-    public void A_request_to_shut_down_reaches_all_members_and_ends_with_the_last()
+    public void A_shutdown_request_reaches_all_members_and_is_cleared_when_the_group_is_empty()
     {
         var one = JoinMember("one");
         var two = JoinMember("two");
-        one.Beat(request =>
+        one.SendHeartbeat(request =>
         {
             request.MemberEpoch = -1;
             request.ShutdownApplication = true;
         });
-        Assert.Equal([StreamsStatus.ShutdownApplication], StreamThread.StatusOf(two.Beat()));
+        Assert.Equal([StreamsStatus.ShutdownApplication], StreamThread.StatusOf(two.SendHeartbeat()));
         two.Leave();
-        Assert.Empty(one.Beat().Status!);
+        Assert.Empty(one.SendHeartbeat().Status!);
     }
 
     [Fact]
-    public void Members_learn_where_partitions_can_be_queried_when_that_changes()
+    public void Partitions_by_endpoint_are_sent_only_when_they_change()
     {
         var one = new StreamThread(_harness, "one") { Port = 1 };
         var two = new StreamThread(_harness, "two") { Port = 2 };
-        Settle(one, two);
+        HeartbeatUntilStable(one, two);
         _harness.FailOver();
-        Assert.Null(one.Beat().PartitionsByUserEndpoint);
+        Assert.Null(one.SendHeartbeat().PartitionsByUserEndpoint);
         two.Leave();
-        var endpoint = Assert.Single(one.Beat().PartitionsByUserEndpoint!);
+        var endpoint = Assert.Single(one.SendHeartbeat().PartitionsByUserEndpoint!);
         var topic = Assert.Single(endpoint.ActivePartitions);
         Assert.Equal(
             "1 in 0,1,2,3", $"{endpoint.UserEndpoint.Port} {topic.Topic} {string.Join(',', topic.Partitions)}");
@@ -170,27 +170,27 @@ public sealed class StreamsGroupMembershipTests
         var offsets = _harness.Group(App).Offsets;
         var member = JoinMember("one");
         Assert.Equal(("streams", offsets), (_harness.Group(App).ProtocolType, _harness.Group(App).Offsets));
-        Assert.Equal(ErrorCode.InconsistentGroupProtocol, JoinClassic(App).Respond<JoinGroupResponse>().ErrorCode);
+        Assert.Equal(ErrorCode.InconsistentGroupProtocol, JoinClassic(App).GetResponse<JoinGroupResponse>().ErrorCode);
         member.Leave();
         _harness.AdvanceUntilResponse(JoinClassic(App));
         Assert.Equal(("consumer", offsets), (_harness.Group(App).ProtocolType, _harness.Group(App).Offsets));
-        Assert.Equal(ErrorCode.GroupIdNotFound, member.Beat().ErrorCode);
+        Assert.Equal(ErrorCode.GroupIdNotFound, member.SendHeartbeat().ErrorCode);
     }
 
     [Fact]
-    public void A_classic_consumer_with_the_id_of_a_share_group_is_turned_away()
+    public void A_classic_consumer_cannot_join_a_share_group()
     {
         _harness.Send(
             new ShareGroupHeartbeatRequest { GroupId = "queue", MemberId = "m", SubscribedTopicNames = ["none"] }, 1);
-        Assert.Equal(ErrorCode.InconsistentGroupProtocol, JoinClassic("queue").Respond<JoinGroupResponse>().ErrorCode);
+        Assert.Equal(ErrorCode.InconsistentGroupProtocol, JoinClassic("queue").GetResponse<JoinGroupResponse>().ErrorCode);
     }
 
     [Fact]
-    public void A_deleted_group_leaves_no_record_that_compaction_would_keep()
+    public void Deleting_a_group_writes_a_tombstone_for_every_key()
     {
         ErrorCode Delete() =>
             _harness.Send(new DeleteGroupsRequest { GroupsNames = [App] }, 2)
-                .Respond<DeleteGroupsResponse>()
+                .GetResponse<DeleteGroupsResponse>()
                 .Results[0].ErrorCode;
         var member = JoinMember("one");
         Assert.Equal(ErrorCode.NonEmptyGroup, Delete());
@@ -206,7 +206,7 @@ public sealed class StreamsGroupMembershipTests
     [InlineData(2)]
     [InlineData(3)]
     [Trait("Set", "Full")]
-    public void No_task_has_two_owners_whatever_is_lost_and_the_group_ends_balanced(int seed)
+    public void Under_random_faults_no_task_has_two_owners_and_the_group_ends_balanced(int seed)
     {
         var random = new Random(seed);
         _harness.Cluster = TestCluster.With(("in", 9), ("log", 9))
@@ -224,15 +224,15 @@ public sealed class StreamsGroupMembershipTests
             }
             else if (dice < 6)
             {
-                member.Forget();
+                member.ResetMembership();
             }
             else if (dice < 16 && member.Epoch > 0)
             {
-                member.Beat(request => request.MemberEpoch = -1);
+                member.SendHeartbeat(request => request.MemberEpoch = -1);
             }
             else
             {
-                member.Beat(isLost: dice > 80);
+                member.SendHeartbeat(isLost: dice > 80);
             }
 
             Assert.Distinct(members.SelectMany(thread => thread.Active));
@@ -241,7 +241,7 @@ public sealed class StreamsGroupMembershipTests
                     thread => thread.Active.Concat(thread.Standby).Select(task => $"{thread.Process} {task}")));
         }
 
-        Settle(members);
+        HeartbeatUntilStable(members);
         Assert.All(members, member => Assert.InRange(member.Active.Length, 1, 2));
         Assert.All(
             members.GroupBy(member => member.Process),
@@ -252,15 +252,15 @@ public sealed class StreamsGroupMembershipTests
     private StreamThread JoinMember(string id)
     {
         var member = new StreamThread(_harness, id);
-        Assert.Equal(ErrorCode.None, member.Beat().ErrorCode);
+        Assert.Equal(ErrorCode.None, member.SendHeartbeat().ErrorCode);
         return member;
     }
 
-    private void Settle(params StreamThread[] members)
+    private void HeartbeatUntilStable(params StreamThread[] members)
     {
         for (var round = 0; round < 5; round++)
         {
-            Array.ForEach(members, member => member.Beat());
+            Array.ForEach(members, member => member.SendHeartbeat());
         }
 
         Assert.Equal(GroupState.Stable, _harness.Group(App).State);
@@ -290,5 +290,5 @@ public sealed class StreamsGroupMembershipTests
                 ],
             },
             9,
-            producer: producer).Respond<OffsetCommitResponse>().Topics[0].Partitions[0].ErrorCode;
+            producer: producer).GetResponse<OffsetCommitResponse>().Topics[0].Partitions[0].ErrorCode;
 }

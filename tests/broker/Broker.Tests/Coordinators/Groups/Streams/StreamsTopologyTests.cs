@@ -10,17 +10,17 @@ namespace Milena.Broker.Tests.Coordinators.Groups.Streams;
 
 public sealed class StreamsTopologyTests
 {
-    private static readonly GroupSettings AtOnce = new()
+    private static readonly GroupSettings ImmediateAssignment = new()
     {
         Streams = new() { InitialDelay = new(0, 0, 0), AssignmentInterval = new(0, 0, 0) },
     };
 
-    private readonly GroupHarness _harness = new(AtOnce) { Cluster = TestCluster.With(("a", 2), ("b", 3)) };
+    private readonly GroupHarness _harness = new(ImmediateAssignment) { Cluster = TestCluster.With(("a", 2), ("b", 3)) };
 
     /// <summary>
     /// The topic a is repartitioned and joined with b; the result is repartitioned again and counted.
     /// </summary>
-    private static Subtopology[] Join =>
+    private static Subtopology[] JoinTopology =>
     [
         new() { SubtopologyId = "0", SourceTopics = ["a"], RepartitionSinkTopics = ["joined"] },
         new()
@@ -48,11 +48,11 @@ public sealed class StreamsTopologyTests
     ];
 
     [Fact]
-    public void Missing_internal_topics_are_asked_for_with_the_sizes_that_joins_need()
+    public void Missing_internal_topics_are_requested_with_copartitioned_partition_counts()
     {
         var missing = new List<CreateTopicsRequest.CreatableTopic>();
-        new GroupCoordinator(AtOnce, Guid.NewGuid, () => _harness.Cluster).Handle(
-            new CoordinatorRequest(CreateMember("one", Join).Request(), 0, "client", "/10.0.0.1", this)
+        new GroupCoordinator(ImmediateAssignment, Guid.NewGuid, () => _harness.Cluster).Handle(
+            new CoordinatorRequest(CreateMember("one", JoinTopology).Request(), 0, "client", "/10.0.0.1", this)
             {
                 TopicsToCreate = missing,
             },
@@ -65,9 +65,9 @@ public sealed class StreamsTopologyTests
     }
 
     [Fact]
-    public void Tasks_are_assigned_only_while_all_topics_are_there_and_have_the_right_sizes()
+    public void Tasks_are_assigned_only_while_all_topics_exist_with_the_right_partition_counts()
     {
-        var member = CreateMember("one", Join);
+        var member = CreateMember("one", JoinTopology);
         _harness.Cluster = TestCluster.With(("a", 2));
         AssertNotReady(
             member, StreamsStatus.MissingSourceTopics, "The topology reads topics that do not exist: b. Create them.");
@@ -77,7 +77,7 @@ public sealed class StreamsTopologyTests
             StreamsStatus.MissingInternalTopics,
             "Waiting for the creation of internal topics: grouped, joined, log");
         _harness.Cluster = _harness.Cluster.WithTopic("joined", 3).WithTopic("grouped", 3).WithTopic("log", 3);
-        Assert.Empty(member.Beat().Status!);
+        Assert.Empty(member.SendHeartbeat().Status!);
         Assert.Equal(["0_0", "0_1", "1_0", "1_1", "1_2", "2_0", "2_1", "2_2"], member.Active);
         _harness.Cluster = _harness.Cluster.WithTopic("log", 4);
         AssertNotReady(
@@ -99,14 +99,14 @@ public sealed class StreamsTopologyTests
         "Topics that are read together need equal partition counts, and these differ: a=2, b=3.");
 
     [Fact]
-    public void A_topology_that_no_cluster_could_run_is_refused_and_leaves_no_group()
+    public void An_invalid_topology_is_rejected_without_creating_a_group()
     {
         Subtopology[][] invalidTopologies =
         [
             [new() { SubtopologyId = "0" }],
-            [Reading("a"), Reading("b")],
-            [Reading("__consumer_offsets")],
-            [Reading("a/b")],
+            [SubtopologyWithSource("a"), SubtopologyWithSource("b")],
+            [SubtopologyWithSource("__consumer_offsets")],
+            [SubtopologyWithSource("a/b")],
             [new() { SubtopologyId = "0", SourceTopics = ["a"], CopartitionGroups = [new() { SourceTopics = [1] }] }],
             [
                 new()
@@ -131,64 +131,64 @@ public sealed class StreamsTopologyTests
         ];
         Assert.All(
             invalidTopologies,
-            parts => Assert.Equal(ErrorCode.StreamsInvalidTopology, CreateMember("one", parts).Beat().ErrorCode));
+            parts => Assert.Equal(ErrorCode.StreamsInvalidTopology, CreateMember("one", parts).SendHeartbeat().ErrorCode));
         Assert.Empty(_harness.Log);
     }
 
     [Fact]
     public void A_topology_or_an_assignment_that_would_not_fit_into_a_batch_is_refused()
     {
-        var harness = new GroupHarness(AtOnce with { MaxBatchBytes = 4_000 })
+        var harness = new GroupHarness(ImmediateAssignment with { MaxBatchBytes = 4_000 })
         {
             Cluster = TestCluster.With(("a", 500)),
         };
         var large = new Subtopology { SubtopologyId = new string('x', 2_000), SourceTopics = ["a"] };
         Assert.Equal(
             ErrorCode.InvalidRequest,
-            new StreamThread(harness, "one") { Topology = new() { Subtopologies = [large] } }.Beat().ErrorCode);
+            new StreamThread(harness, "one") { Topology = new() { Subtopologies = [large] } }.SendHeartbeat().ErrorCode);
         Assert.Equal(
             ErrorCode.UnknownServerError,
-            new StreamThread(harness, "one") { Topology = new() { Subtopologies = [Reading("a")] } }.Beat().ErrorCode);
+            new StreamThread(harness, "one") { Topology = new() { Subtopologies = [SubtopologyWithSource("a")] } }.SendHeartbeat().ErrorCode);
     }
 
     [Fact]
-    public void More_tasks_than_a_batch_can_list_are_refused_before_they_are_divided()
+    public void A_topology_with_too_many_tasks_for_a_batch_is_rejected_before_assignment()
     {
         _harness.Cluster = TestCluster.With(("a", 500));
         var parts = Enumerable.Range(0, 1_000)
             .Select(number => new Subtopology { SubtopologyId = $"{number}", SourceTopics = ["a"] });
         Assert.Contains(
-            "has 500000 tasks", CreateMember("one", [.. parts]).Beat().ErrorMessage, StringComparison.Ordinal);
+            "has 500000 tasks", CreateMember("one", [.. parts]).SendHeartbeat().ErrorMessage, StringComparison.Ordinal);
     }
 
     [Fact]
     public void The_topology_changes_only_while_the_group_is_empty()
     {
-        var former = CreateMember("one", Reading("a"));
-        var changed = CreateMember("two", Reading("b"));
-        former.Beat();
+        var former = CreateMember("one", SubtopologyWithSource("a"));
+        var changed = CreateMember("two", SubtopologyWithSource("b"));
+        former.SendHeartbeat();
         _harness.FailOver();
-        Assert.Equal(ErrorCode.InvalidRequest, changed.Beat().ErrorCode);
+        Assert.Equal(ErrorCode.InvalidRequest, changed.SendHeartbeat().ErrorCode);
         former.Leave();
-        changed.Beat();
+        changed.SendHeartbeat();
         Assert.Equal(["0_0", "0_1", "0_2"], changed.Active);
     }
 
     [Fact]
-    public void A_member_with_an_older_topology_is_notified_that_it_is_behind()
+    public void A_member_with_an_older_topology_epoch_gets_StaleTopology()
     {
-        new StreamThread(_harness, "one") { Topology = new() { Epoch = 1, Subtopologies = [Reading("a")] } }.Beat();
-        Assert.Equal([StreamsStatus.StaleTopology], StreamThread.StatusOf(CreateMember("two", Reading("b")).Beat()));
+        new StreamThread(_harness, "one") { Topology = new() { Epoch = 1, Subtopologies = [SubtopologyWithSource("a")] } }.SendHeartbeat();
+        Assert.Equal([StreamsStatus.StaleTopology], StreamThread.StatusOf(CreateMember("two", SubtopologyWithSource("b")).SendHeartbeat()));
     }
 
-    private static Subtopology Reading(string topic) => new() { SubtopologyId = "0", SourceTopics = [topic] };
+    private static Subtopology SubtopologyWithSource(string topic) => new() { SubtopologyId = "0", SourceTopics = [topic] };
 
     private StreamThread CreateMember(string id, params Subtopology[] parts) =>
         new(_harness, id) { Topology = new() { Subtopologies = [.. parts] } };
 
     private void AssertNotReady(StreamThread member, StreamsStatus code, string detail)
     {
-        var response = member.Beat();
+        var response = member.SendHeartbeat();
         var status = Assert.Single(response.Status!);
         Assert.Equal(
             (code, detail, 5_000),

@@ -23,10 +23,10 @@ internal sealed class BalancedCluster
 
     public MetadataImage Image { get; private set; }
 
-    public List<string> Notes { get; } = [];
+    public List<string> LogMessages { get; } = [];
 
-    public IEnumerable<(TopicImage Topic, int Index, PartitionRegistration Partition)> UnderWay =>
-        Image.All().Where(entry => Reassignment.IsInProgress(entry.Partition));
+    public IEnumerable<(TopicImage Topic, int Index, PartitionRegistration Partition)> Reassignments =>
+        Image.AllPartitions().Where(entry => Reassignment.IsInProgress(entry.Partition));
 
     /// <summary>The topics are on the first three brokers. A broker that joins needs no settling time.</summary>
     public static BalancedCluster Of(int brokers, int topics = 2, int partitions = 12) => new(
@@ -37,7 +37,7 @@ internal sealed class BalancedCluster
         ])
             .WithTopics(topics, partitions, 1, 2, 3));
 
-    public BalancedCluster Enable()
+    public BalancedCluster EnableBalancer()
     {
         Apply(Clusters.Setting(OwnBrokerSettings.BalancerEnable, "true"));
         return this;
@@ -45,7 +45,7 @@ internal sealed class BalancedCluster
 
     public void Apply(params IMessage[] records) => Image = Image.Apply(records);
 
-    public void Wait(TimeSpan time) => _now += time;
+    public void AdvanceTime(TimeSpan time) => _now += time;
 
     /// <summary>Simulates a controller failover, which loses the balancer's in-memory state.</summary>
     public void FailOver()
@@ -56,9 +56,9 @@ internal sealed class BalancedCluster
 
     /// <summary>Advances time by one second, and runs the balancer once.</summary>
     /// <returns>The number of metadata records written.</returns>
-    public int Round()
+    public int RunBalancer()
     {
-        Wait(TimeSpan.FromSeconds(1));
+        AdvanceTime(TimeSpan.FromSeconds(1));
         var records = _balancer.Reconcile(Image, Decisions.Context());
         Apply([.. records]);
         return records.Count;
@@ -66,9 +66,9 @@ internal sealed class BalancedCluster
 
     /// <summary>Advances time by one second, and runs only the preferred leader restorer.</summary>
     /// <returns>The number of partitions whose leader changed.</returns>
-    public int ReturnLeaders(StaticSettings? settings = null)
+    public int RestorePreferredLeaders(StaticSettings? settings = null)
     {
-        Wait(TimeSpan.FromSeconds(1));
+        AdvanceTime(TimeSpan.FromSeconds(1));
         var records = _leaderRestorer.Reconcile(Image, Decisions.Context(settings));
         Apply([.. records]);
         return records.Count;
@@ -78,7 +78,7 @@ internal sealed class BalancedCluster
     public void Synchronize(Func<int, bool>? partitions = null)
     {
         foreach (var (topic, index, partition)
-            in Image.All()
+            in Image.AllPartitions()
                 .Where(entry => IsUnfenced(entry.Partition.Leader) && partitions?.Invoke(entry.Index) != false)
                 .ToList())
         {
@@ -90,10 +90,10 @@ internal sealed class BalancedCluster
     /// Completes up to <paramref name="max"/> reassignments by adding their new replicas to the ISR. Skips partitions
     /// whose leader or new replicas are fenced.
     /// </summary>
-    public void CatchUp(int max = int.MaxValue)
+    public void CompleteReassignments(int max = int.MaxValue)
     {
         foreach (var (topic, index, partition)
-            in UnderWay.Where(
+            in Reassignments.Where(
                 entry => entry.Partition.AddingReplicas.All(IsUnfenced) && IsUnfenced(entry.Partition.Leader))
                 .Take(max)
                 .ToList())
@@ -103,15 +103,15 @@ internal sealed class BalancedCluster
     }
 
     /// <summary>Runs the balancer and completes its reassignments, until 15 consecutive runs change nothing.</summary>
-    public void Settle(int maxUnderWay = int.MaxValue)
+    public void RunUntilIdle(int maxUnderWay = int.MaxValue)
     {
         var idleRounds = 0;
         for (var round = 0; idleRounds < 15; round++)
         {
             Assert.True(round < 1000, "It never ends.");
-            var records = Round();
-            Assert.InRange(UnderWay.Count(), 0, maxUnderWay);
-            CatchUp();
+            var records = RunBalancer();
+            Assert.InRange(Reassignments.Count(), 0, maxUnderWay);
+            CompleteReassignments();
             idleRounds = records == 0 ? idleRounds + 1 : 0;
         }
     }
@@ -135,9 +135,9 @@ internal sealed class BalancedCluster
         return ((AlterPartitionReassignmentsResponse)decision.Response).Responses[0].Partitions[0].ErrorCode;
     }
 
-    public void Kill(int broker) => SendHeartbeat(broker, beat => beat.WantFence = true);
+    public void FenceBroker(int broker) => SendHeartbeat(broker, beat => beat.WantFence = true);
 
-    public void Return(int broker) => SendHeartbeat(broker, beat => beat.CurrentMetadataOffset = Image.Offset);
+    public void UnfenceBroker(int broker) => SendHeartbeat(broker, beat => beat.CurrentMetadataOffset = Image.Offset);
 
     private void Synchronize(TopicImage topic, int index, PartitionRegistration partition)
     {
@@ -177,7 +177,7 @@ internal sealed class BalancedCluster
 
     private PreferredLeaderRestorer CreateLeaderRestorer() => new(() => _now);
 
-    private Balancer CreateBalancer() => new(() => _now, Notes.Add);
+    private Balancer CreateBalancer() => new(() => _now, LogMessages.Add);
 
     private void SendHeartbeat(int broker, Action<BrokerHeartbeatRequest> configure)
     {

@@ -24,7 +24,7 @@ public sealed class BalancerSettingsTests
     [InlineData("1", "milena.broker.decommission", "TRUE", ErrorCode.None)]
     [InlineData("", "milena.broker.decommission", "true", ErrorCode.InvalidRequest)]
     [InlineData("9", "milena.broker.decommission", "true", ErrorCode.BrokerIdNotRegistered)]
-    public void Each_setting_has_its_place_and_its_values(string broker, string name, string value, ErrorCode expected)
+    public void The_scope_and_value_of_each_setting_are_validated(string broker, string name, string value, ErrorCode expected)
     {
         var (error, image) = Set(broker, name, value);
         Assert.Equal(expected, error);
@@ -34,7 +34,7 @@ public sealed class BalancerSettingsTests
     }
 
     [Fact]
-    public void What_is_set_holds_and_what_is_not_has_a_default()
+    public void Settings_return_the_configured_value_or_the_default()
     {
         Assert.Equal(
             (false, 10, TimeSpan.FromMinutes(1)),
@@ -47,14 +47,14 @@ public sealed class BalancerSettingsTests
     }
 
     [Fact]
-    public void Each_is_of_one_broker_or_of_all_and_never_of_both() =>
+    public void Each_setting_is_either_per_broker_or_cluster_wide() =>
         Assert.All(
             OwnBrokerSettings.All,
             setting => Assert.NotEqual(
                 DynamicBrokerSettings.IsOfOneBroker(setting.Name), DynamicBrokerSettings.IsOfAllBrokers(setting.Name)));
 
     [Fact]
-    public void No_configuration_file_has_them_since_nodes_could_differ() =>
+    public void The_settings_are_rejected_in_static_configuration() =>
         Assert.All(
             OwnBrokerSettings.All, setting => Assert.NotNull(StaticSettings.Check(setting.Name, setting.Default!)));
 

@@ -30,16 +30,16 @@ internal static class Clusters
                 Images.Broker(image.Brokers.Keys.Max() + 1, racks == 1 ? null : $"rack{random.Next(racks)}"));
         }
 
-        image = random.Next(3) == 0 ? image.Apply(Away(random.Next(1, brokers + 1))) : image;
+        image = random.Next(3) == 0 ? image.Apply(FenceRecord(random.Next(1, brokers + 1))) : image;
         return random.Next(6) == 0
             ? image.Apply(new UnregisterBrokerRecord { BrokerId = random.Next(1, brokers + 1) })
             : image;
     }
 
-    public static BrokerRegistrationChangeRecord Away(int id, bool isAway = true) =>
+    public static BrokerRegistrationChangeRecord FenceRecord(int id, bool isAway = true) =>
         new() { BrokerId = id, Fenced = (sbyte)(isAway ? 1 : -1) };
 
-    public static ConfigRecord Leaving(int id, bool isLeaving = true) =>
+    public static ConfigRecord DecommissionRecord(int id, bool isLeaving = true) =>
         Images.Config(ConfigResource.Broker(id), OwnBrokerSettings.Decommission, isLeaving ? "true" : null);
 
     public static ConfigRecord Setting(string name, string value) =>
@@ -60,19 +60,19 @@ internal static class Clusters
 
     public static Guid IdOf(int topic) => new(topic, 3, 3, [7, 1, 9, 4, (byte)topic, 2, 6, (byte)(topic * 37)]);
 
-    public static IEnumerable<(TopicImage Topic, int Index, PartitionRegistration Partition)> All(
+    public static IEnumerable<(TopicImage Topic, int Index, PartitionRegistration Partition)> AllPartitions(
         this MetadataImage image) =>
         image.TopicsById.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal)
             .SelectMany(topic => topic.Partitions.Select((partition, index) => (topic, index, partition)));
 
     public static int CountReplicas(this MetadataImage image, int broker) =>
-        image.All().Count(entry => entry.Partition.Replicas.Contains(broker));
+        image.AllPartitions().Count(entry => entry.Partition.Replicas.Contains(broker));
 
     public static int CountPreferredLeaders(this MetadataImage image, int broker) =>
-        image.All().Count(entry => entry.Partition.Replicas[0] == broker);
+        image.AllPartitions().Count(entry => entry.Partition.Replicas[0] == broker);
 
     /// <summary>Returns the image after the move has completed.</summary>
-    public static MetadataImage After(this MetadataImage image, PartitionMove move) =>
+    public static MetadataImage ApplyMove(this MetadataImage image, PartitionMove move) =>
         image.Apply(new PartitionChangeRecord
         {
             TopicId = move.TopicId,

@@ -8,7 +8,7 @@ namespace Milena.Broker.Tests.Metadata.Controller.Balancing;
 /// <summary>Asserts the invariants that every balance plan must satisfy.</summary>
 internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, ImmutableArray<PartitionMove> plan)
 {
-    private readonly MetadataImage _after = plan.Aggregate(image, Clusters.After);
+    private readonly MetadataImage _imageAfterPlan = plan.Aggregate(image, Clusters.ApplyMove);
 
     private readonly HashSet<int> _eligibleBrokers = [.. image.Brokers.Values
         .Where(
@@ -22,19 +22,19 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
     [
         .. goal.Leaving,
         .. goal.Even
-            ? image.All().SelectMany(entry => entry.Partition.Replicas).Where(id => !image.Brokers.ContainsKey(id))
+            ? image.AllPartitions().SelectMany(entry => entry.Partition.Replicas).Where(id => !image.Brokers.ContainsKey(id))
             : []
     ];
 
-    public void All()
+    public void AssertAll()
     {
         AssertOneMovePerPartition();
         AssertDeterministic();
-        NothingIsLeftToPlan();
+        AssertReplanningFindsNoMoves();
         Assert.All(plan, AssertValidMove);
-        Assert.All(image.All(), entry => AssertLeavingReplicasAreMoved(entry.Topic, entry.Index, entry.Partition));
+        Assert.All(image.AllPartitions(), entry => AssertLeavingReplicasAreMoved(entry.Topic, entry.Index, entry.Partition));
         AssertBalanced();
-        NotMoreMovesThanNeeded();
+        AssertNoExcessMoves();
     }
 
     private void AssertOneMovePerPartition() =>
@@ -43,7 +43,7 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
     private void AssertDeterministic() =>
         Assert.Equal(plan.Select(FormatMove), BalancePlanner.Plan(image, goal).Select(FormatMove));
 
-    private void NothingIsLeftToPlan() => Assert.Equal([], BalancePlanner.Plan(_after, goal).Select(FormatMove));
+    private void AssertReplanningFindsNoMoves() => Assert.Equal([], BalancePlanner.Plan(_imageAfterPlan, goal).Select(FormatMove));
 
     private void AssertValidMove(PartitionMove move)
     {
@@ -74,7 +74,7 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
             && original.Leader != PartitionRegistration.NoLeader
             && !goal.IsHeld(topic.Id, index);
         var isPossible = _eligibleBrokers.Count(id => !original.Replicas.Contains(id)) >= leavingBefore;
-        var leavingAfter = _after.FindTopic(topic.Id)!.Partitions[index].Replicas.Count(_leaving.Contains);
+        var leavingAfter = _imageAfterPlan.FindTopic(topic.Id)!.Partitions[index].Replicas.Count(_leaving.Contains);
         Assert.Equal(mayMove && isPossible ? 0 : leavingBefore, leavingAfter);
     }
 
@@ -86,12 +86,12 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
         }
 
         var replicaCounts = _eligibleBrokers.ToDictionary(
-            id => id, id => _after.All().Count(entry => Target(entry.Partition).Contains(id)));
+            id => id, id => _imageAfterPlan.AllPartitions().Count(entry => Target(entry.Partition).Contains(id)));
         var leaderCounts = _eligibleBrokers.ToDictionary(
-            id => id, id => _after.All().Count(entry => Target(entry.Partition)[0] == id));
+            id => id, id => _imageAfterPlan.AllPartitions().Count(entry => Target(entry.Partition)[0] == id));
         var replicaTolerance = BalancePlanner.Tolerance(replicaCounts.Values.Sum(), _eligibleBrokers.Count);
         var leaderTolerance = BalancePlanner.Tolerance(leaderCounts.Values.Sum(), _eligibleBrokers.Count);
-        foreach (var (topic, index, partition) in _after.All()
+        foreach (var (topic, index, partition) in _imageAfterPlan.AllPartitions()
             .Where(entry => MayMove(entry.Topic, entry.Index, entry.Partition)))
         {
             foreach (var source in partition.Replicas.Where(_eligibleBrokers.Contains))
@@ -110,7 +110,7 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
         // Without rack constraints or immovable partitions, all replica counts must be within the tolerance.
         if (_leaving.Count == 0
             && image.Brokers.Values.Select(broker => broker.Rack).Distinct().Count() == 1
-            && image.All()
+            && image.AllPartitions()
                 .All(entry =>
                     MayMove(entry.Topic, entry.Index, entry.Partition) && entry.Partition.Replicas.Length == 1))
         {
@@ -122,11 +122,11 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
     /// Allows one move per partition on a leaving broker, one per replica above a broker's mean, and a margin for rack
     /// constraints.
     /// </summary>
-    private void NotMoreMovesThanNeeded()
+    private void AssertNoExcessMoves()
     {
-        var partitionsToDrain = image.All().Count(entry => entry.Partition.Replicas.Any(_leaving.Contains));
+        var partitionsToDrain = image.AllPartitions().Count(entry => entry.Partition.Replicas.Any(_leaving.Contains));
         var replicaCounts = _eligibleBrokers.ToDictionary(
-            id => id, id => image.All().Count(entry => Target(entry.Partition).Contains(id)));
+            id => id, id => image.AllPartitions().Count(entry => Target(entry.Partition).Contains(id)));
         var mean = _eligibleBrokers.Count == 0 ? 0 : (double)replicaCounts.Values.Sum() / _eligibleBrokers.Count;
         var excessReplicas = goal.Even ? replicaCounts.Values.Sum(count => Math.Max(0, count - mean)) : 0;
         var copies = plan.Count(move => move.Copies);

@@ -13,120 +13,120 @@ namespace Milena.Broker.Tests.Metadata.Controller.Balancing;
 public sealed class RebalanceTests
 {
     [Fact]
-    public void Unless_it_is_enabled_a_broker_that_comes_gets_nothing()
+    public void A_new_broker_gets_replicas_only_when_the_balancer_is_enabled()
     {
         var cluster = BalancedCluster.Of(4);
-        cluster.Settle();
+        cluster.RunUntilIdle();
         Assert.Equal(0, cluster.Image.CountReplicas(4));
-        cluster.Enable().Settle();
+        cluster.EnableBalancer().RunUntilIdle();
         Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
         Assert.InRange(cluster.Image.CountPreferredLeaders(4), 5, 7);
     }
 
     [Fact]
-    public void No_more_partitions_than_the_setting_says_are_on_their_way_at_once()
+    public void Concurrent_reassignments_are_limited_by_the_setting()
     {
-        var cluster = BalancedCluster.Of(4).Enable();
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
         cluster.Apply(Clusters.Setting(OwnBrokerSettings.PartitionsInFlight, "3"));
-        Assert.Equal(3, cluster.Round());
-        Assert.Equal(0, cluster.Round());
-        cluster.CatchUp(max: 1);
-        Assert.Equal(1, cluster.Round());
-        cluster.Settle(maxUnderWay: 3);
+        Assert.Equal(3, cluster.RunBalancer());
+        Assert.Equal(0, cluster.RunBalancer());
+        cluster.CompleteReassignments(max: 1);
+        Assert.Equal(1, cluster.RunBalancer());
+        cluster.RunUntilIdle(maxUnderWay: 3);
         Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
     }
 
     [Fact]
-    public void A_broker_has_to_have_been_there_for_a_while_and_a_restart_begins_that_again()
+    public void Rebalancing_waits_for_the_settle_time_which_a_broker_restart_resets()
     {
-        var cluster = BalancedCluster.Of(4).Enable();
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
         cluster.Apply(Clusters.Setting(OwnBrokerSettings.SettleMs, "60000"));
-        cluster.Round();
-        cluster.Wait(TimeSpan.FromSeconds(50));
-        cluster.Kill(4);
-        Assert.Equal(0, cluster.Round());
-        cluster.Return(4);
-        Assert.Equal(0, cluster.Round());
-        cluster.Wait(TimeSpan.FromSeconds(50));
-        Assert.Equal(0, cluster.Round());
-        cluster.Wait(TimeSpan.FromSeconds(10));
-        Assert.Equal(10, cluster.Round());
+        cluster.RunBalancer();
+        cluster.AdvanceTime(TimeSpan.FromSeconds(50));
+        cluster.FenceBroker(4);
+        Assert.Equal(0, cluster.RunBalancer());
+        cluster.UnfenceBroker(4);
+        Assert.Equal(0, cluster.RunBalancer());
+        cluster.AdvanceTime(TimeSpan.FromSeconds(50));
+        Assert.Equal(0, cluster.RunBalancer());
+        cluster.AdvanceTime(TimeSpan.FromSeconds(10));
+        Assert.Equal(10, cluster.RunBalancer());
     }
 
     [Fact]
-    public void Nobody_moves_because_a_broker_is_down_nor_while_it_is()
+    public void No_replicas_move_while_a_broker_is_down()
     {
-        var cluster = BalancedCluster.Of(3).Enable();
-        cluster.Settle();
-        cluster.Kill(2);
+        var cluster = BalancedCluster.Of(3).EnableBalancer();
+        cluster.RunUntilIdle();
+        cluster.FenceBroker(2);
         cluster.Apply(Images.Broker(4, epoch: 4));
-        cluster.Settle();
+        cluster.RunUntilIdle();
         Assert.Equal((24, 0), (cluster.Image.CountReplicas(2), cluster.Image.CountReplicas(4)));
-        cluster.Return(2);
-        cluster.Settle();
+        cluster.UnfenceBroker(2);
+        cluster.RunUntilIdle();
         Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
     }
 
     [Fact]
-    public void A_broker_that_is_unregistered_is_not_down_but_gone_and_others_take_what_it_had()
+    public void The_replicas_of_an_unregistered_broker_move_to_other_brokers()
     {
         var cluster = BalancedCluster.Of(4);
-        cluster.Kill(2);
+        cluster.FenceBroker(2);
         cluster.Apply(
         [
             .. UnregisterBrokerDecision.Decide(
                 cluster.Image, new UnregisterBrokerRequest { BrokerId = 2 }, Decisions.Context()).Records,
         ]);
-        cluster.Settle();
+        cluster.RunUntilIdle();
         Assert.Equal(24, cluster.Image.CountReplicas(2));
-        cluster.Enable().Settle(maxUnderWay: 10);
+        cluster.EnableBalancer().RunUntilIdle(maxUnderWay: 10);
         Assert.Equal((0, 24), (cluster.Image.CountReplicas(2), cluster.Image.CountReplicas(4)));
-        Assert.All(cluster.Image.All(), entry => Assert.Equal(3, entry.Partition.Isr.Length));
+        Assert.All(cluster.Image.AllPartitions(), entry => Assert.Equal(3, entry.Partition.Isr.Length));
     }
 
     [Fact]
-    public void A_topic_that_was_created_unevenly_waits_until_the_next_broker_comes()
+    public void An_unevenly_created_topic_is_rebalanced_only_when_a_broker_joins()
     {
-        var cluster = BalancedCluster.Of(4).Enable();
-        cluster.Settle();
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
+        cluster.RunUntilIdle();
         cluster.Apply(
             Images.Topic("orders", Images.Orders),
             Images.Partition(Images.Orders, 0, 1),
             Images.Partition(Images.Orders, 1, 1),
             Images.Partition(Images.Orders, 2, 1));
-        cluster.Settle();
+        cluster.RunUntilIdle();
         Assert.Equal(
             [1, 1, 1], cluster.Image.FindTopic("orders")!.Partitions.Select(partition => partition.Replicas.Single()));
         cluster.Apply(Images.Broker(5, epoch: 5));
-        cluster.Settle();
+        cluster.RunUntilIdle();
         Assert.All(cluster.Image.Brokers.Keys, id => Assert.InRange(cluster.Image.CountReplicas(id), 14, 16));
     }
 
     [Fact]
-    public void Turned_off_in_the_middle_it_ends_what_it_began()
+    public void Disabling_the_balancer_lets_running_moves_complete()
     {
-        var cluster = BalancedCluster.Of(4).Enable();
-        Assert.Equal(10, cluster.Round());
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
+        Assert.Equal(10, cluster.RunBalancer());
         cluster.Apply(Clusters.Setting(OwnBrokerSettings.BalancerEnable, "false"));
-        cluster.Settle();
+        cluster.RunUntilIdle();
         Assert.Equal(10, cluster.Image.CountReplicas(4));
     }
 
     [Fact]
-    public void A_move_that_somebody_calls_off_is_not_begun_again()
+    public void A_manually_cancelled_move_is_not_restarted()
     {
-        var cluster = BalancedCluster.Of(4).Enable();
-        cluster.Round();
-        var (topic, index, _) = cluster.UnderWay.First();
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
+        cluster.RunBalancer();
+        var (topic, index, _) = cluster.Reassignments.First();
         Assert.Equal(ErrorCode.None, cluster.Reassign(topic.Name, index, null));
-        cluster.Settle();
+        cluster.RunUntilIdle();
         Assert.DoesNotContain(4, cluster.Image.FindTopic(topic.Name)!.Partitions[index].Replicas);
         Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
-        Assert.Contains("somebody else called the move off", Assert.Single(cluster.Notes));
+        Assert.Contains("somebody else called the move off", Assert.Single(cluster.LogMessages));
     }
 
     [Fact]
-    public void What_somebody_else_moves_is_let_be_and_takes_its_place_among_those_on_their_way()
+    public void Manual_reassignments_are_left_alone_and_count_towards_the_limit()
     {
         var cluster = BalancedCluster.Of(5);
         for (var index = 0; index < 7; index++)
@@ -134,10 +134,10 @@ public sealed class RebalanceTests
             Assert.Equal(ErrorCode.None, cluster.Reassign("topic-0", index, [5, 1, 2]));
         }
 
-        var before = cluster.UnderWay.Select(entry => entry.Partition).ToList();
-        Assert.Equal(3, cluster.Enable().Round());
+        var before = cluster.Reassignments.Select(entry => entry.Partition).ToList();
+        Assert.Equal(3, cluster.EnableBalancer().RunBalancer());
         Assert.Equal(before, cluster.Image.FindTopic("topic-0")!.Partitions.Take(7));
-        cluster.Settle(maxUnderWay: 10);
+        cluster.RunUntilIdle(maxUnderWay: 10);
         Assert.All(
             cluster.Image.FindTopic("topic-0")!.Partitions.Take(7),
             partition => Assert.False(Reassignment.IsInProgress(partition)));
@@ -145,83 +145,83 @@ public sealed class RebalanceTests
     }
 
     [Fact]
-    public void A_broker_that_dies_while_replicas_move_to_it_is_waited_for_and_then_not()
+    public void Moves_to_a_dead_broker_are_cancelled_after_five_minutes()
     {
-        var cluster = BalancedCluster.Of(4).Enable();
-        Assert.Equal(10, cluster.Round());
-        cluster.CatchUp(max: 4);
-        cluster.Kill(4);
-        cluster.Settle();
-        Assert.Equal(6, cluster.UnderWay.Count());
-        cluster.Wait(TimeSpan.FromMinutes(5));
-        cluster.Settle();
-        Assert.Empty(cluster.UnderWay);
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
+        Assert.Equal(10, cluster.RunBalancer());
+        cluster.CompleteReassignments(max: 4);
+        cluster.FenceBroker(4);
+        cluster.RunUntilIdle();
+        Assert.Equal(6, cluster.Reassignments.Count());
+        cluster.AdvanceTime(TimeSpan.FromMinutes(5));
+        cluster.RunUntilIdle();
+        Assert.Empty(cluster.Reassignments);
         Assert.Equal(4, cluster.Image.CountReplicas(4));
-        cluster.Return(4);
-        cluster.Settle();
+        cluster.UnfenceBroker(4);
+        cluster.RunUntilIdle();
         Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
     }
 
     [Fact]
-    public void A_broker_that_is_soon_back_goes_on()
+    public void Moves_continue_if_their_target_broker_returns_in_time()
     {
-        var cluster = BalancedCluster.Of(4).Enable();
-        cluster.Round();
-        cluster.Kill(4);
-        cluster.Settle();
-        cluster.Wait(TimeSpan.FromMinutes(4));
-        cluster.Round();
-        cluster.Return(4);
-        cluster.Wait(TimeSpan.FromMinutes(4));
-        cluster.Round();
-        Assert.Equal(10, cluster.UnderWay.Count());
-        cluster.Settle();
-        Assert.Equal(["Evening out waits until the brokers 4 have been there for a while"], cluster.Notes);
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
+        cluster.RunBalancer();
+        cluster.FenceBroker(4);
+        cluster.RunUntilIdle();
+        cluster.AdvanceTime(TimeSpan.FromMinutes(4));
+        cluster.RunBalancer();
+        cluster.UnfenceBroker(4);
+        cluster.AdvanceTime(TimeSpan.FromMinutes(4));
+        cluster.RunBalancer();
+        Assert.Equal(10, cluster.Reassignments.Count());
+        cluster.RunUntilIdle();
+        Assert.Equal(["Evening out waits until the brokers 4 have been there for a while"], cluster.LogMessages);
     }
 
     [Fact]
-    public void A_broker_whose_directories_are_cordoned_keeps_what_it_has_and_gets_nothing_until_they_are_not()
+    public void A_cordoned_broker_keeps_its_replicas_and_gets_no_new_ones()
     {
-        var cluster = BalancedCluster.Of(4).Enable();
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
         var directory = cluster.Image.Brokers[4].LogDirectories.Single();
         cluster.Apply(
             new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [directory] });
-        cluster.Settle();
+        cluster.RunUntilIdle();
         Assert.Equal(0, cluster.Image.CountReplicas(4));
         cluster.Apply(new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [] });
-        Assert.Equal(10, cluster.Round());
-        cluster.CatchUp();
+        Assert.Equal(10, cluster.RunBalancer());
+        cluster.CompleteReassignments();
         cluster.Apply(
             new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [directory] });
-        cluster.Settle();
+        cluster.RunUntilIdle();
         Assert.Equal(10, cluster.Image.CountReplicas(4));
     }
 
     [Fact]
-    public void A_topic_may_be_deleted_in_the_middle()
+    public void A_topic_can_be_deleted_during_a_rebalance()
     {
-        var cluster = BalancedCluster.Of(4).Enable();
-        cluster.Round();
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
+        cluster.RunBalancer();
         cluster.Apply(new RemoveTopicRecord { TopicId = Clusters.IdOf(0) });
-        cluster.Settle(maxUnderWay: 10);
+        cluster.RunUntilIdle(maxUnderWay: 10);
         Assert.InRange(cluster.Image.CountReplicas(4), 8, 9);
-        Assert.Empty(cluster.Notes);
+        Assert.Empty(cluster.LogMessages);
     }
 
     [Fact]
-    public void The_next_controller_goes_on_and_takes_what_is_on_its_way_for_somebody_elses()
+    public void A_new_controller_continues_the_rebalance_and_counts_running_moves_towards_the_limit()
     {
-        var cluster = BalancedCluster.Of(4).Enable();
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
         for (var controller = 0; controller < 20; controller++)
         {
-            cluster.Round();
-            Assert.InRange(cluster.UnderWay.Count(), 0, 10);
-            cluster.CatchUp(max: 2);
+            cluster.RunBalancer();
+            Assert.InRange(cluster.Reassignments.Count(), 0, 10);
+            cluster.CompleteReassignments(max: 2);
             cluster.FailOver();
         }
 
-        cluster.Settle(maxUnderWay: 10);
+        cluster.RunUntilIdle(maxUnderWay: 10);
         Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
-        Assert.Empty(cluster.Notes);
+        Assert.Empty(cluster.LogMessages);
     }
 }

@@ -21,7 +21,7 @@ internal class ConsumerGroup(string name, Deployment deployment) : GroupApplicat
     {
         await using var client = Site.Connect();
         await using var consumer = client.CreateConsumer<string, byte[]>(Id, Options);
-        var ends = await Site.EndsAsync(Input);
+        var ends = await Site.GetEndOffsetsAsync(Input);
         var positions = await consumer.CommittedAsync(ends.Keys);
         if (Site == Deployment.Active)
         {

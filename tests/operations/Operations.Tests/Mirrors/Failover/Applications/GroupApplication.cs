@@ -9,7 +9,7 @@ internal abstract class GroupApplication(string name, Deployment deployment) : R
 
     protected Site Site => _hasMoved ? Deployment.Target! : Deployment.Active;
 
-    public void Move() => _hasMoved = true;
+    public void MoveToTarget() => _hasMoved = true;
 
     public override Task StartAtTargetAsync(bool isForced)
     {

@@ -9,19 +9,19 @@ namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 /// </remarks>
 internal abstract class RecordProcessor(string name, Deployment deployment) : Application(name, deployment)
 {
-    private readonly HashSet<int> _copied = [];
+    private readonly HashSet<int> _processedBeforeLastSync = [];
     private readonly HashSet<int> _repeatable = [];
 
     /// <summary>The ids that need a result.</summary>
-    protected virtual IEnumerable<int> Expected => History.ToProcess(Input).Select(record => record.Id);
+    protected virtual IEnumerable<int> Expected => History.GetRecordsToProcess(Input).Select(record => record.Id);
 
-    public override async Task MarkCopiedAsync() => _copied.UnionWith(await ReadResultsAsync());
+    public override async Task MarkCopiedAsync() => _processedBeforeLastSync.UnionWith(await ReadResultsAsync());
 
     public override Task StartAtTargetAsync(bool isForced)
     {
         if (isForced)
         {
-            _repeatable.UnionWith(Enumerable.Range(1, History.LastId).Except(_copied));
+            _repeatable.UnionWith(Enumerable.Range(1, History.LastId).Except(_processedBeforeLastSync));
         }
 
         return Task.CompletedTask;

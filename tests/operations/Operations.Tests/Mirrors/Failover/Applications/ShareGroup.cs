@@ -14,7 +14,7 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
     /// Records that may be redelivered: their acknowledgement failed, or they came from Kafka, whose stored start offset
     /// lags behind the acknowledgements.
     /// </summary>
-    private readonly HashSet<int> _mayComeAgain = [];
+    private readonly HashSet<int> _redeliverableIds = [];
     private (CancellationTokenSource Leaving, Task Work)? _member;
 
     public override Task CreateAsync() => Site.Admin.AlterConfigsAsync(
@@ -30,7 +30,7 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
         var starts = found.Values.GetValueOrDefault(Id) ?? new Dictionary<TopicPartition, CommittedOffset>();
         if (Site == Deployment.Active)
         {
-            History.PositionsLieWithinTheLog(Name, starts, await Site.EndsAsync(Input));
+            History.PositionsLieWithinTheLog(Name, starts, await Site.GetEndOffsetsAsync(Input));
         }
 
         var unread = (await Site.ReadLastAsync(Input))
@@ -47,7 +47,7 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
     /// <summary>Starts a worker at the target, which stays until the switch has ended.</summary>
     public Task JoinAsync()
     {
-        Move();
+        MoveToTarget();
         StartMember(spansCutover: true);
         return Wait.UntilAsync(
             async () => (await Site.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (Id, "Stable")));
@@ -63,7 +63,7 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
 
     protected override Task<List<int>> ReadResultsAsync() => Task.FromResult(_results.ToList());
 
-    protected override bool MayRepeat(int id) => _mayComeAgain.Contains(id) || base.MayRepeat(id);
+    protected override bool MayRepeat(int id) => _redeliverableIds.Contains(id) || base.MayRepeat(id);
 
     private Task StartMember(bool spansCutover)
     {
@@ -99,12 +99,12 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
             catch (CommitFailedException) when (spansCutover)
             {
                 // A cutover begins a new leader epoch, which releases all acquired records.
-                _mayComeAgain.UnionWith(ids);
+                _redeliverableIds.UnionWith(ids);
             }
 
             if (site is not MilenaSite)
             {
-                _mayComeAgain.UnionWith(ids);
+                _redeliverableIds.UnionWith(ids);
             }
 
             ids.ForEach(_results.Add);

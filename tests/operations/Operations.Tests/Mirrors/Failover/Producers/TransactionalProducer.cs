@@ -12,11 +12,11 @@ namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
 /// </remarks>
 internal sealed class TransactionalProducer(string name, Deployment deployment) : ModelProducer
 {
-    private readonly List<SentRecord> _open = [];
+    private readonly List<SentRecord> _uncommittedRecords = [];
     private (MilenaClient Client, Producer Producer, Site Site)? _instance;
     private Transaction? _transaction;
 
-    private bool HasMoved => _instance?.Site != deployment.Active;
+    private bool HasActiveClusterChanged => _instance?.Site != deployment.Active;
 
     public override async Task WriteAsync(IReadOnlyList<SentRecord> records)
     {
@@ -29,7 +29,7 @@ internal sealed class TransactionalProducer(string name, Deployment deployment) 
         foreach (var record in records)
         {
             record.IsTransactional = true;
-            _open.Add(record);
+            _uncommittedRecords.Add(record);
         }
 
         try
@@ -37,7 +37,7 @@ internal sealed class TransactionalProducer(string name, Deployment deployment) 
             _transaction ??= await _instance.Value.Producer.BeginTransactionAsync();
             await PlainProducer.SendAsync(_instance.Value.Producer, records);
         }
-        catch (ClientException) when (HasMoved)
+        catch (ClientException) when (HasActiveClusterChanged)
         {
             await DisposeAsync();
             await WriteAsync([.. records.Select(record => deployment.History.Add(record.Partition))]);
@@ -56,13 +56,13 @@ internal sealed class TransactionalProducer(string name, Deployment deployment) 
             await (commit ? _transaction.CommitAsync() : _transaction.AbortAsync())
                 .InTime($"{name} ends its transaction");
         }
-        catch (ClientException) when (HasMoved)
+        catch (ClientException) when (HasActiveClusterChanged)
         {
             await DisposeAsync();
             return;
         }
 
-        deployment.History.CommittedTransactionsAreWhole(commit ? _open : []);
+        deployment.History.CommittedTransactionsAreWhole(commit ? _uncommittedRecords : []);
         RecordTransactionOutcome(commit ? Outcome.Committed : Outcome.Aborted);
     }
 
@@ -82,8 +82,8 @@ internal sealed class TransactionalProducer(string name, Deployment deployment) 
 
     private void RecordTransactionOutcome(Outcome outcome)
     {
-        _open.ForEach(record => record.Outcome = outcome);
-        _open.Clear();
+        _uncommittedRecords.ForEach(record => record.Outcome = outcome);
+        _uncommittedRecords.Clear();
         _transaction = null;
     }
 

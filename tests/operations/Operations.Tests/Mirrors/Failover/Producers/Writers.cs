@@ -40,7 +40,7 @@ internal sealed class Writers : IAsyncDisposable
     {
         const int MarkerOffsets = 3;
         var partitions = new List<TopicPartition>();
-        foreach (var (partition, end) in await _deployment.Active.EndsAsync(topic))
+        foreach (var (partition, end) in await _deployment.Active.GetEndOffsetsAsync(topic))
         {
             var lost = History.Records.Where(record => record.IsLost && record.Partition == partition)
                 .Select(record => record.Offset + MarkerOffsets);

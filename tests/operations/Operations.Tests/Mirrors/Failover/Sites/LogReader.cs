@@ -41,7 +41,7 @@ internal static class LogReader
         var records = new List<StoredRecord>();
         var starts = await site.Admin.ListOffsetsAsync(topic, OffsetSpec.Earliest);
         await using var connection = await site.OpenConnectionAsync();
-        foreach (var (partition, end) in await site.EndsAsync(topic, isStable: true))
+        foreach (var (partition, end) in await site.GetEndOffsetsAsync(topic, isStable: true))
         {
             for (var offset = starts.GetValueOrDefault(partition.Partition)?.Offset ?? 0; offset < end;)
             {

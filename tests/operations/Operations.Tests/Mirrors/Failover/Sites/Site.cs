@@ -59,13 +59,13 @@ internal abstract class Site : IAsyncDisposable
     public MilenaClient Connect() => MilenaClient.Connect(Address, Options);
 
     /// <param name="isStable">Whether to return last stable offsets instead of high watermarks.</param>
-    public async Task<Dictionary<TopicPartition, long>> EndsAsync(string topic, bool isStable = false) =>
+    public async Task<Dictionary<TopicPartition, long>> GetEndOffsetsAsync(string topic, bool isStable = false) =>
         (await Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, isStable))
             .ToDictionary(end => new TopicPartition(topic, end.Key), end => end.Value.Offset!.Value);
 
     /// <summary>Waits for the topic's transaction markers, which are written after the commit has returned.</summary>
     public Task WhenTransactionsHaveEndedAsync(string topic) => Wait.UntilAsync(
-        async () => (await EndsAsync(topic, isStable: true)).Values.Sum() == (await EndsAsync(topic)).Values.Sum(),
+        async () => (await GetEndOffsetsAsync(topic, isStable: true)).Values.Sum() == (await GetEndOffsetsAsync(topic)).Values.Sum(),
         () => topic);
 
     public virtual ValueTask DisposeAsync() => _client.DisposeAsync();

@@ -42,7 +42,7 @@ internal sealed class SourceLink : IDisposable
 
     public bool IsLagging => !_limits.IsEmpty;
 
-    public bool Limits(Guid topic) => _limits.ContainsKey(topic);
+    public bool IsLimited(Guid topic) => _limits.ContainsKey(topic);
 
     /// <summary>
     /// Passes only batches that begin below the limit of their partition. Partitions without a limit get none.
