@@ -29,6 +29,7 @@ public sealed partial class LogDirectory : IDisposable
 {
     public const string LockFile = ".lock";
     public const string CleanShutdownFile = ".kafka_cleanshutdown";
+    private const string MountPointsFile = "mount-points";
 
     private const int ClosingThreads = 16;
 
@@ -162,17 +163,24 @@ public sealed partial class LogDirectory : IDisposable
         }
     });
 
-    /// <summary>
-    /// Whether this directory was empty at a startup at which the given directory was missing. This directory may then
-    /// be the mount point of the missing directory's unmounted disk.
-    /// </summary>
-    public bool MayStandInFor(Guid directoryId) => _environment.Disk.FileExists(GetStandInMarkerPath(directoryId));
+    /// <summary>Reads the paths at which the node has seen its directories. Each line has an id and a path.</summary>
+    public string[] ReadMountPoints() => GuardDiskAccess<string[]>(() =>
+    {
+        var path = Path.Combine(FullPath, MountPointsFile);
+        if (!_environment.Disk.FileExists(path))
+        {
+            return [];
+        }
 
-    /// <summary>
-    /// Writes a marker file, so that <see cref="MayStandInFor"/> stays true after this directory has received logs.
-    /// </summary>
-    public void MarkAsStandInFor(Guid directoryId) =>
-        GuardDiskAccess(() => _environment.Disk.Replace(GetStandInMarkerPath(directoryId), [], sync: true));
+        var text = Encoding.UTF8.GetString(_environment.Disk.ReadAll(path));
+        return text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    });
+
+    public void WriteMountPoints(IEnumerable<string> lines) => GuardDiskAccess(() =>
+    {
+        var bytes = Encoding.UTF8.GetBytes(string.Join('\n', lines) + '\n');
+        _environment.Disk.Replace(Path.Combine(FullPath, MountPointsFile), bytes, sync: true);
+    });
 
     /// <summary>Tests by writing a file, because a disk with free bytes may still be out of quota or inodes.</summary>
     public bool IsTooFullForFile()
@@ -578,8 +586,6 @@ public sealed partial class LogDirectory : IDisposable
             throw failure;
         }
     }
-
-    private string GetStandInMarkerPath(Guid directoryId) => Path.Combine(FullPath, $"stands-in-for-{directoryId:N}");
 
     private void GuardDiskAccess(Action action) => GuardDiskAccess(() =>
     {

@@ -1,8 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Model;
-using Milena.Platform;
-using Milena.Storage;
 
 namespace Milena.Replication;
 
@@ -20,6 +18,7 @@ internal sealed partial class LostReplicas(
 {
     private const int MaxPartitionsInMessage = 10;
 
+    private readonly MountPoints _mountPoints = new(directories, logger);
     private readonly HashSet<ReplicaId> _lost = [];
 
     /// <summary>
@@ -34,7 +33,11 @@ internal sealed partial class LostReplicas(
     /// <summary>Finds and logs the lost replicas. Call it after the logs are loaded.</summary>
     public IReadOnlyCollection<ReplicaId> Find()
     {
-        MarkPossibleMountPoints();
+        if (directories.Paths.Count() > 1)
+        {
+            _mountPoints.Update(FindMissingDirectoryIds());
+        }
+
         var lostPartitions = new List<TopicPartition>();
         var recoverablePartitions = new List<TopicPartition>();
         foreach (var topic in metadata.Current.TopicsById.Values)
@@ -128,8 +131,7 @@ internal sealed partial class LostReplicas(
         // A stand-in is a directory that may be the mount point of the assigned directory's unmounted disk. If there is
         // none, an operator has moved the folder, and the log is current.
         var logDirectory = directories.Of(log);
-        var standIn = directories.All.FirstOrDefault(
-            directory => directory != logDirectory && directory.MayStandInFor(assigned));
+        var standIn = _mountPoints.FindStandIns(assigned).FirstOrDefault(directory => directory != logDirectory);
         if (standIn is null)
         {
             return true;
@@ -139,41 +141,11 @@ internal sealed partial class LostReplicas(
         return false;
     }
 
-    /// <summary>
-    /// Marks empty directories as possible mount points of missing disks. An unmounted disk appears as a directory
-    /// without logs only until new partitions are created there, so the fact is recorded now.
-    /// </summary>
-    private void MarkPossibleMountPoints()
-    {
-        var emptyDirectories = directories.All.Where(directory => directory.Logs.Count == 0).ToList();
-        if (emptyDirectories.Count == 0 || directories.Paths.Count() == 1)
-        {
-            return;
-        }
-
-        var missingIds = metadata.Current.TopicsById.Values
-            .SelectMany(topic => topic.Partitions)
-            .Where(registration => registration.Replicas.Contains(brokerId))
-            .Select(registration => registration.DirectoryOf(brokerId))
-            .Except([DirectoryIds.Unassigned, DirectoryIds.Migrating, DirectoryIds.Lost, .. directories.OnlineIds])
-            .ToList();
-        foreach (var directory in emptyDirectories.Where(directory => !directories.IsOffline(directory.FullPath)))
-        {
-            try
-            {
-                foreach (var missingId in missingIds.Where(id => !directory.MayStandInFor(id)))
-                {
-                    directory.MarkAsStandInFor(missingId);
-                }
-            }
-            catch (LogIOException error) when (Shortages.Classify(error) is Shortage.None or Shortage.Space)
-            {
-                // Failing the directory is safe: it then gets no new logs, and stale copies stay offline as well.
-                // Other resource shortages are not caught here, and postpone the start.
-                directories.DiskFailed(directory.FullPath, error);
-            }
-        }
-    }
+    private IEnumerable<Guid> FindMissingDirectoryIds() => metadata.Current.TopicsById.Values
+        .SelectMany(topic => topic.Partitions)
+        .Where(registration => registration.Replicas.Contains(brokerId))
+        .Select(registration => registration.DirectoryOf(brokerId))
+        .Except([DirectoryIds.Unassigned, DirectoryIds.Migrating, DirectoryIds.Lost, .. directories.OnlineIds]);
 
     private static string FormatPartitionList(List<TopicPartition> partitions) =>
         string.Join(", ", partitions.Take(MaxPartitionsInMessage))

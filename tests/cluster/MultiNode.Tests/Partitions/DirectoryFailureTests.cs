@@ -149,6 +149,16 @@ public sealed class DirectoryFailureTests
         await StartNodeWithDirectoriesAsync(cluster, 1, 2);
         Assert.Equal(ErrorCode.KafkaStorageError, cluster[1].Replicas.MoveReplica(partition, source.FullPath));
 
+        // A mount point can also hold logs from before the move, and know nothing of the target.
+        await cluster.StopAsync(1);
+        if (showsAsEmpty)
+        {
+            File.Delete(Path.Combine(target.FullPath, "mount-points"));
+        }
+
+        await StartNodeWithDirectoriesAsync(cluster, 1, 2);
+        Assert.Equal(ErrorCode.KafkaStorageError, cluster[1].Replicas.MoveReplica(partition, source.FullPath));
+
         // Bring the original target disk back.
         await cluster.StopAsync(1);
         Directory.Move(target.FullPath, target.FullPath + "-stand-in");
