@@ -67,7 +67,8 @@ public sealed record BrokerContext(
 
     /// <summary>The client quotas. One instance counts for all listeners.</summary>
     /// <remarks>
-    /// The burst covers <c>quota.window.num</c> - 1 windows, because Kafka averages a new client's usage over that time.
+    /// The burst covers <c>quota.window.num</c> - 1 windows, because Kafka averages a new client's usage over that
+    /// time.
     /// </remarks>
     public ClientQuotas Quotas { get; } = new(
         () => Metadata.Current.Access.Quotas,

@@ -47,7 +47,8 @@ public sealed class LogLevels
 
     public void Set(string name, LogLevel level) => GetOrCreateLogger(name).ExplicitLevel = level;
 
-    public Logger GetOrCreateLogger(string name) => _loggers.GetOrAdd(name, static (name, levels) => levels.CreateLogger(name), this);
+    public Logger GetOrCreateLogger(string name) =>
+        _loggers.GetOrAdd(name, static (name, levels) => levels.CreateLogger(name), this);
 
     private Logger CreateLogger(string name)
     {

@@ -23,7 +23,9 @@ public static class RequestAuthorization
     ];
 
     /// <summary>Whether the client may perform an operation. The decision is audited.</summary>
-    /// <param name="elsewhere">An alternative resource, such as the cluster, on which the permission also suffices.</param>
+    /// <param name="elsewhere">
+    /// An alternative resource, such as the cluster, on which the permission also suffices.
+    /// </param>
     public static bool Allows(
         this RequestContext context, Operation operation, Resource resource, Resource? elsewhere = null)
     {

@@ -9,8 +9,8 @@ namespace Milena.Broker;
 /// <summary>Charges requests to their clients' quotas, and throttles clients that exceed them.</summary>
 /// <remarks>
 /// A throttled client gets its response at once, with the time to wait; its connection reads no further request until
-/// then. Requests from brokers are exempt, including those made on behalf of clients: replication has its own throttles,
-/// and throttling one client must not stall the traffic between brokers.
+/// then. Requests from brokers are exempt, including those made on behalf of clients: replication has its own
+/// throttles, and throttling one client must not stall the traffic between brokers.
 /// </remarks>
 public sealed class RequestQuotas(ClientQuotas quotas)
 {

@@ -15,8 +15,8 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     private string? _lastLoggedError;
 
     /// <summary>
-    /// Whether topics that clients request are created automatically (<c>auto.create.topics.enable</c>). Internal topics
-    /// are created regardless.
+    /// Whether topics that clients request are created automatically (<c>auto.create.topics.enable</c>). Internal
+    /// topics are created regardless.
     /// </summary>
     public bool Enabled => broker.Settings.GetBool("auto.create.topics.enable");
 

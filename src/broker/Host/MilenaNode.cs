@@ -25,7 +25,9 @@ public sealed class MilenaNode : IAsyncDisposable
     private readonly ServiceList _services;
     private bool _hasStarted;
 
-    /// <param name="createHostServices">Creates the host's own services, once the modules have added their parts.</param>
+    /// <param name="createHostServices">
+    /// Creates the host's own services, once the modules have added their parts.
+    /// </param>
     private MilenaNode(
         NodeContext context, NodeTerminator terminator, Func<NodeContext, IEnumerable<INodeService>> createHostServices)
     {

@@ -51,7 +51,8 @@ internal sealed class NodeTerminator
     }
 
     /// <summary>Ends the process because of a configuration error, which a restart would not fix.</summary>
-    public void FailAsMisconfigured(string reason) => SignalExit(new NodeExit(reason, StartAgain: false, IsMisconfigured: true));
+    public void FailAsMisconfigured(string reason) =>
+        SignalExit(new NodeExit(reason, StartAgain: false, IsMisconfigured: true));
 
     /// <summary>The node must restart within its process, because the cluster has continued without it.</summary>
     public void RequestRestart(string reason) => SignalExit(new NodeExit(reason, StartAgain: true));

@@ -302,8 +302,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
             }
         }
 
-        // Compaction keeps a transaction's marker while any record of the transaction remains. A record beyond the local
-        // log end proves nothing, because it may belong to the producer's next transaction.
+        // Compaction keeps a transaction's marker while any record of the transaction remains. A record beyond the
+        // local log end proves nothing, because it may belong to the producer's next transaction.
         TrackTransaction(header, isContinued: header.BaseOffset < _localEndOffset);
     }
 

@@ -5,7 +5,9 @@ namespace Milena.Mirroring;
 /// <summary>A summary of the batch headers in one partition's part of a fetch response. No record is decoded.</summary>
 /// <param name="Bytes">The total size of the complete batches. The source may truncate the last batch to fit.</param>
 /// <param name="First">The header of the first batch; null if there is no complete batch.</param>
-/// <param name="HasGaps">Whether compaction has removed records at offsets that the local log does not have yet.</param>
+/// <param name="HasGaps">
+/// Whether compaction has removed records at offsets that the local log does not have yet.
+/// </param>
 /// <param name="Fault">
 /// Why the bytes after the complete batches are invalid; null if they may be a truncated batch.
 /// </param>

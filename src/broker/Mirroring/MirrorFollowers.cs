@@ -6,7 +6,9 @@ using Milena.Replication;
 
 namespace Milena.Mirroring;
 
-/// <summary>Replicates the mirrored partitions that this broker leads from their sources, and reports progress.</summary>
+/// <summary>
+/// Replicates the mirrored partitions that this broker leads from their sources, and reports progress.
+/// </summary>
 /// <remarks>The background loop starts only once the metadata contains a mirror.</remarks>
 public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata, ILoggerFactory logs)
     : IMirrorProgress, IAsyncDisposable
@@ -65,8 +67,8 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
     }
 
     /// <summary>
-    /// Ends the partitions of paused topics, so that pausing and resuming restarts a stopped partition. Called for every
-    /// image, because a short pause could be over before the next reconcile pass.
+    /// Ends the partitions of paused topics, so that pausing and resuming restarts a stopped partition. Called for
+    /// every image, because a short pause could be over before the next reconcile pass.
     /// </summary>
     private void EndPausedPartitions(MirrorsImage mirrors)
     {

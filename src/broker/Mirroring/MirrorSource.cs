@@ -15,7 +15,8 @@ namespace Milena.Mirroring;
 internal sealed class MirrorSource : IAsyncDisposable
 {
     /// <summary>
-    /// A leader change causes a few failures, which are not reported. With backoff, seven failures take about 3 seconds.
+    /// A leader change causes a few failures, which are not reported. With backoff, seven failures take about 3
+    /// seconds.
     /// </summary>
     private const int FailuresBeforeReport = 7;
 

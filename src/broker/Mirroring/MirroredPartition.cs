@@ -101,7 +101,8 @@ internal sealed class MirroredPartition(
     public (long At, TimeSpan For)? TombstoneSafetyWindow { get; set; } = InheritKeySafety(
         earlier, isFetching: source is not null);
 
-    public bool MayHaveMissedTombstones => TombstoneSafetyWindow is not { } safe || time.GetElapsedTime(safe.At) >= safe.For;
+    public bool MayHaveMissedTombstones =>
+        TombstoneSafetyWindow is not { } safe || time.GetElapsedTime(safe.At) >= safe.For;
 
     public TimeSpan DeleteRetention =>
         TimeSpan.FromMilliseconds(

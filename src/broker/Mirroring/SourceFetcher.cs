@@ -23,8 +23,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
     private const int MaxSourceBehindResponses = 5;
 
     /// <summary>
-    /// The maximum wait of a fetch. The source responds as soon as it has a record, so this wait delays only newly added
-    /// partitions and changes of the log start offset.
+    /// The maximum wait of a fetch. The source responds as soon as it has a record, so this wait delays only newly
+    /// added partitions and changes of the log start offset.
     /// </summary>
     private static readonly TimeSpan LongPoll = TimeSpan.FromMilliseconds(400);
 
@@ -344,7 +344,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
         if (request.End == 0 || request.End != end)
         {
             // The local log is empty, so it has no value whose tombstone could be missed.
-            partition.TombstoneSafetyWindow = (receivedAt, partition.DeleteRetention + DeletedKeyCheck.MinResultLifetime);
+            partition.TombstoneSafetyWindow = (receivedAt,
+                partition.DeleteRetention + DeletedKeyCheck.MinResultLifetime);
         }
 
         if (batches.First is { } first && first.BaseOffset < end)
@@ -403,7 +404,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// Restarts the local log at the source's log start offset. This drops only records that the source has deleted too.
+    /// Restarts the local log at the source's log start offset. This drops only records that the source has deleted
+    /// too.
     /// </summary>
     /// <returns>False if the partition was returned to the <see cref="MirrorSource"/>.</returns>
     private async Task<bool> TryRestartLogAtAsync(MirroredPartition partition, long end, long start)

@@ -19,7 +19,9 @@ public sealed class AddressLimits(ConnectionQuota quota, ILoggerFactory logs)
     private string _setting = "";
 
     /// <summary>Must not be called concurrently.</summary>
-    /// <returns>Completes when the host names' limits are applied, or a newer setting has superseded this one.</returns>
+    /// <returns>
+    /// Completes when the host names' limits are applied, or a newer setting has superseded this one.
+    /// </returns>
     public async Task ChangeAsync(string setting)
     {
         if (setting == _setting)

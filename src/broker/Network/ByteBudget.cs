@@ -18,7 +18,9 @@ public sealed class ByteBudget(long capacity)
     private long _heldBytes;
     private bool _isOverdrawn;
 
-    /// <summary>Created by the first <see cref="NextChange"/>, so that requests otherwise skip the notification.</summary>
+    /// <summary>
+    /// Created by the first <see cref="NextChange"/>, so that requests otherwise skip the notification.
+    /// </summary>
     private ChangeSignal? _changed;
 
     /// <summary>The number of bytes currently granted.</summary>

@@ -90,7 +90,8 @@ internal sealed class KafkaConnection : IDisposable
     public TimeSpan IdleTime => Volatile.Read(ref _inFlight) > 0 ? _socket.Blocked : TimeSinceActivity;
 
     /// <summary>How long the client has sent nothing in the middle of a request.</summary>
-    public TimeSpan StalledRequestTime => _incomingFrame is { IsWaitingForMemory: false } ? TimeSinceActivity : TimeSpan.Zero;
+    public TimeSpan StalledRequestTime =>
+        _incomingFrame is { IsWaitingForMemory: false } ? TimeSinceActivity : TimeSpan.Zero;
 
     /// <summary>Requests that were started and not served yet.</summary>
     public int PendingRequestCount => Volatile.Read(ref _inFlight);

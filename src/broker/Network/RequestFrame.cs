@@ -7,9 +7,9 @@ namespace Milena.Network;
 /// them.
 /// </summary>
 /// <remarks>
-/// A frame starts with its size. While memory is plentiful, up to <see cref="MaxInitialBufferBytes"/> is allocated at once,
-/// because nearly every request arrives quickly. Otherwise the array starts small and grows with the received bytes, so
-/// that a client cannot use up memory just by announcing a large size.
+/// A frame starts with its size. While memory is plentiful, up to <see cref="MaxInitialBufferBytes"/> is allocated at
+/// once, because nearly every request arrives quickly. Otherwise the array starts small and grows with the received
+/// bytes, so that a client cannot use up memory just by announcing a large size.
 /// </remarks>
 /// <param name="connection">The connection's budget, from which the frame's whole size is already acquired.</param>
 /// <param name="memory">The budget that all requests share.</param>
@@ -50,7 +50,8 @@ internal sealed class RequestFrame(
     public void Advance(int bytes) => _receivedBytes += bytes;
 
     /// <summary>
-    /// Completes when <see cref="FreeSpace"/> has space again. To be called when it has none, and the frame is not complete.
+    /// Completes when <see cref="FreeSpace"/> has space again. To be called when it has none, and the frame is not
+    /// complete.
     /// </summary>
     public ValueTask EnsureCapacityAsync() => _reservedBytes == 0 ? AllocateBufferAsync() : GrowBufferAsync();
 

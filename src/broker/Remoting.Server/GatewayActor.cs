@@ -7,7 +7,9 @@ namespace Milena.Remoting.Server;
 /// <remarks>A session that fails is stopped, and its client is notified.</remarks>
 public sealed class GatewayActor : ReceiveActor
 {
-    /// <summary>The flow-control window, in bytes, of sessions beyond <see cref="GatewayServices.MaxWideSessions"/>.</summary>
+    /// <summary>
+    /// The flow-control window, in bytes, of sessions beyond <see cref="GatewayServices.MaxWideSessions"/>.
+    /// </summary>
     private const int SmallWindow = 2 * Piece.MaxBytes;
 
     private readonly GatewayServices _services;

@@ -29,7 +29,9 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     private long _lastContactAt = Never;
     private volatile Committed? _committed;
 
-    /// <summary>The previous report. It is used while the broker is still applying the latest report's metadata.</summary>
+    /// <summary>
+    /// The previous report. It is used while the broker is still applying the latest report's metadata.
+    /// </summary>
     private volatile Committed? _earlierCommitted;
 
     public ControllerContact(TimeProvider time)

@@ -44,8 +44,8 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     /// </summary>
     /// <remarks>
     /// The log also updates the journal's files directly: when a fetched batch starts an epoch, and on truncation,
-    /// retention, repair or a move. Each read therefore checks whether the journal has changed since the actor published
-    /// its state, and if so returns the journal's current content instead.
+    /// retention, repair or a move. Each read therefore checks whether the journal has changed since the actor
+    /// published its state, and if so returns the journal's current content instead.
     /// </remarks>
     public ReplicaHistory History
     {
@@ -128,8 +128,8 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     public long HighWatermark => Log.HighWatermark;
 
     /// <summary>
-    /// Read-committed consumers may read below this offset: the high watermark, or the first record of the earliest open
-    /// transaction.
+    /// Read-committed consumers may read below this offset: the high watermark, or the first record of the earliest
+    /// open transaction.
     /// </summary>
     public long LastStableOffset => Log.LastStableOffset(HighWatermark);
 

@@ -69,7 +69,8 @@ public sealed partial class ReplicaActor
         public const long AnyTransaction = Storage.Log.AnyTransaction;
 
         /// <summary>
-        /// The log end offset at which the batch must be appended, unless the batch is a duplicate. Null for any offset.
+        /// The log end offset at which the batch must be appended, unless the batch is a duplicate. Null for any
+        /// offset.
         /// </summary>
         public long? AtOffset { get; init; }
 
@@ -133,7 +134,9 @@ public sealed partial class ReplicaActor
         TaskCompletionSource<AppendOutcome> Reply)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>Drop all records and restart at the source's log start offset, which is beyond the local log end.</summary>
+    /// <summary>
+    /// Drop all records and restart at the source's log start offset, which is beyond the local log end.
+    /// </summary>
     public sealed record BeginMirrored(int LeaderEpoch, long Offset, TaskCompletionSource<AppendOutcome> Reply)
         : INoSerializationVerificationNeeded
     {

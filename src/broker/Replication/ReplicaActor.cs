@@ -422,7 +422,9 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
             log.LogStartOffset <= _replica.LastStableOffset || log.LogStartOffset == _repairs.RepairedStartOffset);
     }
 
-    /// <summary>Replaces Akka's default factory, which looks up the constructor by reflection for every actor.</summary>
+    /// <summary>
+    /// Replaces Akka's default factory, which looks up the constructor by reflection for every actor.
+    /// </summary>
     private sealed class Factory(ReplicaHost host, ReplicaId id) : IIndirectActorProducer
     {
         public Type ActorType => typeof(ReplicaActor);

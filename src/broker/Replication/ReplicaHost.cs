@@ -226,7 +226,8 @@ public sealed class ReplicaHost : IDisposable
     }
 
     /// <summary>
-    /// Asks the controller to remove a replica that temporarily cannot write from the ISR, if other replicas are in sync.
+    /// Asks the controller to remove a replica that temporarily cannot write from the ISR, if other replicas are in
+    /// sync.
     /// </summary>
     internal void StepDown(ReplicaId id)
     {

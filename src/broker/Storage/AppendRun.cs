@@ -32,7 +32,9 @@ public sealed class AppendRun : IDisposable
     }
 
     /// <param name="result">Valid once <see cref="Write"/> has returned.</param>
-    /// <returns>False if the batch cannot join. The caller then writes this run and uses <see cref="Log.Append"/>.</returns>
+    /// <returns>
+    /// False if the batch cannot join. The caller then writes this run and uses <see cref="Log.Append"/>.
+    /// </returns>
     public bool TryAdd(Span<byte> batch, out AppendResult result)
     {
         result = default;

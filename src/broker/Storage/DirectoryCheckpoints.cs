@@ -58,7 +58,9 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     }
 
     /// <summary>Removes the entries of an earlier log with this name. Call it before a log gets the name.</summary>
-    /// <remarks>Writes nothing if the files have no such entry, which is the case for a name never used before.</remarks>
+    /// <remarks>
+    /// Writes nothing if the files have no such entry, which is the case for a name never used before.
+    /// </remarks>
     public void RemoveStaleEntries(TopicPartition partition)
     {
         lock (_writeLock)

@@ -12,7 +12,9 @@ public sealed partial class Log
     public bool HasDiskFailed => _folder.HasDiskFailed;
 
     /// <summary>Opens a partition's folder, creates it when it is missing, and repairs what a crash left.</summary>
-    /// <param name="folder">The folder's path. Its name must be valid for <see cref="LogFiles.TryParseFolder"/>.</param>
+    /// <param name="folder">
+    /// The folder's path. Its name must be valid for <see cref="LogFiles.TryParseFolder"/>.
+    /// </param>
     /// <exception cref="LogIOException">A shortage, or a disk error that was reported to the error sink.</exception>
     public static Log Open(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery) =>
         Open(folder, settings, environment, recovery, replaced: null);

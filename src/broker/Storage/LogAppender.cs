@@ -13,7 +13,9 @@ internal sealed class LogAppender(
     LogProducers producers,
     LogReader reader)
 {
-    /// <summary>The disk space for a roll: one or two blocks for each index and each small file that it writes.</summary>
+    /// <summary>
+    /// The disk space for a roll: one or two blocks for each index and each small file that it writes.
+    /// </summary>
     private const int BytesNeededForRoll = 32 << 10;
 
     private long _rollJitterMs = ChooseRollJitterMs(folder);

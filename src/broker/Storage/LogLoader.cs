@@ -22,7 +22,8 @@ internal sealed record LoadedLog(
     public bool HasRebuiltEpochs { get; init; }
 
     /// <summary>
-    /// Whether recovery rebuilt a transaction index that no longer matches its checksum in the <see cref="LogSummary"/>.
+    /// Whether recovery rebuilt a transaction index that no longer matches its checksum in the
+    /// <see cref="LogSummary"/>.
     /// </summary>
     public bool HasStaleSummary { get; init; }
 
@@ -232,8 +233,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
         else if (epochsWithRecords.Length < _storedEpochs.Length)
         {
-            // Only a last epoch without records was dropped, as is usual for an idle leader. The write can wait, because
-            // after another crash recovery would simply drop that epoch again.
+            // Only a last epoch without records was dropped, as is usual for an idle leader. The write can wait,
+            // because after another crash recovery would simply drop that epoch again.
             _epochs.DeferWrite();
         }
     }
@@ -548,8 +549,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         && summary.TransactionsChecksum != segment.Transactions.Checksum;
 
     /// <summary>
-    /// Checks a segment's indexes against the summary. A wrong largest timestamp would make retention delete the segment
-    /// too early, and the deletion would spread to all replicas.
+    /// Checks a segment's indexes against the summary. A wrong largest timestamp would make retention delete the
+    /// segment too early, and the deletion would spread to all replicas.
     /// </summary>
     private bool MatchesSummary(Segment segment)
     {
@@ -764,7 +765,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var isLast = nextBaseOffset == long.MaxValue;
         var checksForGaps = replay || recovery.IsReplica;
         var mayEndEarly = isLast || MayBeCompactedByKafka(nextBaseOffset) || !checksForGaps;
-        using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, nextBaseOffset, mayEndEarly), epochs: null)
+        using var reader = new BatchReader(
+            new SegmentBounds(segment, segment.Size, nextBaseOffset, mayEndEarly), epochs: null)
         {
             FollowingEpoch = isLast ? null : FindEpochOfNextSegment(segment),
         };
@@ -837,8 +839,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <returns>
-    /// The leader epoch of the next segment's first batch. Null if it is unknown, or if the stored epoch list shows that
-    /// the next segment is left over from a truncation.
+    /// The leader epoch of the next segment's first batch. Null if it is unknown, or if the stored epoch list shows
+    /// that the next segment is left over from a truncation.
     /// </returns>
     private int? FindEpochOfNextSegment(Segment segment)
     {

@@ -23,7 +23,8 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
     public bool HasPostponedRemovals => !_postponedRemovals.IsEmpty;
 
     /// <summary>
-    /// Chooses a path for a partition's log that no other partition or removed log uses. Must not be called concurrently.
+    /// Chooses a path for a partition's log that no other partition or removed log uses. Must not be called
+    /// concurrently.
     /// </summary>
     public string ChoosePath(TopicPartition partition)
     {

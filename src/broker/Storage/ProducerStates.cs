@@ -189,7 +189,8 @@ internal sealed class ProducerStates
         }
     }
 
-    public bool IsFromAnotherCluster(in RecordBatchHeader header) => OwnFromEpoch > 0 && header.LeaderEpoch < OwnFromEpoch;
+    public bool IsFromAnotherCluster(in RecordBatchHeader header) =>
+        OwnFromEpoch > 0 && header.LeaderEpoch < OwnFromEpoch;
 
     /// <summary>The last batch of each producer, which the cleaner must keep.</summary>
     public Dictionary<long, LastBatch> LastBatches()

@@ -20,7 +20,9 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
 {
     public const string Name = "topic-ids";
 
-    /// <summary>The file is rewritten without deleted topics once it has this many more lines than there are logs.</summary>
+    /// <summary>
+    /// The file is rewritten without deleted topics once it has this many more lines than there are logs.
+    /// </summary>
     internal const int MaxExtraLines = 256;
 
     private readonly string _path = Path.Combine(directory, Name);

@@ -177,7 +177,9 @@ public sealed class EventLoop : SynchronizationContext
     private readonly record struct WorkItem(SendOrPostCallback Callback, object? State, bool HasContext);
 }
 
-/// <summary>A period of an event loop: running one work item (odd number), or between two items (even number).</summary>
+/// <summary>
+/// A period of an event loop: running one work item (odd number), or between two items (even number).
+/// </summary>
 internal readonly record struct Turn(EventLoop? Loop, long Number)
 {
     public bool IsWork => long.IsOddInteger(Number);

@@ -198,10 +198,12 @@ public sealed partial class TieredPartition
     /// </summary>
     private void PrefetchChunks(TierObject tierObject, TierIndex index, int chunkIndex)
     {
-        var isSequentialRead = chunkIndex > 0 && _context.Cache.IsCachedOrLoading(GetChunkCacheKey(tierObject, chunkIndex - 1));
+        var isSequentialRead = chunkIndex > 0
+            && _context.Cache.IsCachedOrLoading(GetChunkCacheKey(tierObject, chunkIndex - 1));
         var count = isSequentialRead ? PrefetchChunkCount : 1;
         var firstMissing = chunkIndex + 1;
-        while (firstMissing <= chunkIndex + count && _context.Cache.IsCachedOrLoading(GetChunkCacheKey(tierObject, firstMissing)))
+        while (firstMissing <= chunkIndex + count
+            && _context.Cache.IsCachedOrLoading(GetChunkCacheKey(tierObject, firstMissing)))
         {
             firstMissing++;
         }

@@ -115,7 +115,8 @@ public sealed partial class TieredPartition
             start.Name(TierObject.FolderOf(topicId, partition)), new MemoryStream([0], writable: false), cancellation);
 
     /// <summary>Whether the store had this mark, or one that covers it, when it was listed.</summary>
-    public bool HasStartMark(TierStart start) => start.Offset == 0 || Array.Exists(_startMarks, known => known.Covers(start));
+    public bool HasStartMark(TierStart start) =>
+        start.Offset == 0 || Array.Exists(_startMarks, known => known.Covers(start));
 
     /// <summary>
     /// Sets <see cref="IsStale"/>. Retention then deletes no local segment, because the next listing may show that the

@@ -19,7 +19,9 @@ internal abstract class CommitSignal(IServiceProvider services, object? clientKe
     private readonly Channel<bool> _commits =
         Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    /// <summary>The relay's client. A context can reach it here, because its options contain this interceptor.</summary>
+    /// <summary>
+    /// The relay's client. A context can reach it here, because its options contain this interceptor.
+    /// </summary>
     public MilenaClient Client =>
         clientKey is null
             ? services.GetRequiredService<MilenaClient>()

@@ -78,7 +78,8 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
         {
             var records = run.Select(
                 row => new RunRecord(row.Value, OutboxHeaders.Unpack(row.Headers), row.TimestampMs));
-            return await _runProducer.SendRunAsync(first.Topic, first.Key!, records, cancellation).ConfigureAwait(false);
+            return await _runProducer.SendRunAsync(first.Topic, first.Key!, records, cancellation)
+                .ConfigureAwait(false);
         }
 
         await client.Producer.SendAsync(

@@ -27,7 +27,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     private readonly Lock _lock = new();
     private readonly Dictionary<TopicPartition, Lane> _lanes = [];
     private readonly SortedSet<Sequence> _readySequences =
-        new(Comparer<Sequence>.Create(static (left, right) => left.HeadQueuePosition.CompareTo(right.HeadQueuePosition)));
+        new(Comparer<Sequence>.Create(
+            static (left, right) => left.HeadQueuePosition.CompareTo(right.HeadQueuePosition)));
     private readonly LinkedList<TaskCompletionSource> _idleWorkers = [];
     private readonly bool _isOrderedByKey = options.Workers > 1 && !options.KeepPartitionOrder;
     private readonly long _maxPerPartition = Math.Max(MaxPerPartition, 2L * options.Workers * batchSize);
@@ -353,7 +354,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
             return;
         }
 
-        foreach (var sequence in lane.Entries.Select(entry => entry.Sequence).Where(sequence => sequence.TakenCount == 0))
+        foreach (var sequence in lane.Entries.Select(entry => entry.Sequence)
+            .Where(sequence => sequence.TakenCount == 0))
         {
             sequence.Timer?.Dispose();
             var first = sequence.Entries.Peek();
@@ -480,7 +482,9 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
         public long ReadOrder { get; } = number;
 
-        /// <summary>The position in the workers' queue. Starts as <see cref="ReadOrder"/>; a failure raises it.</summary>
+        /// <summary>
+        /// The position in the workers' queue. Starts as <see cref="ReadOrder"/>; a failure raises it.
+        /// </summary>
         public long QueuePosition { get; set; } = number;
 
         /// <summary>The timestamp from which <see cref="PendingRecord.Wait"/> counts.</summary>

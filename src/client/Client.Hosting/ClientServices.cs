@@ -150,7 +150,8 @@ public static class ClientServices
                 provider => new ConfigureNamedOptions<MilenaOptions>(
                     name, options => GetFactory(provider).InitializeOptions(options, provider))));
         services.AddOptions<MilenaOptions>(name).Validate(factory.ValidateAddresses).ValidateOnStart();
-        // A null key registers a non-keyed service. TryAdd lets a test double win, whether it was added before or after.
+        // A null key registers a non-keyed service. TryAdd lets a test double win, whether it was added before or
+        // after.
         services.TryAddKeyedSingleton<IMilenaProducer>(
             key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
         services.TryAddKeyedSingleton<IMilenaConsumer>(

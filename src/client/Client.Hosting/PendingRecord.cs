@@ -8,7 +8,9 @@ internal sealed class PendingRecord(ConsumedRecord<byte[], byte[]> read)
 {
     public ConsumedRecord<byte[], byte[]> Consumed { get; } = read;
 
-    /// <summary>The record that the handler is to see. It differs from <see cref="Consumed"/> in a retry topic.</summary>
+    /// <summary>
+    /// The record that the handler is to see. It differs from <see cref="Consumed"/> in a retry topic.
+    /// </summary>
     public ConsumedRecord<byte[], byte[]> Original { get; init; } = read;
 
     /// <summary>How many retry topics the record has entered.</summary>

@@ -196,7 +196,8 @@ internal sealed partial class Worker<TKey, TValue>(
         catch (Exception e) when (!Causes.IsOutOfMemory(e))
         {
             return (null,
-                UnreadableRecordException.FromSerdeError(record, isReadingKey, isReadingKey ? typeof(TKey) : typeof(TValue), e));
+                UnreadableRecordException.FromSerdeError(
+                    record, isReadingKey, isReadingKey ? typeof(TKey) : typeof(TValue), e));
         }
 
         ValueTask PrepareAsync<T>(ISerde<T> serde, byte[]? bytes, bool isKey)

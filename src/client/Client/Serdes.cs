@@ -97,8 +97,8 @@ public static class Serdes
     }
 
     /// <summary>
-    /// Returns the built-in serde for the type, or else the fallback's. Throws for the nullable form of a built-in type,
-    /// such as <c>int?</c>, because the fallback would encode it differently from <c>int</c>.
+    /// Returns the built-in serde for the type, or else the fallback's. Throws for the nullable form of a built-in
+    /// type, such as <c>int?</c>, because the fallback would encode it differently from <c>int</c>.
     /// </summary>
     internal static ISerde<T> For<T>(ISerdeSource? fallback)
     {

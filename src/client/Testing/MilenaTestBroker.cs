@@ -45,7 +45,8 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     public string BootstrapServers => string.Join(',', _nodes.Select(node => $"127.0.0.1:{node.Port}"));
 
     /// <summary>
-    /// The Akka remoting addresses of the running nodes, for <see cref="MilenaClient.Connect(string, ClientOptions?)"/>.
+    /// The Akka remoting addresses of the running nodes, for
+    /// <see cref="MilenaClient.Connect(string, ClientOptions?)"/>.
     /// </summary>
     public string AkkaAddresses =>
         string.Join(

@@ -114,7 +114,8 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
     {
         var version = metadata.Identity.Version.ToNormalizedString();
         var package = PluginPackage.Of(metadata.Identity.Id, version, metadata.Description, metadata.Tags);
-        return package?.WithPublisherDetails(metadata.Authors, metadata.LicenseMetadata?.License, metadata.ProjectUrl?.OriginalString);
+        return package?.WithPublisherDetails(
+            metadata.Authors, metadata.LicenseMetadata?.License, metadata.ProjectUrl?.OriginalString);
     }
 
     /// <returns>SHA-512; null where the feed has none.</returns>

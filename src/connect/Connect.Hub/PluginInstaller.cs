@@ -258,7 +258,8 @@ public sealed class PluginInstaller(string root)
         var package =
             PluginPackage.Of(id, version, manifest.GetDescription(), $"{PluginPackage.Tag} {manifest.GetTags()}")!;
         return new InstalledPlugin(
-            package.WithPublisherDetails(manifest.GetAuthors(), manifest.GetLicenseMetadata()?.License, manifest.GetProjectUrl()),
+            package.WithPublisherDetails(
+                manifest.GetAuthors(), manifest.GetLicenseMetadata()?.License, manifest.GetProjectUrl()),
             folder);
     }
 }

@@ -5,7 +5,9 @@ using Milena.Settings;
 namespace Milena.Connect.Modules;
 
 /// <summary>Where plug-ins for the cluster come from, and which users may install them.</summary>
-/// <remarks>This is not a record, because a record's <see cref="object.ToString"/> would print the secret key.</remarks>
+/// <remarks>
+/// This is not a record, because a record's <see cref="object.ToString"/> would print the secret key.
+/// </remarks>
 public sealed class HubSettings
 {
     internal const string FeedsKey = "milena.connect.hub.feeds";

@@ -19,9 +19,10 @@ internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule 
 ///                                 read up to here ─────┘
 /// </code>
 /// A transaction first claims its schedules by writing their tombstones. It then reads all records before those
-/// tombstones. If any of those records has replaced, cancelled or delivered one of the schedules, the transaction aborts,
-/// and both readers and compaction ignore its tombstones. Otherwise it writes to the target topic and commits. So a
-/// tombstone only ever deletes the schedule that was delivered, and a later record with the same key is a new schedule.
+/// tombstones. If any of those records has replaced, cancelled or delivered one of the schedules, the transaction
+/// aborts, and both readers and compaction ignore its tombstones. Otherwise it writes to the target topic and commits.
+/// So a tombstone only ever deletes the schedule that was delivered, and a later record with the same key is a new
+/// schedule.
 /// </remarks>
 /// <param name="findObstacle">Returns the reason why nothing may be delivered now; null if there is none.</param>
 internal sealed class Delivery(MilenaClient client, SchedulePartition partition, Func<string?> findObstacle)

@@ -68,7 +68,9 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     /// <summary>How far ahead the temporary index reaches, and therefore how long it can serve deliveries.</summary>
     private const long HorizonMs = 600_000;
 
-    /// <summary>The rows that one step of a scrub (the index's integrity check) reads, in about a millisecond.</summary>
+    /// <summary>
+    /// The rows that one step of a scrub (the index's integrity check) reads, in about a millisecond.
+    /// </summary>
     private const int ScrubStepRows = 2000;
 
     private static readonly TimeSpan ScrubPause = TimeSpan.FromMinutes(1);
@@ -347,7 +349,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         catch (ClientException e)
             when (e is not (TopicReplacedException or OffsetLostException or UnreadableRecordException))
         {
-            // The transaction may have committed anyway. Retrying is safe: the retry would see its tombstones and abort.
+            // The transaction may have committed anyway. Retrying is safe: the retry would see its tombstones and
+            // abort.
             RecordFailure(e, TimeSpan.FromMilliseconds(MinRetryMs));
             return MinRetryMs;
         }

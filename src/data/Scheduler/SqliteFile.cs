@@ -123,7 +123,9 @@ internal sealed class SqliteFile : IDisposable
 
         public byte[] GetBytes(int column) => raw.sqlite3_column_blob(statement, column).ToArray();
 
-        /// <remarks>The result is ignored, because it only repeats an error that <see cref="Read"/> has thrown.</remarks>
+        /// <remarks>
+        /// The result is ignored, because it only repeats an error that <see cref="Read"/> has thrown.
+        /// </remarks>
         public void Dispose() => _ = raw.sqlite3_reset(statement);
     }
 }

@@ -15,7 +15,8 @@ internal readonly record struct Slot(long RetryMs, long DueMs, long Offset)
 /// <remarks>
 /// Corruption that removes a row of this table, or moves it to a later time, would hide a schedule from all queries.
 /// A scrub detects this by reading the whole table in small steps, interleaved with changes. The checksum is the sum of
-/// all row hashes. A scrub starts with that sum and subtracts the hash of each row that it reads, so it must end at zero.
+/// all row hashes. A scrub starts with that sum and subtracts the hash of each row that it reads, so it must end at
+/// zero.
 /// </remarks>
 internal sealed class TimeOrder(SqliteFile file)
 {

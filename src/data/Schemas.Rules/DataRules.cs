@@ -29,8 +29,10 @@ public sealed class DataRules
     {
         _schema = schema;
         _mode = mode;
-        _rules = new RuleSequence(schema.Rules!, mode, [.. rules.Where(rule => rule.Type != EncryptionRule.PayloadRuleType)]);
-        _payload = new RuleSequence(schema.Rules!, mode, [.. rules.Where(rule => rule.Type == EncryptionRule.PayloadRuleType)]);
+        _rules = new RuleSequence(
+            schema.Rules!, mode, [.. rules.Where(rule => rule.Type != EncryptionRule.PayloadRuleType)]);
+        _payload = new RuleSequence(
+            schema.Rules!, mode, [.. rules.Where(rule => rule.Type == EncryptionRule.PayloadRuleType)]);
         _encryptsFields = mode == RuleMode.Write && _rules.Keys.Any();
         Keys = [.. _rules.Keys, .. _payload.Keys];
     }
@@ -154,7 +156,9 @@ public sealed class DataRules
             return data;
         }
 
-        if (_mode == RuleMode.Write && _rules.FirstWholeValueTransform is { } rule && values.FindUnknown(data.Span) is { } lost)
+        if (_mode == RuleMode.Write
+            && _rules.FirstWholeValueTransform is { } rule
+            && values.FindUnknown(data.Span) is { } lost)
         {
             throw new RuleException(rule, _mode, $"{lost} is not in the schema, and would be lost.");
         }

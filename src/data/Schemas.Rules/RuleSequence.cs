@@ -162,7 +162,8 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
 
     private object? RunJsonataRule(int index, object? value, DataValues? values)
     {
-        var result = JsonataEvaluator.Evaluate(_jsonataExpressions[index].Value, values is null ? value : values.ToJson(value));
+        var result = JsonataEvaluator.Evaluate(
+            _jsonataExpressions[index].Value, values is null ? value : values.ToJson(value));
         var matchesNothing = result == JsonataValues.Nothing;
         if (rules[index].Kind == RuleKind.Condition)
         {

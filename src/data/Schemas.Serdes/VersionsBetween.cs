@@ -7,7 +7,9 @@ internal static class VersionsBetween
     private const int FirstNotFoundCode = 40400;
     private const int FirstConflictCode = 40900;
 
-    /// <summary>The error for a version that cannot be parsed. It is skipped, so that other versions stay readable.</summary>
+    /// <summary>
+    /// The error for a version that cannot be parsed. It is skipped, so that other versions stay readable.
+    /// </summary>
     private const int InvalidSchemaCode = 42201;
 
     /// <param name="reader">The schema id of the reader's version; null for the newest version.</param>
@@ -41,7 +43,8 @@ internal static class VersionsBetween
         }
 
         var newest = await FindHighestVersionAsync(registry, subject, latestVersion).ConfigureAwait(false);
-        // Walk from the newest version down. Start collecting at the reader's or writer's version, and stop at the other.
+        // Walk from the newest version down. Start collecting at the reader's or writer's version, and stop at the
+        // other.
         var between = new List<RegisteredSchema>();
         for (var version = newest; version > 0 && version > newest - MaxVersionsExamined; version--)
         {
@@ -78,7 +81,8 @@ internal static class VersionsBetween
     }
 
     /// <summary>
-    /// Finds the highest version number, including soft-deleted versions, because data written with them may still exist.
+    /// Finds the highest version number, including soft-deleted versions, because data written with them may still
+    /// exist.
     /// </summary>
     private static async Task<int> FindHighestVersionAsync(ISchemaRegistry registry, string subject, int latestVersion)
     {

@@ -7,12 +7,14 @@ namespace Milena.Schemas;
 /// </summary>
 public static class SchemaText
 {
-    /// <summary>The maximum length in characters. At four times Kafka's default record size, it fits any stored schema.</summary>
+    /// <summary>
+    /// The maximum length in characters. At four times Kafka's default record size, it fits any stored schema.
+    /// </summary>
     public const int MaxLength = 4 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum nesting of JSON, of types, and of references. The code that processes them is recursive, and must not
-    /// overflow the stack.
+    /// The maximum nesting of JSON, of types, and of references. The code that processes them is recursive, and must
+    /// not overflow the stack.
     /// </summary>
     public const int MaxDepth = 500;
 

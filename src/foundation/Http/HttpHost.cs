@@ -225,7 +225,8 @@ public sealed partial class HttpHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds Retry-After to a 503 response. It checks the status code because some APIs write errors instead of throwing.
+    /// Adds Retry-After to a 503 response. It checks the status code because some APIs write errors instead of
+    /// throwing.
     /// </summary>
     private static Task AddRetryAfter(object state)
     {

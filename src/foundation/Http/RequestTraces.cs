@@ -17,7 +17,9 @@ internal static class RequestTraces
     /// </summary>
     public static ILoggerFactory WithoutRequestLog(ILoggerFactory logs) => new FilteredLogs(logs);
 
-    /// <returns>A span that the caller must stop; null if none is needed or ASP.NET Core has already started one.</returns>
+    /// <returns>
+    /// A span that the caller must stop; null if none is needed or ASP.NET Core has already started one.
+    /// </returns>
     public static Activity? Start(HttpRequest request)
     {
         if (Activity.Current is { HasRemoteParent: false, Recorded: false })

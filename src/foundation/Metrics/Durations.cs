@@ -42,7 +42,8 @@ public sealed class Durations(TimeProvider time)
     {
         lock (_windowLock)
         {
-            long[] bucketCounts = [.. Enumerable.Range(0, BucketCount).Select(bucket => Interlocked.Read(ref _bucketCounts[bucket]))];
+            long[] bucketCounts =
+                [.. Enumerable.Range(0, BucketCount).Select(bucket => Interlocked.Read(ref _bucketCounts[bucket]))];
             var ticks = Interlocked.Read(ref _totalTicks);
             if (time.GetElapsedTime(_windowStartedAt) >= Window)
             {
@@ -51,7 +52,8 @@ public sealed class Durations(TimeProvider time)
                 _totalsAtWindowStart = (bucketCounts, ticks);
             }
 
-            long[] recentCounts = [.. bucketCounts.Zip(_totalsAtPreviousWindowStart.Steps, (now, before) => now - before)];
+            long[] recentCounts =
+                [.. bucketCounts.Zip(_totalsAtPreviousWindowStart.Steps, (now, before) => now - before)];
             return new Reading(bucketCounts.Sum(), ticks, recentCounts, ticks - _totalsAtPreviousWindowStart.Ticks);
         }
     }

@@ -214,7 +214,8 @@ internal static class Lz4Framing
         var written = history.IsEmpty ? LZ4Codec.Decode(block, target) : LZ4Codec.Decode(block, target, history);
         if (written < 0)
         {
-            // The decoder does not say why it failed. If the size limit shortened the target, assume that was the cause.
+            // The decoder does not say why it failed. If the size limit shortened the target, assume that was the
+            // cause.
             if (capacity < maxBlock)
             {
                 throw new PayloadTooLargeException(maxOutputBytes);

@@ -170,7 +170,8 @@ public abstract class Bucket : IDisposable
         try
         {
             // The object now exists, so a store that supports conditions must reject this create-only write.
-            await PutWholeAsync(GetKey(name), new byte[1], new Condition(Tag: null), cancellation).ConfigureAwait(false);
+            await PutWholeAsync(GetKey(name), new byte[1], new Condition(Tag: null), cancellation)
+                .ConfigureAwait(false);
         }
         catch (StoreException e)
             when (e.Status is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict

@@ -30,7 +30,8 @@ public sealed record BucketAddress(string Scheme, string Bucket, string Prefix)
         }
 
         var prefix = parts.Length > 3 ? parts[3].Trim('/') : "";
-        // Azure's tools accept a SAS token after '?'. Reject it, or the secret would appear in object names and messages.
+        // Azure's tools accept a SAS token after '?'. Reject it, or the secret would appear in object names and
+        // messages.
         var scheme = parts[0][..^1];
         if (scheme == Azure && prefix.Contains('?', StringComparison.Ordinal))
         {
@@ -41,7 +42,8 @@ public sealed record BucketAddress(string Scheme, string Bucket, string Prefix)
     }
 
     /// <summary>
-    /// Whether the address may embed credentials (user info or a SAS signature). Messages must not show such an address.
+    /// Whether the address may embed credentials (user info or a SAS signature). Messages must not show such an
+    /// address.
     /// </summary>
     public static bool MayHoldCredentials(string text) =>
         text.Contains('@', StringComparison.Ordinal) || text.Contains("sig=", StringComparison.Ordinal);

@@ -22,8 +22,8 @@ public sealed class ObjectUpload : Stream
     public const int MaxParts = 10_000;
 
     /// <summary>
-    /// Beyond this size, the buffer grows directly to <see cref="MinPartBytes"/>. Repeated doubling would leave an array
-    /// of every intermediate size in the pool.
+    /// Beyond this size, the buffer grows directly to <see cref="MinPartBytes"/>. Repeated doubling would leave an
+    /// array of every intermediate size in the pool.
     /// </summary>
     private const int MaxSmallBufferBytes = 256 << 10;
 

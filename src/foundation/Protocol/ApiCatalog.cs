@@ -24,7 +24,9 @@ public static partial class ApiCatalog
 
     public static ApiInfo? Find(short apiKey) => apiKey >= 0 && apiKey < ByKey.Length ? ByKey[apiKey] : null;
 
-    /// <summary>The request header version: 2, which has tagged fields, for a flexible API version; otherwise 1.</summary>
+    /// <summary>
+    /// The request header version: 2, which has tagged fields, for a flexible API version; otherwise 1.
+    /// </summary>
     public static short RequestHeaderVersion(short apiKey, short version) =>
         IsFlexible(apiKey, version) ? (short)2 : (short)1;
 

@@ -6,7 +6,9 @@ namespace Milena.Protocol;
 /// <summary>Writes Kafka's primitive types, big-endian, into a <see cref="MessageBuffer"/>.</summary>
 public readonly ref struct ProtocolWriter(MessageBuffer buffer)
 {
-    /// <summary>The maximum string length in bytes. Peers reject longer strings, even in the compact encoding.</summary>
+    /// <summary>
+    /// The maximum string length in bytes. Peers reject longer strings, even in the compact encoding.
+    /// </summary>
     public const int MaxStringBytes = short.MaxValue;
 
     private const int MaxVarintBytes = 5;
@@ -79,7 +81,9 @@ public readonly ref struct ProtocolWriter(MessageBuffer buffer)
         bytes.Span.CopyTo(buffer.Reserve(bytes.Length));
     }
 
-    /// <summary>Writes a records field. File-backed records are attached by reference instead of being copied.</summary>
+    /// <summary>
+    /// Writes a records field. File-backed records are attached by reference instead of being copied.
+    /// </summary>
     public void WriteRecords(bool compact, bool nullable, Records value)
     {
         if (value.IsNull)

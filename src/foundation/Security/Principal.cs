@@ -34,7 +34,9 @@ public sealed record Principal(string Type, string Name)
     /// <summary>A user that logged in under this name.</summary>
     public static Principal User(string name) => new(UserType, name);
 
-    /// <summary>Parses <c>Type:Name</c>. Without a colon, the type is empty and the principal matches no client.</summary>
+    /// <summary>
+    /// Parses <c>Type:Name</c>. Without a colon, the type is empty and the principal matches no client.
+    /// </summary>
     public static Principal Parse(string text)
     {
         var colon = text.IndexOf(':');

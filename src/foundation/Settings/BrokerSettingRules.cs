@@ -23,7 +23,9 @@ public static class BrokerSettingRules
         "remote.log.manager.follower.thread.pool.size",
     ];
 
-    /// <param name="name">The setting that is set or deleted. Its value has already been validated in isolation.</param>
+    /// <param name="name">
+    /// The setting that is set or deleted. Its value has already been validated in isolation.
+    /// </param>
     /// <param name="before">Returns the value of a broker setting before the change.</param>
     /// <param name="after">Returns the value of a broker setting after all changes of the request.</param>
     /// <param name="afterForTopics">Returns the default of a topic setting after all changes of the request.</param>
@@ -48,7 +50,8 @@ public static class BrokerSettingRules
                 when ParseNumber(value) <= ParseNumber(after("log.cleaner.threads")) << 20 =>
                 $"{name} must be more than 1 MiB for each of log.cleaner.threads.",
             MaxConnectionsPerIp or MaxConnectionsPerIpOverrides => CheckConnectionLimits(
-                ParseNumber(after(MaxConnectionsPerIp)), SettingDefinition.SplitList(after(MaxConnectionsPerIpOverrides) ?? "")),
+                ParseNumber(after(MaxConnectionsPerIp)),
+                SettingDefinition.SplitList(after(MaxConnectionsPerIpOverrides) ?? "")),
             _ => null,
         };
     }

@@ -20,7 +20,9 @@ public static class DynamicBrokerSettings
             "follower.replication.throttled.rate",
             "replica.alter.log.dirs.io.max.bytes.per.second",
         }
-            .Select(name => new SettingDefinition(name, SettingType.Long, Default: "9223372036854775807", Valid: "0..", BrokerSynonyms: []))
+            .Select(
+                name => new SettingDefinition(
+                    name, SettingType.Long, Default: "9223372036854775807", Valid: "0..", BrokerSynonyms: []))
             .Concat(OwnBrokerSettings.All)
             .ToFrozenDictionary(definition => definition.Name);
 

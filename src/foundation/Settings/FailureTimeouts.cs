@@ -40,7 +40,8 @@ public sealed class FailureTimeouts
         QuorumRequest = Ms(ReadClampedMs("controller.quorum.request.timeout.ms", BuiltInRequestMs));
         QuorumElectionBackoffMax = Ms(ReadClampedMs("controller.quorum.election.backoff.max.ms", builtIn: 300));
         // A follower needs several attempts before its fetch timeout ends.
-        QuorumRetryBackoff = Ms(ReadClampedMs("controller.quorum.retry.backoff.ms", builtIn: 50, min: 10, max: fetchMs / 4));
+        QuorumRetryBackoff = Ms(
+            ReadClampedMs("controller.quorum.retry.backoff.ms", builtIn: 50, min: 10, max: fetchMs / 4));
         HeartbeatInterval = Ms(ReadClampedMs("broker.heartbeat.interval.ms", builtIn: 300));
 
         const string sessionName = "broker.session.timeout.ms";

@@ -76,7 +76,8 @@ public sealed record SettingDefinition(
     };
 
     /// <summary>
-    /// Converts a valid value to its form in the metadata log. Booleans and integers are normalized; lists are unchanged.
+    /// Converts a valid value to its form in the metadata log. Booleans and integers are normalized; lists are
+    /// unchanged.
     /// </summary>
     public string ToStored(string value) => Type == SettingType.List ? value : Spell(value);
 

@@ -49,7 +49,9 @@ public sealed class SettingTable
     public string DescribeUnknown(string name, params IEnumerable<string> others) =>
         KnownKeys.Describe(name, Spelling.Nearest(name, _byName.Keys.Concat(others)));
 
-    /// <summary>A suggestion to append to Kafka's message about an unknown setting; empty if no name is similar.</summary>
+    /// <summary>
+    /// A suggestion to append to Kafka's message about an unknown setting; empty if no name is similar.
+    /// </summary>
     public string Suggest(string name) =>
         Spelling.Suggest(name, _byName.Keys) is { Length: > 0 } suggestion ? $".{suggestion}" : "";
 
@@ -64,7 +66,9 @@ public sealed class SettingTable
         var isKnown = name.Split('.') is [_, _, _, .., "class"]
             or [_, _, _, .., "param", "allowed", "paths"]
             or [_, _, _, .., "param", "allowlist", "pattern"];
-        return isKnown ? new SettingDefinition(name, SettingType.String, Default: null, Valid: "", BrokerSynonyms: []) : null;
+        return isKnown
+            ? new SettingDefinition(name, SettingType.String, Default: null, Valid: "", BrokerSynonyms: [])
+            : null;
     }
 
     private static SettingTable Load(string file) =>

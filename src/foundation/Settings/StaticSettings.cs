@@ -12,7 +12,9 @@ public sealed class StaticSettings
     public StaticSettings(IEnumerable<KeyValuePair<string, string>> set) =>
         _configuredValues = set.ToFrozenDictionary();
 
-    /// <summary>Durations are clamped to what timers accept, because Kafka uses long.MaxValue to mean "never".</summary>
+    /// <summary>
+    /// Durations are clamped to what timers accept, because Kafka uses long.MaxValue to mean "never".
+    /// </summary>
     private const long MaxMs = int.MaxValue - 1L;
 
     public static StaticSettings Defaults { get; } = new([]);

@@ -23,12 +23,13 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
     public string? Example { get; private init; }
 
     /// <summary>
-    /// Detects the encoding: UTF-16 or UTF-32 from the first bytes, else UTF-8 if the whole text is valid, else the most
-    /// plausible code page.
+    /// Detects the encoding: UTF-16 or UTF-32 from the first bytes, else UTF-8 if the whole text is valid, else the
+    /// most plausible code page.
     /// </summary>
     /// <param name="open">Opens the text at its start; called up to three times.</param>
     /// <param name="detect">
-    /// Detects the encoding of a non-Latin sample, or returns null. If it is omitted, non-Latin code pages are rejected.
+    /// Detects the encoding of a non-Latin sample, or returns null. If it is omitted, non-Latin code pages are
+    /// rejected.
     /// </param>
     /// <exception cref="EncodingException">No encoding fits the text. The message names the line.</exception>
     public static EncodingGuess Of(

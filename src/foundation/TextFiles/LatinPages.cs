@@ -20,7 +20,9 @@ internal static class LatinPages
 
     private const int ImplausibleAccentRun = 5;
 
-    /// <summary>The non-ASCII letters of each group of languages. Languages that are often mixed share an entry.</summary>
+    /// <summary>
+    /// The non-ASCII letters of each group of languages. Languages that are often mixed share an entry.
+    /// </summary>
     private static readonly string[] WesternAlphabets =
         ["àáâãçèéêëìíîïñòóôùúûüœ", "äåæéëïöøüß", "áæðéíóöúýþ", "äõöüšž"];
 
@@ -117,7 +119,8 @@ internal static class LatinPages
             return true;
         }
 
-        // Decoding a non-Latin script with a Latin code page gives words without ASCII letters, or long runs of accents.
+        // Decoding a non-Latin script with a Latin code page gives words without ASCII letters, or long runs of
+        // accents.
         var distinctLetters = word.Where(character => !CommonSymbols.Contains(character)).Distinct().Count();
         var lacksAsciiLetters = distinctLetters >= 3 && !word.Any(char.IsAsciiLetter);
         return lacksAsciiLetters || HasLongAccentRun(word);
@@ -139,7 +142,8 @@ internal static class LatinPages
     }
 
     /// <summary>
-    /// Whether a word has a control character, a symbol between letters, or an accented capital after a lowercase letter.
+    /// Whether a word has a control character, a symbol between letters, or an accented capital after a lowercase
+    /// letter.
     /// </summary>
     private static bool HasMisplacedCharacter(string word)
     {

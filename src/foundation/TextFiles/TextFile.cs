@@ -14,7 +14,8 @@ public static class TextFile
     /// <summary>Marks invalid bytes. A Unicode noncharacter is used, because U+FFFD can occur in valid text.</summary>
     internal const char InvalidBytesMarker = '\uFDEF';
 
-    internal static readonly DecoderFallback MarkingFallback = new DecoderReplacementFallback(InvalidBytesMarker.ToString());
+    internal static readonly DecoderFallback MarkingFallback =
+        new DecoderReplacementFallback(InvalidBytesMarker.ToString());
 
     /// <summary>Decodes Unicode, or else the code page that <see cref="EncodingGuess"/> finds.</summary>
     /// <param name="comments">
@@ -41,7 +42,8 @@ public static class TextFile
         }
 
         var notice = guess.Notice
-            ?? throw new EncodingException($"Line {invalidLine} is not valid {guess.Encoding.WebName}. {SaveAsUtf8Advice}");
+            ?? throw new EncodingException(
+                $"Line {invalidLine} is not valid {guess.Encoding.WebName}. {SaveAsUtf8Advice}");
         tell($"{notice}. If that is wrong, save it as UTF-8.");
         var preambleLength = Encodings.FindMarked(file)?.Preamble.Length ?? 0;
         return WithLineFeeds(guess.Encoding.GetString(file.AsSpan(preambleLength)));
@@ -92,7 +94,8 @@ public static class TextFile
     /// <summary>
     /// Decodes certificates and keys in PEM. Files that were joined may have a byte order mark before each block.
     /// </summary>
-    public static string DecodePem(ReadOnlySpan<byte> file) => DecodeUnicode(file, comments: null, out _).Replace('\uFEFF', '\n');
+    public static string DecodePem(ReadOnlySpan<byte> file) =>
+        DecodeUnicode(file, comments: null, out _).Replace('\uFEFF', '\n');
 
     /// <inheritdoc cref="DecodePem"/>
     public static string ReadPem(string path) => DecodePem(File.ReadAllBytes(path));

@@ -18,11 +18,13 @@ public readonly partial record struct TextPlace(int Line, int Column)
     public static string ReasonOf(JsonException error) => error.Message.Split(" LineNumber:")[0];
 
     /// <summary>
-    /// Rewrites an error about a fragment that starts at this place, so that its position is relative to the whole file.
+    /// Rewrites an error about a fragment that starts at this place, so that its position is relative to the whole
+    /// file.
     /// </summary>
     /// <param name="file">Null for a text without a name.</param>
     /// <param name="error">
-    /// The message. It may start with a position in the fragment: <c>line 2, column 5: </c> or ksqlDB's <c>line 2:5: </c>.
+    /// The message. It may start with a position in the fragment: <c>line 2, column 5: </c> or ksqlDB's
+    /// <c>line 2:5: </c>.
     /// </param>
     public string Locate(string? file, string error)
     {

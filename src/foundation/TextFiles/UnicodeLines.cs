@@ -15,7 +15,9 @@ public sealed class UnicodeLines : TextReader
 
     /// <summary>Creates a reader for the lines of a stream.</summary>
     /// <param name="usual">The encoding to use if none is detected; null for UTF-8.</param>
-    /// <param name="comments">The comment syntax. Invalid bytes are tolerated in a comment that starts on their line.</param>
+    /// <param name="comments">
+    /// The comment syntax. Invalid bytes are tolerated in a comment that starts on their line.
+    /// </param>
     public UnicodeLines(Stream stream, Encoding? usual = null, Comments? comments = null)
     {
         _comments = comments;

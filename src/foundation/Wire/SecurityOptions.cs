@@ -47,7 +47,8 @@ public sealed record SecurityOptions
     public static SecurityOptions Read(string file)
     {
         var settings = new Dictionary<string, string>();
-        foreach (var (key, value) in JavaProperties.Parse(TextFile.DecodeUnicode(File.ReadAllBytes(file), comments: null, out _)))
+        foreach (var (key, value) in JavaProperties.Parse(
+            TextFile.DecodeUnicode(File.ReadAllBytes(file), comments: null, out _)))
         {
             settings[key] = value;
         }

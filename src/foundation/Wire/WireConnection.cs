@@ -202,7 +202,9 @@ public sealed class WireConnection : IBrokerConnection
         return Frames.Decode<IResponseMessage>(key, version, pending.CorrelationId, buffer.AsMemory(0, length));
     }
 
-    /// <summary>Sends a request in a specific version, which the broker must support, and awaits the response.</summary>
+    /// <summary>
+    /// Sends a request in a specific version, which the broker must support, and awaits the response.
+    /// </summary>
     public async Task<Answer<T>> AskAsync<T>(
         ApiKey key, short version, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
         where T : IResponseMessage

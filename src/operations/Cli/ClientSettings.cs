@@ -25,7 +25,8 @@ internal sealed class ClientSettings
     private static readonly KnownKeys KnownSettingKeys = new(
     [
         .. ClientKeys.All, "connect.url", "ksql.url", .. LoginOptions.Keys,
-        .. ClientKeys.WithPrefix("schema.registry.", [.. ClientKeys.Security, .. ClientKeys.Registry, "request.timeout.ms"]),
+        .. ClientKeys.WithPrefix(
+            "schema.registry.", [.. ClientKeys.Security, .. ClientKeys.Registry, "request.timeout.ms"]),
     ]);
 
     private readonly IReadOnlyDictionary<string, string> _settings;
@@ -215,7 +216,8 @@ internal sealed class ClientSettings
 
     /// <summary>These settings, with some of them replaced.</summary>
     public ClientSettings With(IReadOnlyDictionary<string, string> overrides) =>
-        new(new Dictionary<string, string>(_settings.Where(setting => !overrides.ContainsKey(setting.Key)).Concat(overrides)));
+        new(new Dictionary<string, string>(
+            _settings.Where(setting => !overrides.ContainsKey(setting.Key)).Concat(overrides)));
 
     /// <summary>
     /// Returns these settings with the saved login for the given brokers applied. The login is not used if the settings

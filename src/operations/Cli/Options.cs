@@ -58,8 +58,8 @@ internal static class Options
     }
 
     /// <summary>
-    /// Offers the given values for shell completion, and rejects likely misspellings of them, ignoring case. Other values
-    /// are accepted, because the server may support more.
+    /// Offers the given values for shell completion, and rejects likely misspellings of them, ignoring case. Other
+    /// values are accepted, because the server may support more.
     /// </summary>
     public static void UsuallyOneOf(this Option option, params string[] choices)
     {

@@ -51,7 +51,9 @@ internal sealed class Session : IAsyncDisposable
 
     public AdminClient Admin => Client.Admin;
 
-    /// <summary>Reads the health of brokers, log directories and topics. All commands get these states from here.</summary>
+    /// <summary>
+    /// Reads the health of brokers, log directories and topics. All commands get these states from here.
+    /// </summary>
     public HealthReader Health => new(Admin, _transport is null ? null : _transport.WhenUnreachable);
 
     /// <summary>The HTTP client, for commands that call a service instead of the brokers.</summary>

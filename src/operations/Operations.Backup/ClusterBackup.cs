@@ -68,7 +68,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var rejected = new Dictionary<string, string>();
         var ranges =
             await PlanRangesAsync(isWanted, savedTopics, warnings, rejected, cancellation).ConfigureAwait(false);
-        var (records, replacedFiles) = await CopyTopicsAsync(ranges, savedTopics, time, warnings, progress, cancellation)
+        var (records, replacedFiles) = await CopyTopicsAsync(
+            ranges, savedTopics, time, warnings, progress, cancellation)
             .ConfigureAwait(false);
 
         var manifest = await BuildManifestAsync(cluster.Id, time, savedTopics, previous, warnings, cancellation)
@@ -250,7 +251,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation)
             .ConfigureAwait(false);
         settings.ThrowIfFailed();
-        var (groups, shareGroups, hiddenGroups) = await ReadGroupOffsetsAsync(savedTopics.Values, warnings, cancellation)
+        var (groups, shareGroups, hiddenGroups) = await ReadGroupOffsetsAsync(
+            savedTopics.Values, warnings, cancellation)
             .ConfigureAwait(false);
         var partitions = described.Values.Values
             .SelectMany(
@@ -408,7 +410,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         // Read the end offsets of compacted topics first, because connectors store their positions there. The backup
         // then contains every record that a connector produced before its saved position.
         var ends =
-            await ListEndOffsetsAsync(partitionsByIsCompacted[true], readCommitted: false, cancellation).ConfigureAwait(false);
+            await ListEndOffsetsAsync(partitionsByIsCompacted[true], readCommitted: false, cancellation)
+                .ConfigureAwait(false);
         foreach (var (partition, end) in await ListEndOffsetsAsync(
             partitionsByIsCompacted[false], readCommitted: false, cancellation).ConfigureAwait(false))
         {
@@ -587,7 +590,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         {
             await Task.Delay(DeletionCheckInterval, readCancellation.Token).ConfigureAwait(false);
             var found =
-                await _admin.DescribeTopicsAsync([topic.Name], cancellation: readCancellation.Token).ConfigureAwait(false);
+                await _admin.DescribeTopicsAsync([topic.Name], cancellation: readCancellation.Token)
+                    .ConfigureAwait(false);
             var current = found.Values.GetValueOrDefault(topic.Name);
             if (current is not null && current.Id != topic.Id)
             {
@@ -604,7 +608,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <summary>Copies offset ranges of one topic.</summary>
     /// <param name="warnings">Gets a sentence for each range that is deleted before it is read.</param>
     /// <param name="reportProgress">Receives the number of offsets done.</param>
-    /// <param name="readCancellation">Cancels only the reading: files that were read to the end are still completed.</param>
+    /// <param name="readCancellation">
+    /// Cancels only the reading: files that were read to the end are still completed.
+    /// </param>
     private async Task<IReadOnlyList<(CopyRange Range, IReadOnlyList<BackupFile> Files)>> CopyRangesAsync(
         CopyRange[] ranges,
         List<string> warnings,

@@ -230,12 +230,14 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             if (plan.KeyTopics.KeepsOffsets(topic.Name))
             {
                 var skipped =
-                    await plan.KeyTopics.WriteAsync(topic, partitionIndex, end, batches, groups, stop).ConfigureAwait(false);
+                    await plan.KeyTopics.WriteAsync(topic, partitionIndex, end, batches, groups, stop)
+                        .ConfigureAwait(false);
                 Interlocked.Add(ref skippedRecords, skipped);
             }
             else
             {
-                await ProducePartitionAsync(producer, topic, partitionIndex, end, batches, groups, stop).ConfigureAwait(false);
+                await ProducePartitionAsync(producer, topic, partitionIndex, end, batches, groups, stop)
+                    .ConfigureAwait(false);
             }
         }).ConfigureAwait(false);
         return skippedRecords;
@@ -486,7 +488,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 if (recordsLeft > 0 && !isResumePoint)
                 {
                     await producer.PostAsync(
-                        topic.Name, record.Key, record.Value, record.Headers, partitionIndex, record.Timestamp, cancellation)
+                        topic.Name, record.Key, record.Value, record.Headers, partitionIndex, record.Timestamp,
+                        cancellation)
                         .ConfigureAwait(false);
                     continue;
                 }

@@ -67,7 +67,8 @@ public static class CommonRecords
         topic.State != MirrorState.Switched && topic.HasFlowedBack();
 
     /// <summary>Notes that the source has no records of its own since the cutover.</summary>
-    internal static Task MarkFailbackStartedAsync(this MirrorContext context, MirrorTopic topic, CancellationToken cancellation)
+    internal static Task MarkFailbackStartedAsync(
+        this MirrorContext context, MirrorTopic topic, CancellationToken cancellation)
     {
         if (topic.IsFailingBack())
         {

@@ -30,7 +30,9 @@ public sealed record DrilledPosition(
     OffsetSpan? Repeated,
     OffsetSpan? Lost);
 
-/// <summary>A dry run that predicts which records a forced cutover of all following topics would lose or repeat.</summary>
+/// <summary>
+/// A dry run that predicts which records a forced cutover of all following topics would lose or repeat.
+/// </summary>
 /// <param name="Notes">
 /// What the copiers report about topics that are not mirrored, and about groups, connectors and queries.
 /// </param>
@@ -182,7 +184,9 @@ public sealed record MirrorDrill(
                     : null;
                 long? source = localOffset?.SourceOffset >= 0 ? localOffset.SourceOffset : null;
                 // The mirror sets a sink's offsets through the Connect worker, so they look like local client commits.
-                var isMirrored = isConnector || localOffset is null || !OffsetChoice.HasMovedHere(localOffset, long.MaxValue);
+                var isMirrored = isConnector
+                    || localOffset is null
+                    || !OffsetChoice.HasMovedHere(localOffset, long.MaxValue);
                 var processed = isMirrored ? source : null;
                 if (isMirrored || resumeOffset < localOffset!.Offset)
                 {
@@ -217,7 +221,9 @@ public sealed record MirrorDrill(
         return (kind, group.Id);
     }
 
-    /// <summary>Whether a setting is present and not empty. A null value is a hidden secret, and counts as set.</summary>
+    /// <summary>
+    /// Whether a setting is present and not empty. A null value is a hidden secret, and counts as set.
+    /// </summary>
     private static bool IsSet(MirrorDescription mirror, string setting) =>
         mirror.Settings.TryGetValue(setting, out var value) && value != "";
 

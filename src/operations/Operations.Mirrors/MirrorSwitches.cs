@@ -57,7 +57,9 @@ public sealed record MirrorGap(TopicPartition Partition, long? EndOffset, long? 
     }
 }
 
-/// <summary>Client-side methods for a cutover. The cluster completes the cutover even if the caller disconnects.</summary>
+/// <summary>
+/// Client-side methods for a cutover. The cluster completes the cutover even if the caller disconnects.
+/// </summary>
 public static class MirrorSwitches
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
@@ -68,7 +70,9 @@ public static class MirrorSwitches
         /// <param name="now">True to force the cutover with the records mirrored so far.</param>
         /// <param name="timeout">How long the cluster waits for the last records.</param>
         /// <returns>The topics, which now accept writes.</returns>
-        /// <exception cref="MirrorRejectedException">The cutover failed; the topics still follow the source.</exception>
+        /// <exception cref="MirrorRejectedException">
+        /// The cutover failed; the topics still follow the source.
+        /// </exception>
         public async Task<IReadOnlyList<MirrorTopic>> SwitchMirrorAsync(
             string name,
             IEnumerable<string> topics,

@@ -4,7 +4,9 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors;
 
 /// <summary>Removes advice from a copier's status notes that a cutover or failback has made obsolete.</summary>
-/// <remarks>Only a successful copy pass (round) refreshes the notes, so they go stale when the source is down.</remarks>
+/// <remarks>
+/// Only a successful copy pass (round) refreshes the notes, so they go stale when the source is down.
+/// </remarks>
 internal static class RoundNotes
 {
     /// <param name="round">The copier's status, with the notes of its last successful round.</param>

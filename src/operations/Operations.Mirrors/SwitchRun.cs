@@ -14,7 +14,9 @@ namespace Milena.Operations.Mirrors;
 /// Each step is a compare-and-set at the controller. After a failure, <see cref="RunAsync"/> may be called again.
 /// </remarks>
 /// <param name="id">The <see cref="MirrorMarks.Switch"/> of the topics.</param>
-/// <param name="finishing">Ensures that only one cutover of a mirror runs its final copy pass (round) at a time.</param>
+/// <param name="finishing">
+/// Ensures that only one cutover of a mirror runs its final copy pass (round) at a time.
+/// </param>
 internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<CopierRun> copiers, SemaphoreSlim finishing)
 {
     private const int MaxListedTopics = 5;
@@ -298,7 +300,10 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     }
 
     private async Task OpenForWritesAsync(
-        MirrorContext context, List<MirrorTopic> sealedTopics, Func<MirrorTopic, string?> note, CancellationToken cancellation)
+        MirrorContext context,
+        List<MirrorTopic> sealedTopics,
+        Func<MirrorTopic, string?> note,
+        CancellationToken cancellation)
     {
         // Resume paused topics, because a pause would block failback. Resuming clears a topic's note, so it must
         // precede the state change. The controller rejects it while the whole mirror is paused.

@@ -143,7 +143,8 @@ internal sealed class TopicCopier : IMirrorCopier
             topics.Select(topic => topic.Name), cancellation: cancellation);
         var localConfigs = await context.Own.Admin.DescribeConfigsAsync(settings.Succeeded, cancellation: cancellation);
         notes.AddRange(
-            await ForkCopy.CopyFromSourceAsync(context, [.. topics.Where(topic => !IsGone(topic, described))], cancellation));
+            await ForkCopy.CopyFromSourceAsync(
+                context, [.. topics.Where(topic => !IsGone(topic, described))], cancellation));
         foreach (var topic in topics)
         {
             var resource = ConfigResource.Topic(topic.Name);

@@ -161,7 +161,9 @@ internal sealed class ConnectorResources
         }
     }
 
-    /// <summary>Creates the connector directly in its target state, so that a paused one processes no records.</summary>
+    /// <summary>
+    /// Creates the connector directly in its target state, so that a paused one processes no records.
+    /// </summary>
     private Task<JsonNode?> CreateConnectorAsync(
         ConnectorResource connector, Dictionary<string, string?> settings, CancellationToken cancellation)
     {

@@ -4,8 +4,8 @@ namespace Milena.Operations.Resources;
 
 /// <summary>Finds the topics and subjects that a connector of the file uses.</summary>
 /// <remarks>
-/// A worker learns a connector's topics only from its records. So every setting value that could be a topic name is also
-/// treated as a used topic.
+/// A worker learns a connector's topics only from its records. So every setting value that could be a topic name is
+/// also treated as a used topic.
 /// </remarks>
 /// <param name="before">The settings that the worker has; empty for a new connector.</param>
 internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<string, string> before)
@@ -59,7 +59,8 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
             catch (FormatException)
             {
                 used.UnresolvedResources.Add(
-                    (connector, $"{PatternSetting} of the connector '{connector.Name}' is no pattern in Java's syntax."));
+                    (connector,
+                        $"{PatternSetting} of the connector '{connector.Name}' is no pattern in Java's syntax."));
             }
         }
         else if (key.EndsWith(".subject.name.strategy", StringComparison.Ordinal)

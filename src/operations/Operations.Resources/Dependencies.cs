@@ -2,7 +2,9 @@ namespace Milena.Operations.Resources;
 
 internal static class Dependencies
 {
-    /// <summary>Returns the names and their transitive dependencies, with dependencies before their dependents.</summary>
+    /// <summary>
+    /// Returns the names and their transitive dependencies, with dependencies before their dependents.
+    /// </summary>
     public static List<string> SortTopologically(IEnumerable<string> names, Func<string, IEnumerable<string>> needs)
     {
         var ordered = new List<string>();

@@ -42,7 +42,9 @@ public delegate IReadOnlyList<string?> SqlDryRun(
 public delegate IReadOnlyList<string?> SqlTopicFinder(
     IReadOnlyDictionary<string, string> settings, IReadOnlyList<string> statements);
 
-/// <param name="Prune">Whether to delete resources that are not in the file. Affects only the kinds that it lists.</param>
+/// <param name="Prune">
+/// Whether to delete resources that are not in the file. Affects only the kinds that it lists.
+/// </param>
 /// <param name="RenewsSecrets">
 /// Whether to rewrite passwords and sensitive settings. Brokers hide their values, so they cannot be compared.
 /// </param>
@@ -57,7 +59,9 @@ public sealed record PlanOptions(
     public SqlTopicFinder? SqlTopics { get; init; }
 }
 
-/// <summary>The changes that make a cluster match a resource file. Creating a plan does not modify the cluster.</summary>
+/// <summary>
+/// The changes that make a cluster match a resource file. Creating a plan does not modify the cluster.
+/// </summary>
 public sealed class ResourcePlan
 {
     private readonly List<ResourceChange> _changes = [];

@@ -3,8 +3,8 @@ using Milena.Client;
 namespace Milena.Operations.Resources;
 
 /// <summary>
-/// Client factories for the servers that hold resources. A factory is called only if its kind of resource is needed, and
-/// may be called repeatedly.
+/// Client factories for the servers that hold resources. A factory is called only if its kind of resource is needed,
+/// and may be called repeatedly.
 /// </summary>
 /// <param name="Registry">Returns a client whose base address is the schema registry. The caller disposes it.</param>
 /// <param name="Worker">The same for a Connect worker.</param>

@@ -3,7 +3,8 @@ using Milena.Client;
 namespace Milena.Operations.Resources;
 
 /// <summary>
-/// The resources declared in a file or read from a cluster. A null property means that kind is neither read nor changed.
+/// The resources declared in a file or read from a cluster. A null property means that kind is neither read nor
+/// changed.
 /// </summary>
 public sealed record ResourceSet
 {
@@ -73,7 +74,8 @@ public sealed record SubjectResource(
 
 /// <summary>One version of a subject.</summary>
 /// <param name="Number">
-/// The version number in the registry that the schema was exported from, if any. References in the file use this number.
+/// The version number in the registry that the schema was exported from, if any. References in the file use this
+/// number.
 /// </param>
 /// <param name="Metadata">The schema's metadata in the registry's JSON format.</param>
 /// <param name="RuleSet">The schema's rule set in the registry's JSON format.</param>

@@ -30,7 +30,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     private readonly Dictionary<SchemaResource, bool> _visited = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>The schemas that each version references, in declaration order.</summary>
-    private readonly Dictionary<SchemaResource, List<Target>> _resolvedReferences = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<SchemaResource, List<Target>> _resolvedReferences =
+        new(ReferenceEqualityComparer.Instance);
 
     private HashSet<string> _existingSubjects = [];
 
@@ -200,7 +201,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     {
         var name = subject.Name;
         var exists = _existingSubjects.Contains(subject.Name);
-        var canQueryRegistry = exists && _resolvedReferences[version].TrueForAll(target => _versionNumbers.ContainsKey(target.Schema));
+        var canQueryRegistry = exists
+            && _resolvedReferences[version].TrueForAll(target => _versionNumbers.ContainsKey(target.Schema));
         if (canQueryRegistry
             && await Schemas.FindVersionAsync(name, version, GetNumberedReferences(version), cancellation)
                 is { } number)
@@ -255,7 +257,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     }
 
     private async Task RegisterAsync(string subject, SchemaResource version, CancellationToken cancellation) =>
-        _versionNumbers[version] = await Schemas.RegisterAsync(subject, version, GetNumberedReferences(version), cancellation);
+        _versionNumbers[version] = await Schemas.RegisterAsync(
+            subject, version, GetNumberedReferences(version), cancellation);
 
     private async Task RegisterUncheckedAsync(string subject, SchemaResource version, CancellationToken cancellation)
     {
@@ -384,7 +387,9 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     {
         if (!_registered.TryGetValue(subject, out var versions))
         {
-            versions = _existingSubjects.Contains(subject) ? await Schemas.ReadVersionsAsync(subject, cancellation) : [];
+            versions = _existingSubjects.Contains(subject)
+                ? await Schemas.ReadVersionsAsync(subject, cancellation)
+                : [];
             _registered[subject] = versions;
             versions.ForEach(version => _versionNumbers[version] = version.Number!.Value);
         }

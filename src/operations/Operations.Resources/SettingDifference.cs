@@ -109,7 +109,9 @@ internal sealed class SettingDifference
         _ => ConfigSource.AllBrokers,
     };
 
-    /// <summary>Compares parsed values, because brokers normalize them: <c>0.50</c> is reported as <c>0.5</c>.</summary>
+    /// <summary>
+    /// Compares parsed values, because brokers normalize them: <c>0.50</c> is reported as <c>0.5</c>.
+    /// </summary>
     private static bool HasValue(ConfigEntry setting, string value) =>
         ParseValue(setting.Type, setting.Value ?? "").Equals(ParseValue(setting.Type, value));
 

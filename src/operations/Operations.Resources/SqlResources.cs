@@ -396,7 +396,8 @@ internal sealed class SqlResources(ResourceServers servers)
         var ordered =
             Dependencies.SortTopologically(
                 sources.Keys,
-                name => sources[name].SelectMany(existing => existing.Definition.InputSources).Where(sources.ContainsKey));
+                name => sources[name].SelectMany(existing => existing.Definition.InputSources)
+                    .Where(sources.ContainsKey));
         return
         [
             .. types,

@@ -14,7 +14,9 @@ public sealed record SsoSettings(
 {
     public const int DefaultMaxSessionMs = 43_200_000;
 
-    /// <summary>The maximum session length. Needed because providers accept offline refresh tokens for months.</summary>
+    /// <summary>
+    /// The maximum session length. Needed because providers accept offline refresh tokens for months.
+    /// </summary>
     public TimeSpan MaxSession { get; init; } = TimeSpan.FromMilliseconds(DefaultMaxSessionMs);
 
     /// <summary>Overridden to omit the client secret.</summary>

@@ -26,7 +26,8 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     private long _lastCommand = -1;
 
     /// <summary>
-    /// The sequence number of the last statement that changed something. It is sent with later statements, so that the node which receives them waits for that change first.
+    /// The sequence number of the last statement that changed something. It is sent with later statements, so that the
+    /// node which receives them waits for that change first.
     /// </summary>
     public long LastCommand => Interlocked.Read(ref _lastCommand);
 
@@ -59,7 +60,9 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     public static HttpClient Open(string server)
     {
         var address = ParseServerAddress(server);
-        var userInfo = Uri.TryCreate(server, UriKind.Absolute, out var serverUri) ? Uri.UnescapeDataString(serverUri.UserInfo) : "";
+        var userInfo = Uri.TryCreate(server, UriKind.Absolute, out var serverUri)
+            ? Uri.UnescapeDataString(serverUri.UserInfo)
+            : "";
         var client = HttpClientFactory.CreateClient(
             new HttpHandlerOptions { FollowsRedirects = true, DrainsAbandonedResponses = false },
             new HttpClientOptions { BaseAddress = address });

@@ -103,7 +103,8 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
 
             if (acknowledged < _rowsInBatch)
             {
-                throw new SqlClientException(errorCode: 0, $"The server has acknowledged {acknowledged} of {_rowsInBatch} rows.");
+                throw new SqlClientException(
+                    errorCode: 0, $"The server has acknowledged {acknowledged} of {_rowsInBatch} rows.");
             }
         }
         catch (SqlClientException)
@@ -118,7 +119,10 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
         _batch.ResetWrittenCount();
     }
 
-    /// <summary>Identifies the rejected row. Converts the server's 0-based index within the batch to a 1-based number across all batches.</summary>
+    /// <summary>
+    /// Identifies the rejected row. Converts the server's 0-based index within the batch to a 1-based number across all
+    /// batches.
+    /// </summary>
     private string FormatRowPrefix(JsonElement result)
     {
         if (result.TryGetProperty("seq", out var sequence) && sequence.TryGetInt64(out var indexInBatch))

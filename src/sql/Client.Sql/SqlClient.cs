@@ -93,7 +93,10 @@ public sealed class SqlClient : IDisposable
     public Task CloseQueryAsync(string id, CancellationToken cancellation = default) =>
         _connection.CloseQueryAsync(id, cancellation);
 
-    /// <summary>Returns the output lines of <c>PRINT 'topic'</c>. As with a push query, lines keep arriving until the caller stops reading.</summary>
+    /// <summary>
+    /// Returns the output lines of <c>PRINT 'topic'</c>. As with a push query, lines keep arriving until the caller
+    /// stops reading.
+    /// </summary>
     public async IAsyncEnumerable<string> PrintAsync(
         SqlStatement sql, [EnumeratorCancellation] CancellationToken cancellation = default)
     {

@@ -9,7 +9,9 @@ public sealed class SqlClientException(int errorCode, string message, string? st
 {
     internal const int BadStatement = 40001;
 
-    /// <summary>ksqlDB's error code: an HTTP status followed by two digits, such as 40001 for an invalid statement.</summary>
+    /// <summary>
+    /// ksqlDB's error code: an HTTP status followed by two digits, such as 40001 for an invalid statement.
+    /// </summary>
     public int ErrorCode { get; } = errorCode;
 
     /// <summary>The statement that failed, if the server reports it.</summary>

@@ -4,7 +4,9 @@ namespace Milena.Client.Sql;
 
 /// <summary>A column of a stream, a table or the results of a query.</summary>
 /// <param name="Type">The SQL type, such as <c>BIGINT</c> or <c>ARRAY&lt;STRING&gt;</c>.</param>
-/// <param name="IsKey">Whether the column is part of the key. Set for streams and tables, but not for query results.</param>
+/// <param name="IsKey">
+/// Whether the column is part of the key. Set for streams and tables, but not for query results.
+/// </param>
 public sealed record SqlColumn(string Name, string Type, bool IsKey = false);
 
 /// <summary>The server's response to one statement.</summary>

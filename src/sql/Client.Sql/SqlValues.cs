@@ -191,7 +191,9 @@ internal static class SqlValues
         return true;
     }
 
-    /// <summary>Copies a JSON object, renaming its properties to match the columns of a row or the fields of a STRUCT.</summary>
+    /// <summary>
+    /// Copies a JSON object, renaming its properties to match the columns of a row or the fields of a STRUCT.
+    /// </summary>
     /// <param name="formatName">
     /// Formats a name for the server, which converts column names to upper case, but not field names.
     /// </param>

@@ -4,7 +4,9 @@ using Milena.Host.Modules;
 
 namespace Milena.Sql.Modules;
 
-/// <summary>Serves SQL over the PostgreSQL wire protocol, as part of the role <c>sql</c>. Requires <see cref="SqlModule"/>.</summary>
+/// <summary>
+/// Serves SQL over the PostgreSQL wire protocol, as part of the role <c>sql</c>. Requires <see cref="SqlModule"/>.
+/// </summary>
 public sealed class PostgresModule : NodeModule
 {
     private const string PlainPasswords = "milena.postgres.plain-passwords";
@@ -56,7 +58,10 @@ public sealed class PostgresModule : NodeModule
         return new ServiceAddress(address, IsDefault: false);
     }
 
-    /// <summary>Whether to listen without a configured address. The listener then binds to the same host as the SQL server, so it is not exposed more widely.</summary>
+    /// <summary>
+    /// Whether to listen without a configured address. The listener then binds to the same host as the SQL server, so
+    /// it is not exposed more widely.
+    /// </summary>
     /// <remarks>
     /// There is no default listener if SQL uses a custom port, as with several nodes on one machine, or if other
     /// machines reach SQL without authentication: a proxy or firewall that guards that port would not guard this one.
@@ -73,5 +78,7 @@ public sealed class PostgresModule : NodeModule
     }
 }
 
-/// <param name="PlainPasswords">Whether clients must send cleartext passwords even if SCRAM-SHA-256 is available.</param>
+/// <param name="PlainPasswords">
+/// Whether clients must send cleartext passwords even if SCRAM-SHA-256 is available.
+/// </param>
 internal sealed record PostgresSettings(bool PlainPasswords);

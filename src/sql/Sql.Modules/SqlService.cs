@@ -107,7 +107,9 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
     };
 
-    /// <param name="changed">Called with the name of the changed topic, or with null if a broker's settings changed.</param>
+    /// <param name="changed">
+    /// Called with the name of the changed topic, or with null if a broker's settings changed.
+    /// </param>
     private void ObserveTopicSettings(Action<string?> changed) => Node.Broker?.Metadata.Observe(change =>
     {
         foreach (var resource in change.ChangedConfigs.Where(

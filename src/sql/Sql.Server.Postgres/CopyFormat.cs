@@ -40,7 +40,8 @@ internal sealed class CopyFormat
         };
         if (options.Keys.Except(allowedOptions).FirstOrDefault() is { } unknownOption)
         {
-            throw SqlError.Of(SqlError.FeatureNotSupported, $"COPY has no option \"{unknownOption}\" for the format {format}");
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported, $"COPY has no option \"{unknownOption}\" for the format {format}");
         }
 
         if (FindOption("encoding")?.ToUpperInvariant() is not (null or "UTF8" or "UTF-8"))

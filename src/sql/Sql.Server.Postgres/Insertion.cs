@@ -76,7 +76,9 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
                 sink,
                 () =>
                 {
-                    session.Insert(RowInsertion.CreateRecordFromColumns(sink, columns.Select(column => column.Name), GetColumnValue));
+                    session.Insert(
+                        RowInsertion.CreateRecordFromColumns(
+                            sink, columns.Select(column => column.Name), GetColumnValue));
                     return Task.CompletedTask;
                 },
                 cancellation);

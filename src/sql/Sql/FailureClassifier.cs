@@ -33,7 +33,9 @@ internal static class FailureClassifier
     /// <summary>The registry's error codes are an HTTP status followed by two digits, such as 40401.</summary>
     private static bool IsNotFound(RegistryException error) => error.ErrorCode / 100 == 404;
 
-    /// <summary>Whether the schema is incompatible (409) or invalid (422). A retry on another node would fail too.</summary>
+    /// <summary>
+    /// Whether the schema is incompatible (409) or invalid (422). A retry on another node would fail too.
+    /// </summary>
     private static bool IsSchemaRejected(RegistryException error) =>
         error.ErrorCode == 409 || error.ErrorCode / 100 is 409 or 422;
 }

@@ -10,7 +10,8 @@ internal sealed record RowProblem(DropCause? Drop, Exception? Error, object?[]? 
 
 /// <summary>Reports what goes wrong with single rows, such as an expression that fails and becomes null.</summary>
 /// <remarks>
-/// The listener is ambient (async-local) rather than a parameter, so it adds no cost to rows that evaluate successfully.
+/// The listener is ambient (async-local) rather than a parameter, so it adds no cost to rows that evaluate
+/// successfully.
 /// </remarks>
 internal static class RowProblems
 {
@@ -37,7 +38,9 @@ internal static class RowProblems
     /// </summary>
     public static void ClearFailure() => _failure = null;
 
-    /// <summary>Returns and clears the failure for a row. Call it right after an expression has excluded the row.</summary>
+    /// <summary>
+    /// Returns and clears the failure for a row. Call it right after an expression has excluded the row.
+    /// </summary>
     /// <returns>Null unless a part of the expression has failed for this row.</returns>
     public static RowProblem? TakeFailure(object?[]? row, Expression? expression)
     {
@@ -69,7 +72,9 @@ internal static class RowProblems
         }
     }
 
-    /// <summary>Lists the columns that an expression reads, except generated ones, whose names start with '$'.</summary>
+    /// <summary>
+    /// Lists the columns that an expression reads, except generated ones, whose names start with '$'.
+    /// </summary>
     private static string? FormatColumnNames(Expression? expression)
     {
         if (expression is null)

@@ -33,13 +33,20 @@ public sealed class TopologyTestDriver : IDisposable
         var errors = new ErrorHandling(failed => OnUnreadable(failed), _ => ErrorResponse.Fail, _ => { });
         var dropped = new DroppedRecords(NullLogger.Instance);
         var globalContext = new TaskContext(
-            applicationId, new TaskId(Subtopology: -1, Partition: 0), _output, _clock, new Dictionary<string, IStateStore>(), dropped);
-        var globalNodes = subtopologies.Where(subtopology => subtopology.IsGlobal).SelectMany(subtopology => subtopology.Nodes);
+            applicationId,
+            new TaskId(Subtopology: -1, Partition: 0),
+            _output,
+            _clock,
+            new Dictionary<string, IStateStore>(),
+            dropped);
+        var globalNodes = subtopologies.Where(subtopology => subtopology.IsGlobal)
+            .SelectMany(subtopology => subtopology.Nodes);
         _globalTask = new StreamTask(topology, globalNodes, globalContext, errors);
 
         var globalStores = _globalTask.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value);
         var context = new TaskContext(applicationId, new TaskId(0, 0), _output, _clock, globalStores, dropped);
-        var taskNodes = subtopologies.Where(subtopology => !subtopology.IsGlobal).SelectMany(subtopology => subtopology.Nodes);
+        var taskNodes = subtopologies.Where(subtopology => !subtopology.IsGlobal)
+            .SelectMany(subtopology => subtopology.Nodes);
         _task = new StreamTask(topology, taskNodes, context, errors);
 
         var names = topology.CreateTopicNames(applicationId);
@@ -202,7 +209,8 @@ public sealed class TopologyTestDriver : IDisposable
         var partition = new TopicPartition(record.Topic, 0);
         _lastOffsetByTopic[record.Topic] = _lastOffsetByTopic.GetValueOrDefault(record.Topic, -1) + 1;
         var consumed = new ConsumedRecord<byte[], byte[]>(
-            record.Topic, 0, _lastOffsetByTopic[record.Topic], DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs),
+            record.Topic, 0, _lastOffsetByTopic[record.Topic],
+            DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs),
             record.Key,
             record.Value, record.Headers);
         foreach (var task in new[] { _globalTask, _task }.Where(task => task.Reads(record.Topic)))

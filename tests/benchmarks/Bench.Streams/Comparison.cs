@@ -77,7 +77,10 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         var warmUpRow = row.ScaleBy(row.IsRestore ? 0.05 : 0.5);
         var warmUpName = $"{row.Name}-warm";
         await Task.WhenAll(
-            [FillAsync(_brokers[0], warmUpRow, warmUpName), .. _brokers.Select(broker => FillAsync(broker, row, row.Name))]);
+            [
+                FillAsync(_brokers[0], warmUpRow, warmUpName),
+                .. _brokers.Select(broker => FillAsync(broker, row, row.Name)),
+            ]);
         foreach (var library in libraries)
         {
             for (var begun = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begun).TotalSeconds

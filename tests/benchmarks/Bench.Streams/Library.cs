@@ -41,7 +41,8 @@ internal sealed class Library(string name, Process process) : IDisposable
         }
 
         var classPath = $"{classes}{Path.PathSeparator}{jars}";
-        return Start(Kafka, "java", ["-Xmx2g", "-cp", classPath, "Passes", row.Topology, $"{isInMemory}", $"{isExactlyOnce}"]);
+        return Start(
+            Kafka, "java", ["-Xmx2g", "-cp", classPath, "Passes", row.Topology, $"{isInMemory}", $"{isExactlyOnce}"]);
     }
 
     /// <summary>

@@ -78,7 +78,9 @@ internal static class SqlComparison
             var handWrittenMedian = handWrittenSeconds.Order().ElementAt(Turns / 2);
             var sqlMedian = sqlSeconds.Order().ElementAt(Turns / 2);
             Console.WriteLine(
-                string.Format(CultureInfo.InvariantCulture, Columns, name, handWrittenMedian, sqlMedian, handWrittenMedian / sqlMedian, expected));
+                string.Format(
+                    CultureInfo.InvariantCulture, Columns, name, handWrittenMedian, sqlMedian,
+                    handWrittenMedian / sqlMedian, expected));
         }
 
         return 0;

@@ -26,7 +26,16 @@ public sealed class LatencyHistogram(TimeProvider clock)
         _microseconds.RecordValue(Math.Clamp(elapsed.Ticks / TimeSpan.TicksPerMicrosecond, 0, MaxMicroseconds));
 
     /// <returns>Null when nothing was recorded.</returns>
-    public Percentiles? Summary() => Count == 0 ? null : new Percentiles(GetPercentileMs(50), GetPercentileMs(95), GetPercentileMs(99), GetPercentileMs(99.9), GetPercentileMs(100));
+    public Percentiles? Summary() =>
+        Count == 0
+            ? null
+            : new Percentiles(
+                GetPercentileMs(50),
+                GetPercentileMs(95),
+                GetPercentileMs(99),
+                GetPercentileMs(99.9),
+                GetPercentileMs(100));
 
-    private double GetPercentileMs(double percentile) => _microseconds.GetValueAtPercentile(percentile) / MicrosecondsPerMillisecond;
+    private double GetPercentileMs(double percentile) =>
+        _microseconds.GetValueAtPercentile(percentile) / MicrosecondsPerMillisecond;
 }

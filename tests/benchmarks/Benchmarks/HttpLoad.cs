@@ -78,6 +78,7 @@ internal sealed class HttpLoad(int port, int connections, Func<byte[]> request) 
         }
 
         var digits = response[(header + "Content-Length: ".Length)..];
-        return response.Length - bodyStart == int.Parse(digits[..digits.IndexOf((byte)'\r')], CultureInfo.InvariantCulture);
+        return response.Length - bodyStart
+            == int.Parse(digits[..digits.IndexOf((byte)'\r')], CultureInfo.InvariantCulture);
     }
 }

@@ -40,7 +40,8 @@ internal static class HttpServices
         var registry = FreePorts.One();
         var proxy = FreePorts.One();
         using var empty = new RunningProgram(
-            new ProcessStartInfo("dotnet", [typeof(HttpServices).Assembly.Location, EmptyEndpoint, $"{emptyEndpointPort}"])
+            new ProcessStartInfo(
+                "dotnet", [typeof(HttpServices).Assembly.Location, EmptyEndpoint, $"{emptyEndpointPort}"])
             {
                 // As in a node. Spinning threads would count as the endpoint's CPU time, and take a core from the load.
                 Environment = { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0", ["DOTNET_TieredPGO"] = "1" },

@@ -43,8 +43,10 @@ internal static class Isolation
             .Where(phase => options.GetValueOrDefault("--only")?.Split(',').Contains(phase.Name) ?? true).ToList();
         var length = TimeSpan.FromSeconds(seconds / (phases.Count + 2));
         await using var defaultProducer = new PacedProducer(node.Address, new ProducerOptions());
-        await using var noLingerProducer = new PacedProducer(node.Address, new ProducerOptions { Linger = TimeSpan.Zero });
-        Task<double[]> MeasureAsync() => Task.WhenAll(defaultProducer.MeasureP99Async(length), noLingerProducer.MeasureP99Async(length));
+        await using var noLingerProducer =
+            new PacedProducer(node.Address, new ProducerOptions { Linger = TimeSpan.Zero });
+        Task<double[]> MeasureAsync() =>
+            Task.WhenAll(defaultProducer.MeasureP99Async(length), noLingerProducer.MeasureP99Async(length));
 
         // Warm up.
         await MeasureAsync();

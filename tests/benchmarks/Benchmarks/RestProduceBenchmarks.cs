@@ -108,7 +108,8 @@ public class RestProduceBenchmarks
     private sealed class NoSchemas : ISchemaRegistry
     {
         public ValueTask<RegisteredSchema> GetAsync(
-            int id, string? subject = null, CancellationToken cancellation = default) => throw CreateSchemaNotFoundError();
+            int id, string? subject = null, CancellationToken cancellation = default) =>
+                throw CreateSchemaNotFoundError();
 
         public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
             throw CreateSchemaNotFoundError();

@@ -59,7 +59,8 @@ internal sealed class SoakConsumer : IAsyncDisposable
 
         if (!IsLagging && ReadOrSkippedCount != sent)
         {
-            throw new InvalidDataException($"{_group} has passed {ReadOrSkippedCount} records, and {sent} were acknowledged.");
+            throw new InvalidDataException(
+                $"{_group} has passed {ReadOrSkippedCount} records, and {sent} were acknowledged.");
         }
     }
 

@@ -110,7 +110,8 @@ internal static class SqlScans
             var first = milenaRuns[0];
             var repeated = milenaRuns.Skip(1).MinBy(run => run.Seconds)!;
             var best = postgresRuns.Min(run => run.Seconds);
-            var mismatch = milenaRuns.Select(run => run.Response).FirstOrDefault(response => response != postgresRuns[0].Response);
+            var mismatch = milenaRuns.Select(run => run.Response)
+                .FirstOrDefault(response => response != postgresRuns[0].Response);
             areEqual &= mismatch is null;
             Console.WriteLine(
                 FormattableString.Invariant(

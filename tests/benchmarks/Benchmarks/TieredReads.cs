@@ -101,7 +101,9 @@ internal static class TieredReads
 
             var fetchThroughput = megabytes / watch.Elapsed.TotalSeconds;
             Console.WriteLine(
-                string.Create(CultureInfo.InvariantCulture, $"{storeThroughput,12:N0}{fetchThroughput,12:N0}{fetchThroughput / storeThroughput,8:F2}"));
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{storeThroughput,12:N0}{fetchThroughput,12:N0}{fetchThroughput / storeThroughput,8:F2}"));
         }
     }
 

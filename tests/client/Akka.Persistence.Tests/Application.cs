@@ -22,7 +22,9 @@ public sealed class SharedBroker : ICollectionFixture<MilenaFixture>
 /// <summary>An actor system that Akka.Hosting has set up with the journal.</summary>
 internal sealed class Application(IHost host, string topic) : IAsyncDisposable
 {
-    /// <summary>Generous limits, so that repeated failures or a slow machine trip no circuit breaker or timeout.</summary>
+    /// <summary>
+    /// Generous limits, so that repeated failures or a slow machine trip no circuit breaker or timeout.
+    /// </summary>
     public const string Settings = """
         akka { loglevel = OFF, stdout-loglevel = OFF }
         akka.persistence.journal.milena.recovery-event-timeout = 10m

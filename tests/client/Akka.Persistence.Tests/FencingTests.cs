@@ -171,7 +171,8 @@ public sealed class FencingTests(MilenaFixture milena)
         Exception? injectedError = null;
         var transport = new WatchedTransport
         {
-            Responded = (key, _) => key == ApiKey.AppendToKeys && Interlocked.Exchange(ref injectedError, null) is { } error
+            Responded = (key, _) => key == ApiKey.AppendToKeys
+                && Interlocked.Exchange(ref injectedError, null) is { } error
                 ? Task.FromException(error)
                 : Task.CompletedTask,
         };
@@ -273,7 +274,8 @@ public sealed class FencingTests(MilenaFixture milena)
             {
                 var to = random.NextInt64(writer.SequenceNr + 1);
                 await writer.Actor.DeleteEventsAsync(to);
-                _deletedToSequenceNr = Math.Max(_deletedToSequenceNr, Math.Min(to, Events.Take(writer.SeenEvents).LastOrDefault().SequenceNr));
+                _deletedToSequenceNr = Math.Max(
+                    _deletedToSequenceNr, Math.Min(to, Events.Take(writer.SeenEvents).LastOrDefault().SequenceNr));
             }
             else
             {

@@ -24,7 +24,8 @@ public sealed class NodeFixture() : MilenaFixture(new TestBrokerOptions { Settin
     public const string Collection = "Clients of Milena";
 
     /// <summary>
-    /// Makes groups form and rebalance quickly. Session timeouts keep their defaults, but members may ask for short ones.
+    /// Makes groups form and rebalance quickly. Session timeouts keep their defaults, but members may ask for short
+    /// ones.
     /// </summary>
     internal static readonly Dictionary<string, string> Settings = new()
     {
@@ -49,7 +50,8 @@ public sealed class NodeFixture() : MilenaFixture(new TestBrokerOptions { Settin
 }
 
 /// <summary>
-/// Long timeouts for tests that expect no node failure. With the defaults, a short stall moves leaders and shrinks ISRs.
+/// Long timeouts for tests that expect no node failure. With the defaults, a short stall moves leaders and shrinks
+/// ISRs.
 /// </summary>
 internal static class StableCluster
 {

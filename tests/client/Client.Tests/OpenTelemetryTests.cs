@@ -109,8 +109,10 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
                 }
             },
         };
-        listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
-        listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
+        listener.SetMeasurementEventCallback<long>(
+            (instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
+        listener.SetMeasurementEventCallback<double>(
+            (instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
         listener.Start();
         await using var client = MilenaClient.Connect(node.Address);
         await client.Admin.CreateTopicAsync("lagging", partitions: 1);

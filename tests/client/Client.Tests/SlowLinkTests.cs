@@ -10,7 +10,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.Client.Tests;
 
-/// <summary>On a high-latency link, every kind of client must batch instead of making a round trip per record.</summary>
+/// <summary>
+/// On a high-latency link, every kind of client must batch instead of making a round trip per record.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class SlowLinkTests(DatabaseFixture databases) : IClassFixture<DatabaseFixture>, IAsyncLifetime
 {

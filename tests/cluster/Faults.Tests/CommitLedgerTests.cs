@@ -141,5 +141,6 @@ public sealed class CommitLedgerTests
         _ledger.Acknowledge(0, offset, Seconds(sentAt), Seconds(acknowledgedAt));
     }
 
-    private void Observe(long? offset, double requestedAt, double respondedAt) => _ledger.See(0, offset, Seconds(requestedAt), Seconds(respondedAt));
+    private void Observe(long? offset, double requestedAt, double respondedAt) =>
+        _ledger.See(0, offset, Seconds(requestedAt), Seconds(respondedAt));
 }

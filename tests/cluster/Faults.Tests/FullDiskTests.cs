@@ -67,7 +67,8 @@ public sealed class FullDiskTests
         clientAfterRestart.AwaitLeaders(Topic, Partitions);
         for (var partition = 0; partition < Partitions; partition++)
         {
-            Assert.InRange(EndOffset(clientAfterRestart, partition), acknowledged[partition], acknowledged[partition] + 1);
+            Assert.InRange(
+                EndOffset(clientAfterRestart, partition), acknowledged[partition], acknowledged[partition] + 1);
             Assert.Equal(ErrorCode.None, Produce(clientAfterRestart, partition));
         }
     }
@@ -241,7 +242,8 @@ public sealed class FullDiskTests
     [SkippableTheory]
     [InlineData(true, "which holds the metadata log, failed")]
     [InlineData(false, "the last log directory that worked, failed")]
-    public void A_node_exits_with_an_explanation_when_its_only_log_directory_disappears(bool holdsMetadata, string reason)
+    public void A_node_exits_with_an_explanation_when_its_only_log_directory_disappears(
+        bool holdsMetadata, string reason)
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows renames no folder with open files.");
         using var node = new NodeProcess();

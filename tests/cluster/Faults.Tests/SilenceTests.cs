@@ -15,7 +15,8 @@ public sealed class SilenceTests
     [InlineData(0, 1.5, 0, 1)]
     [InlineData(20.5, 30, 21, 30)]
     [InlineData(22, 30, 21, 30)]
-    public void The_longest_gap_includes_its_parts_outside_the_interval(double from, double to, double gapFrom, double gapTo) =>
+    public void The_longest_gap_includes_its_parts_outside_the_interval(
+        double from, double to, double gapFrom, double gapTo) =>
         Assert.Equal(
             new Gap(TimeSpan.FromSeconds(gapFrom), TimeSpan.FromSeconds(gapTo)),
             Silence.Longest(

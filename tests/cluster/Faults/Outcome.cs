@@ -38,7 +38,8 @@ public sealed record Outcome(
         {
             var until = index + 1 < faults.Count ? faults[index + 1].From : TimeSpan.MaxValue;
             var since = index == 0 ? TimeSpan.MinValue : fault.From;
-            var (partition, worst) = timesByPartition.Select(times => Checking.Silence.Longest(times, fault.From, fault.To))
+            var (partition, worst) = timesByPartition.Select(
+                times => Checking.Silence.Longest(times, fault.From, fault.To))
                 .Index()
                 .MaxBy(entry => entry.Item.Length);
             return new Outcome(

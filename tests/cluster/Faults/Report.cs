@@ -62,7 +62,9 @@ public static class Report
         var violations = outcomes.SelectMany(outcome => outcome.Violations).ToList();
         var lost = violations.Count(violation => violation.Kind == ViolationKind.Lost);
         var duplicated = violations.Count(violation => violation.Kind == ViolationKind.Duplicated);
-        var (clusterLimit, partitionLimit) = kind.Bar is { OfEach: true } ? ((Bar?)null, kind.Bar) : (kind.Bar, (Bar?)null);
+        var (clusterLimit, partitionLimit) = kind.Bar is { OfEach: true }
+            ? ((Bar?)null, kind.Bar)
+            : (kind.Bar, (Bar?)null);
         return FormatLine([
             kind.Name,
             FormatValue(outcomes.Count),

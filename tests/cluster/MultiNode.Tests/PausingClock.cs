@@ -13,7 +13,9 @@ internal sealed class PausingClock : FakeTimeProvider
 {
     private readonly Channel<TimeSpan> _pauses = Channel.CreateUnbounded<TimeSpan>();
 
-    /// <summary>Long timeouts for a controller client, whose requests time out by the real clock and not this one.</summary>
+    /// <summary>
+    /// Long timeouts for a controller client, whose requests time out by the real clock and not this one.
+    /// </summary>
     public static FailureTimeouts LongRequests { get; } =
         new(new StaticSettings([new("controller.quorum.request.timeout.ms", $"{Wait.Timeout.TotalMilliseconds}")]));
 

@@ -6,7 +6,9 @@ using Milena.Connectors.Tests.Jdbc;
 
 namespace Milena.Connectors.Tests;
 
-/// <summary>Runs a change data capture source against a database as a worker would, keeping its offset across restarts.</summary>
+/// <summary>
+/// Runs a change data capture source against a database as a worker would, keeping its offset across restarts.
+/// </summary>
 internal abstract class Capture(TestDatabase database) : ISourceTaskContext, IConnectorContext, IAsyncDisposable
 {
     private SourceTask? _task;

@@ -56,9 +56,10 @@ public sealed class PlainJsonTests
     [InlineData("MQTT", @"\uD83D")]
     [InlineData("JDBC", @"\uFFFD")]
     [InlineData("ClickHouse", @"\uFFFD")]
-    public void A_lone_surrogate_is_preserved_unless_the_database_rejects_it(string connector, string half) => Assert.Equal(
-        $$"""[{"{{half}}":"cut \"{{half}}é\uD83D\uDE00\u0000"},1]""",
-        JsonOf(connector, [Map("\ud83d", "cut \"\ud83dé😀\0"), 1]));
+    public void A_lone_surrogate_is_preserved_unless_the_database_rejects_it(string connector, string half) =>
+        Assert.Equal(
+            $$"""[{"{{half}}":"cut \"{{half}}é\uD83D\uDE00\u0000"},1]""",
+            JsonOf(connector, [Map("\ud83d", "cut \"\ud83dé😀\0"), 1]));
 
     [Theory]
     [InlineData("date", -719_162, "0001-01-01")]

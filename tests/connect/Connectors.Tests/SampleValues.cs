@@ -8,7 +8,9 @@ internal sealed record SampleValues(Schema Schema, IReadOnlyList<object> Values)
 {
     public static List<SampleValues> OfEachType(int seed) =>
     [
-        .. Samples.Shapes.Values.Select(sample => sample.Shape).Where(shape => shape.Kind < Kind.Enum).Select(shape => Of(shape, seed)),
+        .. Samples.Shapes.Values.Select(sample => sample.Shape)
+            .Where(shape => shape.Kind < Kind.Enum)
+            .Select(shape => Of(shape, seed)),
     ];
 
     private static SampleValues Of(Shape shape, int seed)
@@ -26,7 +28,10 @@ internal sealed record SampleValues(Schema Schema, IReadOnlyList<object> Values)
             Kind.Bytes => As(Schema.Bytes, value => value),
             Kind.Decimal => As(LogicalTypes.DecimalSchema(shape.Scale), value => value),
             Kind.Date => As(LogicalTypes.DateSchema, value => WideTime.OfDays((int)(long)value).ToDate()),
-            Kind.Time => As(LogicalTypes.TimeSchema, value => (long)value < Samples.MillisecondsPerDay ? new TimeOnly((long)value * 10_000) : (int)(long)value),
+            Kind.Time => As(
+                LogicalTypes.TimeSchema,
+                value =>
+                    (long)value < Samples.MillisecondsPerDay ? new TimeOnly((long)value * 10_000) : (int)(long)value),
             _ => As(LogicalTypes.TimestampSchema, value => WideTime.OfMilliseconds((long)value).ToTimestamp()),
         };
 

@@ -8,7 +8,8 @@ using Milena.Schemas;
 namespace Milena.Data.Tests;
 
 /// <summary>
-/// Changes random schemas, and verifies with Apache.Avro that data stays readable whenever the compatibility check passes.
+/// Changes random schemas, and verifies with Apache.Avro that data stays readable whenever the compatibility check
+/// passes.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class AvroEvolutionTests
@@ -82,11 +83,15 @@ public sealed class AvroEvolutionTests
             Assert.True(ownWriter.IsData(data.ToArray()));
             Assert.Equal(data.ToArray(), ownWriter.Write(ownWriter.Read(data.ToArray())));
             var resolvedData = ownReader.Write(resolved.ReadText(data.ToArray()));
-            Assert.Equal(NormalizeJson(ownReader.Read(referenceData ?? resolvedData)), NormalizeJson(ownReader.Read(resolvedData)));
+            Assert.Equal(
+                NormalizeJson(ownReader.Read(referenceData ?? resolvedData)),
+                NormalizeJson(ownReader.Read(resolvedData)));
         }
     }
 
-    /// <returns>The data re-encoded with the reader schema, or null if Apache.Avro cannot resolve the schemas.</returns>
+    /// <returns>
+    /// The data re-encoded with the reader schema, or null if Apache.Avro cannot resolve the schemas.
+    /// </returns>
     private static byte[]? ResolveWithApacheAvro(Schema writer, Schema reader, MemoryStream data)
     {
         object read;
@@ -151,7 +156,8 @@ public sealed class AvroEvolutionTests
                     .ToDictionary(i => $"k{i}", _ => GenerateDatum(map.ValueSchema, random, depth + 1));
             case UnionSchema union:
                 // Beyond a certain depth, choose a primitive branch to end the recursion.
-                var primitiveBranch = Math.Max(0, union.Schemas.ToList().FindIndex(branch => branch.Tag < Schema.Type.Record));
+                var primitiveBranch = Math.Max(
+                    0, union.Schemas.ToList().FindIndex(branch => branch.Tag < Schema.Type.Record));
                 return GenerateDatum(union[depth > 12 ? primitiveBranch : random.Next(union.Count)], random, depth + 1);
             default:
                 return schema.Tag switch

@@ -249,7 +249,8 @@ public sealed class JsonSchemaCompatibilityTests
 
     [Theory]
     [MemberData(nameof(Unreadable))]
-    public void Incompatible_changes_report_the_expected_problem(string change, string reader, string writer, string message)
+    public void Incompatible_changes_report_the_expected_problem(
+        string change, string reader, string writer, string message)
     {
         var problems = Parse(reader).FindProblemsReading(Parse(writer));
         Assert.True(

@@ -6,7 +6,9 @@ namespace Milena.Data.Tests;
 /// <summary>Short data that declares huge sizes is rejected before it costs time or memory.</summary>
 public sealed class MaliciousDataTests
 {
-    /// <summary>The data declares a count or length that is 2^60 or negative, also for items that take no bytes.</summary>
+    /// <summary>
+    /// The data declares a count or length that is 2^60 or negative, also for items that take no bytes.
+    /// </summary>
     [Theory]
     [InlineData("""{"type":"array","items":"null"}""", "80808080808080808020")]
     [InlineData("""{"type":"array","items":{"type":"record","name":"R","fields":[]}}""", "80808080808080808020")]

@@ -7,8 +7,8 @@ public sealed class PatternTimeoutTests
     private const int Count = 60;
 
     /// <summary>
-    /// A short pattern with a counted repetition has many states. Without a limit, comparing these 200 KB of schemas would
-    /// take minutes, during which the registry could write nothing else.
+    /// A short pattern with a counted repetition has many states. Without a limit, comparing these 200 KB of schemas
+    /// would take minutes, during which the registry could write nothing else.
     /// </summary>
     [Fact]
     public void Matching_property_names_against_patterns_is_time_limited()

@@ -64,7 +64,8 @@ public sealed class ProtobufDescriptorTests
     [Theory]
     [InlineData("nonsense")]
     [InlineData("CgF4")]
-    public void Base64_that_is_not_a_descriptor_is_rejected(string text) => Assert.Throws<InvalidSchemaException>(() => Parse(text));
+    public void Base64_that_is_not_a_descriptor_is_rejected(string text) =>
+        Assert.Throws<InvalidSchemaException>(() => Parse(text));
 
     [Fact]
     public void A_reference_may_be_named_after_its_message()
@@ -74,8 +75,10 @@ public sealed class ProtobufDescriptorTests
         const string text = "Name { optional string text = 1; }";
         Assert.Empty(ParseWithReference("p.Name", text).FindProblemsReading(ParseWithReference("name.proto", text)));
         Assert.NotEmpty(
-            ParseWithReference("p.Name", "Name { optional int32 text = 1; }").FindProblemsReading(ParseWithReference("name.proto", text)));
-        Assert.Contains("p.Name", Assert.Throws<InvalidSchemaException>(() => ParseWithReference("p.Other", "Other {}")).Message);
+            ParseWithReference("p.Name", "Name { optional int32 text = 1; }")
+                .FindProblemsReading(ParseWithReference("name.proto", text)));
+        Assert.Contains(
+            "p.Name", Assert.Throws<InvalidSchemaException>(() => ParseWithReference("p.Other", "Other {}")).Message);
     }
 
     private static ParsedSchema Parse(string text, params ReferencedSchema[] references) =>

@@ -41,7 +41,9 @@ internal sealed class RandomProtobuf(Random random)
     public Schema GenerateSchema() => new(GenerateFields(), GenerateFields());
 
     public Schema Evolve(Schema schema) =>
-        random.Next(3) == 0 ? schema with { N = ApplyRandomChange(schema.N) } : schema with { M = ApplyRandomChange(schema.M) };
+        random.Next(3) == 0
+            ? schema with { N = ApplyRandomChange(schema.N) }
+            : schema with { M = ApplyRandomChange(schema.M) };
 
     public JsonObject GenerateData(Schema schema, IReadOnlyList<Field> fields, int depth = 0)
     {

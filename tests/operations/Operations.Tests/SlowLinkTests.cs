@@ -20,7 +20,8 @@ namespace Milena.Operations.Tests;
 public sealed class SlowLinkTests : IAsyncLifetime
 {
     private const string SkipReason = "it starts services over the slow link; PROFILE=nightly has it";
-    private const string StringConverterOptions = "--set key.converter=StringConverter --set value.converter=StringConverter";
+    private const string StringConverterOptions =
+        "--set key.converter=StringConverter --set value.converter=StringConverter";
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-slow-link-");
     private DistantBroker _broker = null!;
@@ -93,7 +94,8 @@ public sealed class SlowLinkTests : IAsyncLifetime
         AssertRecordsShareRequests(ApiKey.OffsetCommit);
 
         // The tasks take one record at a time, so the machine's speed decides how many share a request.
-        void AssertRecordsShareRequests(ApiKey key) => Assert.InRange(_broker.Link.CountRequests(key), 1, DistantBroker.Records / 2);
+        void AssertRecordsShareRequests(ApiKey key) =>
+            Assert.InRange(_broker.Link.CountRequests(key), 1, DistantBroker.Records / 2);
     }
 
     [Fact]

@@ -41,7 +41,8 @@ internal static class BuildScript
             $"& '{script ?? File}' {arguments}; exit $LASTEXITCODE");
 
     /// <summary>
-    /// Runs the calls in order in a single PowerShell process, because starting PowerShell takes longer than most calls.
+    /// Runs the calls in order in a single PowerShell process, because starting PowerShell takes longer than most
+    /// calls.
     /// </summary>
     public static async Task<Result[]> RunEachAsync(IReadOnlyCollection<string> calls, string? script = null)
     {

@@ -52,7 +52,8 @@ public sealed class ComposeTests
         host.Run("cp volumes/secured/clients/* .");
         AssertServes(host, "-F librdkafka.properties");
         Assert.Contains("probe", host.Run("milena topic list --config client.properties"), StringComparison.Ordinal);
-        host.RunUntilSuccess("[ $(curl -sS --cacert ca.pem -o /dev/null -w '%{http_code}' https://localhost:9021) = 401 ]");
+        host.RunUntilSuccess(
+            "[ $(curl -sS --cacert ca.pem -o /dev/null -w '%{http_code}' https://localhost:9021) = 401 ]");
         host.RunUntilSuccess("milena schema subjects --config client.properties");
 
         ComposeFile.RunToCompletion(host, file, "setup");
@@ -91,7 +92,8 @@ public sealed class ComposeTests
         using var host = StartServices(file);
         var options = $"--server localhost:{port}{(hasTls ? " --config docker/examples/fixtures/client-secrets/client-ssl.properties" : "")}";
         host.Run($"ln -s '{sources}/docker' docker");
-        host.RunUntilSuccess($"milena topic create probe --if-not-exists --replicas {ComposeFile.Read(file).Count} {options}");
+        host.RunUntilSuccess(
+            $"milena topic create probe --if-not-exists --replicas {ComposeFile.Read(file).Count} {options}");
         host.RunUntilSuccess($"milena produce probe --value hello {options}");
         host.Run("grep -q cluster.id=4L6g3nShT-eMCtK--X86sw $(find root-* -name meta.properties)");
     }

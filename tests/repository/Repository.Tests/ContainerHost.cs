@@ -153,7 +153,9 @@ internal sealed class ContainerHost : IDisposable
         $"PATH={Path.GetDirectoryName(NodeProcess.Program)}:{Environment.GetEnvironmentVariable("PATH")}", .. command,
     ];
 
-    /// <returns>The ID of a process that keeps the new network namespace alive. It exits with the test process.</returns>
+    /// <returns>
+    /// The ID of a process that keeps the new network namespace alive. It exits with the test process.
+    /// </returns>
     private string NewNetwork()
     {
         var holder = TrackForDisposal(new RunningProgram("unshare", "--net", "sh", "-c", "echo network; exec cat"));

@@ -74,7 +74,8 @@ internal sealed class ContainerImage
                 Clients.Run(
                     "env",
                     null,
-                    CreateLaunchCommand(Root, new ContainerSpec("build") { Command = ["sh", "-c", line["RUN ".Length..]] }));
+                    CreateLaunchCommand(
+                        Root, new ContainerSpec("build") { Command = ["sh", "-c", line["RUN ".Length..]] }));
                 // The copies of the image must not share these files.
                 RunShell("rm pid && rm -r dev");
                 break;

@@ -118,6 +118,7 @@ public sealed class DeveloperGuideTests(SharedReader shared)
 
     /// <returns>The path of the file, in the reader's folder.</returns>
     private static string Save(ReaderOfGuide reader, string language, string file) =>
-        reader.Run($"cat > {file} <<'END'\n{KafkaClients.GetSingleBlock(language, Page.Address).Text}END\nrealpath {file}")
+        reader.Run(
+            $"cat > {file} <<'END'\n{KafkaClients.GetSingleBlock(language, Page.Address).Text}END\nrealpath {file}")
             .TrimEnd();
 }

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>Verifies that the <c>deploy</c> paths documented in earlier releases still work in users' scripts.</summary>
+/// <summary>
+/// Verifies that the <c>deploy</c> paths documented in earlier releases still work in users' scripts.
+/// </summary>
 [Collection(BuildScript.Collection)]
 public sealed class DocumentedPathTests : IDisposable
 {

@@ -11,7 +11,9 @@ public sealed class GuideTests(SharedReader shared)
 {
     private static readonly Page GettingStartedPage = Page.Guide("start");
 
-    /// <summary>The output assertion for each command of the guide's kcat tour, keyed by the command's comment.</summary>
+    /// <summary>
+    /// The output assertion for each command of the guide's kcat tour, keyed by the command's comment.
+    /// </summary>
     private static readonly Dictionary<string, Action<string>> Tour = new()
     {
         ["produce: the topic is made on the way"] = output => Assert.Equal("", output),
@@ -146,7 +148,8 @@ public sealed class GuideTests(SharedReader shared)
             .With("connect apply", "connect apply --worker http://127.0.0.1:8083");
         Assert.Contains("""{"fruit":"apple","origin":"Poland","kg":25}""", reader.Run(load), StringComparison.Ordinal);
 
-        var output = reader.Run($"milena sql --output csv <<'END'\n{GettingStartedPage.GetSingleBlock("sql", "crates").Text}END");
+        var output = reader.Run(
+            $"milena sql --output csv <<'END'\n{GettingStartedPage.GetSingleBlock("sql", "crates").Text}END");
         // A query's number depends on the statements that the node has run before.
         output = Regex.Replace(output, @"CSAS_HEAVY_CRATES_\d+", "CSAS_HEAVY_CRATES_N");
         string[] expected =

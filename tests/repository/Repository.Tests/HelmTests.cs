@@ -92,9 +92,12 @@ public sealed class HelmTests
         var statefulSet =
             JsonNode.Parse(host.Run($"{Api}/apis/apps/v1/namespaces/default/statefulsets/streams-nodes"))!["spec"]!;
         var pod = statefulSet["template"]!["spec"]!;
-        var names = Enumerable.Range(0, (int)statefulSet["replicas"]!).Select(number => $"streams-nodes-{number}").ToList();
+        var names = Enumerable.Range(0, (int)statefulSet["replicas"]!)
+            .Select(number => $"streams-nodes-{number}")
+            .ToList();
         names.ForEach(
-            name => host.Connect(name, $"{name}.{statefulSet["serviceName"]}", $"{name}.{statefulSet["serviceName"]}.default.svc"));
+            name => host.Connect(
+                name, $"{name}.{statefulSet["serviceName"]}", $"{name}.{statefulSet["serviceName"]}.default.svc"));
         foreach (var service in JsonNode.Parse(
             host.Run($"{Api}/api/v1/namespaces/default/services"))!["items"]!.AsArray()
             .Select(node => node!["spec"]!).Where(spec => (string?)spec["type"] == "NodePort"))

@@ -151,7 +151,9 @@ public sealed class ImageTests : IDisposable
         Assert.All(nodes, node => Assert.DoesNotContain("Kafka Server started", node.Text, StringComparison.Ordinal));
     }
 
-    /// <summary>Runs the image's start script. The node replaces the script's process and receives its signals.</summary>
+    /// <summary>
+    /// Runs the image's start script. The node replaces the script's process and receives its signals.
+    /// </summary>
     private NodeProcess Start(string[] arguments, params (string Name, string Value)[] variables)
     {
         var node = new NodeProcess(_folder.FullName) { WorkingDirectory = _folder.FullName };

@@ -33,7 +33,8 @@ public sealed class LoopbackTests : IDisposable
         _node.Variables.Clear();
         _node.StartCommand(
         [
-            "unshare", .. unshareArguments, "milena", "start", "--data", _node.Data, "--metrics-listen", $"localhost:{MetricsPort}",
+            "unshare", .. unshareArguments, "milena", "start", "--data", _node.Data, "--metrics-listen",
+            $"localhost:{MetricsPort}",
         ]);
 
         string[] hosts = hasIPv6 ? ["127.0.0.1", "[::1]"] : ["127.0.0.1"];

@@ -97,7 +97,8 @@ public sealed partial class MonitoringTests : IDisposable
     }
 
     /// <summary>
-    /// Starts Prometheus with the repository's configuration, changed to scrape one node every second. Returns its port.
+    /// Starts Prometheus with the repository's configuration, changed to scrape one node every second. Returns its
+    /// port.
     /// </summary>
     private async Task<int> StartPrometheusAsync(int metrics)
     {

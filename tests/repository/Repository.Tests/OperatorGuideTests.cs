@@ -38,8 +38,10 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
                 .With($",\n  \"key.converter\": \"{Converter}\"", ""));
 
         const string ExpectedObjectKey = "topics/orders/partition=0/orders+0+0000000000.json";
-        await Wait.UntilAsync(async () => (await bucket.KeysAsync()).Contains(ExpectedObjectKey), () => StatusOf("lake"));
-        Assert.Equal(Enumerable.Range(1, 1000).Select(id => $$"""{"id":{{id}}}"""), await bucket.LinesAsync(ExpectedObjectKey));
+        await Wait.UntilAsync(
+            async () => (await bucket.KeysAsync()).Contains(ExpectedObjectKey), () => StatusOf("lake"));
+        Assert.Equal(
+            Enumerable.Range(1, 1000).Select(id => $$"""{"id":{{id}}}"""), await bucket.LinesAsync(ExpectedObjectKey));
         Wait.Until(
             () => StatusOf("bare").Contains($"set key.converter={Converter}", StringComparison.Ordinal),
             () => StatusOf("bare"));
@@ -81,7 +83,8 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
             .Lines.Select(line => $"--set '{line.Command}'");
         using var reader = new ReaderOfGuide(new CodeBlock("bash", $"milena start {string.Join(' ', settings)}"));
         reader.Run("touch client.properties");
-        Assert.Contains("User:alice", reader.Run(page.GetSingleBlock("bash", "milena acl allow")), StringComparison.Ordinal);
+        Assert.Contains(
+            "User:alice", reader.Run(page.GetSingleBlock("bash", "milena acl allow")), StringComparison.Ordinal);
         reader.Run(page.GetSingleBlock("bash", "milena acl why"));
         reader.Run(page.GetSingleBlock("bash", "milena quota set"));
         Assert.Matches(
@@ -97,7 +100,8 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         var added = $"127.0.0.1:{FreePorts.One()}";
         using var reader = new ReaderOfGuide(new CodeBlock("bash", $"milena start --metrics-listen {metrics}"));
 
-        reader.Run(Page.Guide("operate/configuration").GetSingleBlock("bash", "listeners=").With("127.0.0.1:9094", added));
+        reader.Run(
+            Page.Guide("operate/configuration").GetSingleBlock("bash", "listeners=").With("127.0.0.1:9094", added));
         Assert.Contains(
             $"APPS://{added}", reader.Run("milena config describe broker 1 --output json"), StringComparison.Ordinal);
         reader.Run(Page.Guide("operate/scaling").GetSingleBlock("bash", "milena.balancer.enable"));
@@ -118,11 +122,14 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         reader.Run($"milena topic create invoices; milena produce invoices --key alice --value '{Invoice}'");
 
         reader.Run(
-            Page.Guide("operate/backup").GetSingleBlock("bash", "milena backup").With("other:9092", other.Node.Address));
+            Page.Guide("operate/backup")
+                .GetSingleBlock("bash", "milena backup")
+                .With("other:9092", other.Node.Address));
 
         // The record's timestamp is the current time, which may precede the guide's date, so use an earlier date.
         Assert.All(
-            Page.Guide("operate/records").GetSingleBlock("sql", "total").With("2026-12-24", "2020-12-24").Lines, condition =>
+            Page.Guide("operate/records").GetSingleBlock("sql", "total").With("2026-12-24", "2020-12-24").Lines,
+            condition =>
                 Assert.Equal(
                     $"{Invoice}\n",
                     other.Run(
@@ -136,7 +143,8 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         receiver.Start();
         using var source = new ReaderOfGuide(Page.Guide("operate/alerts").GetSingleBlock("bash", "WEBHOOK")
             .With("https://hooks.example.com", $"http://{receiver.LocalEndpoint}"));
-        using var target = new ReaderOfGuide(Page.Guide("connect/delivery").GetSingleBlock("bash", "exactly.once"), "connect");
+        using var target =
+            new ReaderOfGuide(Page.Guide("connect/delivery").GetSingleBlock("bash", "exactly.once"), "connect");
         source.Run("milena topic create orders; milena produce orders --key alice --value '2 apples'");
         var steps = Page.Guide("operate/migrate").InlineCode.Where(
             text => text.Contains(" /backups/", StringComparison.Ordinal));

@@ -75,7 +75,8 @@ public sealed class SecuredClusterTests : IDisposable
         await UntilPrintedAsync("lines +source +running +1 +1 ", ["connect", "status", .. worker]);
         await UntilPrintedAsync("encoding .*is not in UTF-8", ["connect", "status", "lines", .. worker]);
         await UntilPrintedAsync(
-            "orders", ["sql", $"https://127.0.0.1:{firstPort + 5}", "--config", "client.properties", "-e", "SHOW TOPICS;"]);
+            "orders",
+            ["sql", $"https://127.0.0.1:{firstPort + 5}", "--config", "client.properties", "-e", "SHOW TOPICS;"]);
 
         // Older versions of librdkafka can log in only with PLAIN.
         await File.WriteAllTextAsync(

@@ -12,12 +12,17 @@ internal static class ShopSample
     public static Page Tutorial { get; } = Page.Guide("develop/dotnet-tutorial");
 
     /// <summary>The contents of the sample's source files, keyed by relative path with forward slashes.</summary>
-    public static IReadOnlyDictionary<string, string> Files { get; } = Directory.EnumerateFiles(Folder, "*", SearchOption.AllDirectories)
+    public static IReadOnlyDictionary<string, string> Files { get; } = Directory.EnumerateFiles(
+        Folder, "*", SearchOption.AllDirectories)
         .Select(file => Path.GetRelativePath(Folder, file).Replace('\\', '/'))
-        .Where(name => !name.Split('/').Any(part => part is "bin" or "obj" || part.StartsWith("shop.db", StringComparison.Ordinal)))
+        .Where(
+            name => !name.Split('/')
+                .Any(part => part is "bin" or "obj" || part.StartsWith("shop.db", StringComparison.Ordinal)))
         .ToDictionary(name => name, name => File.ReadAllText(Path.Combine(Folder, name)).ReplaceLineEndings("\n"));
 
-    /// <summary>Copies the sample without its released schemas, which a user of the tutorial does not have yet.</summary>
+    /// <summary>
+    /// Copies the sample without its released schemas, which a user of the tutorial does not have yet.
+    /// </summary>
     public static void CopyTo(string folder)
     {
         foreach (var (name, text) in Files.Where(file => !file.Key.Contains("/Released/", StringComparison.Ordinal)))
@@ -28,14 +33,27 @@ internal static class ShopSample
         }
     }
 
-    /// <summary>Starts the built shop, and sends it the guide's requests. Each is repeated until its response has the text of its comment.</summary>
+    /// <summary>
+    /// Starts the built shop, and sends it the guide's requests. Each is repeated until its response has the text of
+    /// its comment.
+    /// </summary>
     public static async Task RunTutorialRequestsAsync(string project, string cluster, string registry)
     {
         var address = $"127.0.0.1:{FreePorts.One()}";
         string[] arguments =
-            ["bin/Debug/net10.0/Shop.dll", $"--urls=http://{address}", $"--Milena:Addresses={cluster}", $"--Registry:Urls=http://{registry}"];
+            [
+                "bin/Debug/net10.0/Shop.dll",
+                $"--urls=http://{address}",
+                $"--Milena:Addresses={cluster}",
+                $"--Registry:Urls=http://{registry}",
+            ];
         using var shop = Process.Start(
-            new ProcessStartInfo("dotnet", arguments) { WorkingDirectory = project, RedirectStandardOutput = true, RedirectStandardError = true })!;
+            new ProcessStartInfo("dotnet", arguments)
+            {
+                WorkingDirectory = project,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            })!;
         var output = shop.StandardOutput.ReadToEndAsync();
         var errors = shop.StandardError.ReadToEndAsync();
         string? failure;

@@ -22,7 +22,8 @@ public sealed class SqlTestCommandTests
     public void The_documented_assertions_pass_for_the_documented_test_case()
     {
         var page = Page.Guide("sql/testing");
-        var assertions = page.GetSingleBlock("sql", "ASSERT").Lines.Select(line => JsonSerializer.Serialize(line.Command));
+        var assertions = page.GetSingleBlock("sql", "ASSERT").Lines.Select(
+            line => JsonSerializer.Serialize(line.Command));
         var example = page.GetSingleBlock("bash", "CASES")
             .With("], \"topics\"", $", {string.Join(", ", assertions)}], \"topics\"")
             .Text.Split('\n')[1];

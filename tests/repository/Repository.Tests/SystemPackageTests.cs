@@ -138,7 +138,8 @@ public sealed class SystemPackageTests : IDisposable
         Assert.NotEmpty(Directory.GetFiles(Path.Combine(node.Data, "kept-0"), "*.log"));
 
         // Ignore dependencies: they are installed on the machine, but not in this root's package database.
-        Task<string> RpmAsync(params string[] arguments) => RunAsync("rpm", [$"--root={root}", "--nodeps", .. arguments]);
+        Task<string> RpmAsync(params string[] arguments) =>
+            RunAsync("rpm", [$"--root={root}", "--nodeps", .. arguments]);
     }
 
     [SkippableFact]

@@ -25,12 +25,13 @@ public sealed class FunctionCatalogTests
                 .Except(FunctionCatalog.Standard.Descriptions.Select(function => function.Name)));
 
     [Fact]
-    public void Each_function_has_a_description_and_named_parameters() => Assert.All(FunctionCatalog.Standard.Descriptions, function =>
-    {
-        Assert.EndsWith(".", function.Text, StringComparison.Ordinal);
-        Assert.NotEmpty(function.Forms);
-        Assert.All(function.Forms, form => Assert.DoesNotContain("", form.Names));
-    });
+    public void Each_function_has_a_description_and_named_parameters() =>
+        Assert.All(FunctionCatalog.Standard.Descriptions, function =>
+        {
+            Assert.EndsWith(".", function.Text, StringComparison.Ordinal);
+            Assert.NotEmpty(function.Forms);
+            Assert.All(function.Forms, form => Assert.DoesNotContain("", form.Names));
+        });
 
     [Theory]
     [InlineData(100)]

@@ -44,7 +44,8 @@ public sealed class FunctionFuzzTests
             for (var round = 0; round < 100; round++)
             {
                 var genericType = Pick(random, [.. SampleValues.Keys]);
-                var typeBindings = new[] { "T", "U", "V", "S", "ANY", "ORDERED" }.ToDictionary(letter => letter, _ => genericType);
+                var typeBindings = new[] { "T", "U", "V", "S", "ANY", "ORDERED" }.ToDictionary(
+                    letter => letter, _ => genericType);
                 typeBindings["K"] = SqlType.String;
                 typeBindings["DECIMAL"] = new DecimalType(10, 2);
                 var count = form.IsVariadic ? form.Parameters.Count + random.Next(3) : form.Parameters.Count;

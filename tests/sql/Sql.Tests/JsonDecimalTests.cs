@@ -16,7 +16,8 @@ public sealed class JsonDecimalTests
     [InlineData("JSON_SR", false, "-94837065044758008162.006089010")]
     [InlineData("JSON", true, "-94837065044758008162.00608901")]
     [InlineData("JSON_SR", true, "-94837065044758008162.00608901")]
-    public void Values_are_padded_to_the_scale_of_their_type_but_keys_are_not(string format, bool isKey, string expected)
+    public void Values_are_padded_to_the_scale_of_their_type_but_keys_are_not(
+        string format, bool isKey, string expected)
     {
         var type = new DecimalType(38, 9);
         Column[] columns = [new("N", type), new("L", new ArrayType(type))];

@@ -37,7 +37,8 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         // A new instance fails too, because the state of the earlier run still has two partitions.
         await using var next = builder.Start(_client, UniqueName("app"), ShortIntervals);
         await AssertFailsAsync(next);
-        Assert.Equal(2, (await _client.Admin.DescribeTopicAsync($"{UniqueName("app")}-counts-changelog")).Partitions.Count);
+        Assert.Equal(
+            2, (await _client.Admin.DescribeTopicAsync($"{UniqueName("app")}-counts-changelog")).Partitions.Count);
 
         async Task AssertFailsAsync(StreamsApplication application)
         {
@@ -63,7 +64,8 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
             await _client.Admin.CreatePartitionsAsync(UniqueName("orders"), 4, _deadline);
             // Four input partitions, plus one of the repartition topic.
             await milena.Broker.WhenAsync(
-                async () => (await _client.Admin.DescribeGroupAsync(UniqueName("app"))).Members is [{ Partitions.Count: 5 }]);
+                async () =>
+                    (await _client.Admin.DescribeGroupAsync(UniqueName("app"))).Members is [{ Partitions.Count: 5 }]);
             await SendAsync("orders", 40);
             await app.WhenAsync(() => SumCounts(app) == 80);
         }
@@ -86,7 +88,8 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await _client.Admin.CreateTopicAsync(UniqueName("words-large"), 3);
         await SendAsync("words-large", 40);
         await app.WhenAsync(() => SumCounts(app) == 80);
-        Assert.Equal(3, (await _client.Admin.DescribeTopicAsync($"{UniqueName("app")}-counts-changelog")).Partitions.Count);
+        Assert.Equal(
+            3, (await _client.Admin.DescribeTopicAsync($"{UniqueName("app")}-counts-changelog")).Partitions.Count);
     }
 
     [Fact]

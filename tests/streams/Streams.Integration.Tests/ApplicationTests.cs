@@ -124,7 +124,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var topics = (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
             .Where(topic => topic.StartsWith(UniqueName("products") + "-", StringComparison.Ordinal));
         Assert.Equal(
-            [UniqueName("products") + "-products-changelog", UniqueName("products") + "-products-repartition"], topics.Order());
+            [UniqueName("products") + "-products-changelog", UniqueName("products") + "-products-repartition"],
+            topics.Order());
     }
 
     [Fact]
@@ -220,7 +221,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             "both are counted");
         (await Client.Admin.DeleteTopicsAsync([UniqueName("first")])).ThrowIfFailed();
         await milena.Broker.WhenAsync(
-            async () => (await Client.Admin.DescribeGroupAsync(UniqueName("both"))).Members is [{ Partitions.Count: 1 }]);
+            async () =>
+                (await Client.Admin.DescribeGroupAsync(UniqueName("both"))).Members is [{ Partitions.Count: 1 }]);
         await Client.SendAsync(UniqueName("second"), "tea", "x");
         await app.WhenAsync(
             () => app.Failure is not null || (counts.TryGet("tea", out var tea) && tea == 3), "the third is counted");
@@ -386,7 +388,11 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     private StreamsBuilder CountWords()
     {
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(UniqueName("words")).GroupByKey().Count("counts").ToStream().To(UniqueName("counts"));
+        builder.Stream<string, string>(UniqueName("words"))
+            .GroupByKey()
+            .Count("counts")
+            .ToStream()
+            .To(UniqueName("counts"));
         return builder;
     }
 

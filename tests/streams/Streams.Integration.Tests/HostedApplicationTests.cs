@@ -376,7 +376,9 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     /// </summary>
     private static Task<Task> WhenEndedAsync(BackgroundService service) => Task.WhenAny(service.ExecuteTask!).InTime();
 
-    /// <summary>Waits for a condition. Also watches the broker, because lookups locate keys through the group.</summary>
+    /// <summary>
+    /// Waits for a condition. Also watches the broker, because lookups locate keys through the group.
+    /// </summary>
     private Task WhenAsync(
         StreamsApplication app,
         Func<Task<bool>> condition,

@@ -30,7 +30,10 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         var input = _builder.Stream<string, string>(Input);
         var caused = cause switch
         {
-            "table" => input.Peek((_, _) => _recordReachedStep.SetResult()).GroupByKey().Reduce((_, value) => value).ToStream(),
+            "table" => input.Peek((_, _) => _recordReachedStep.SetResult())
+                .GroupByKey()
+                .Reduce((_, value) => value)
+                .ToStream(),
             "schedule" => input.Process(() => new Postponing()).Peek((_, _) => _recordReachedStep.SetResult()),
             _ => input.Peek((_, _) => _recordReachedStep.SetResult()),
         };

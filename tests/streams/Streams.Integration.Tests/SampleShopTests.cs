@@ -6,7 +6,9 @@ using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>Runs two instances of <c>tests/streams/Streams.Sample</c>, the web application on the package page.</summary>
+/// <summary>
+/// Runs two instances of <c>tests/streams/Streams.Sample</c>, the web application on the package page.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class SampleShopTests
 {
@@ -60,7 +62,10 @@ public sealed class SampleShopTests
 
     /// <summary>Retries the request, because it can fail while tasks migrate and restore their state.</summary>
     private static Task UntilResponseAsync(HttpClient http, string url, HttpStatusCode status, string text) =>
-        Wait.UntilAsync(() => GetAsync(http, url), response => response == (status, text), expected: $"{url} gives {status} {text}");
+        Wait.UntilAsync(
+            () => GetAsync(http, url),
+            response => response == (status, text),
+            expected: $"{url} gives {status} {text}");
 
     private static async Task<(HttpStatusCode? Status, string Text)> GetAsync(HttpClient http, string url)
     {
@@ -77,7 +82,10 @@ public sealed class SampleShopTests
 
     private static Process Start(string url, string cluster)
     {
-        var program = Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "Milena.Streams.Sample.exe" : "Milena.Streams.Sample");
-        return Process.Start(new ProcessStartInfo(program, ["--urls", url, "--cluster", cluster]) { RedirectStandardOutput = true })!;
+        var program = Path.Combine(
+            AppContext.BaseDirectory,
+            OperatingSystem.IsWindows() ? "Milena.Streams.Sample.exe" : "Milena.Streams.Sample");
+        return Process.Start(
+            new ProcessStartInfo(program, ["--urls", url, "--cluster", cluster]) { RedirectStandardOutput = true })!;
     }
 }

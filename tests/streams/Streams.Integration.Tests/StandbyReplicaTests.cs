@@ -12,7 +12,9 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
     private const int Keys = 5000;
     private const int Partitions = 4;
 
-    /// <summary>The session timeout of the disconnected instance. The test advances the broker's clock past it.</summary>
+    /// <summary>
+    /// The session timeout of the disconnected instance. The test advances the broker's clock past it.
+    /// </summary>
     private static readonly TimeSpan Session = TimeSpan.FromMinutes(1);
 
     private readonly Recorded<ApiKey> _rejected = [];

@@ -60,7 +60,11 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
         var transport = new WatchedTransport { Asking = (key, _) => late.RecordRequest(key) };
         await using var client = MilenaClient.Connect(transport, milena.Broker.BootstrapServers);
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(UniqueName("words")).GroupByKey().Count("totals").ToStream().To(UniqueName("counts"));
+        builder.Stream<string, string>(UniqueName("words"))
+            .GroupByKey()
+            .Count("totals")
+            .ToStream()
+            .To(UniqueName("counts"));
         await using (builder.Start(client, UniqueName("app"), new StreamsOptions { ExactlyOnce = true }))
         {
             await ReadAsync(Records, deadline);
@@ -80,7 +84,9 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
         var deadline = Wait.Token();
         await CreateTopicsAsync();
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(UniqueName("words")).MapValues(word => (long)word.Length).To(UniqueName("counts"));
+        builder.Stream<string, string>(UniqueName("words"))
+            .MapValues(word => (long)word.Length)
+            .To(UniqueName("counts"));
         var options = new StreamsOptions { ExactlyOnce = exactlyOnce, OffsetReset = OffsetReset.Latest };
         await using (var app = builder.Start(Client, UniqueName("app"), options))
         {

@@ -80,7 +80,8 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
             .ProcessValues(() => new WithTime())
             .MapValuesAsync(async (key, value, closing) =>
             {
-                await Task.Delay(isDensePartitionBlocked && key == "many" && value.Time >= halfway ? Timeout.Infinite : 0, closing);
+                await Task.Delay(
+                    isDensePartitionBlocked && key == "many" && value.Time >= halfway ? Timeout.Infinite : 0, closing);
                 return value.Colour;
             });
         FormatCounts(ByColour(events).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count("hours")).To($"{_id}-out");

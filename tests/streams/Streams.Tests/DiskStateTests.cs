@@ -249,7 +249,9 @@ public sealed class DiskStateTests
             Assert.Null(next.Get(entry.Key));
         }
 
-        Assert.Equal([unrelatedFolder, path], Directory.GetDirectories(folder).Order().OrderBy(directory => directory != unrelatedFolder));
+        Assert.Equal(
+            [unrelatedFolder, path],
+            Directory.GetDirectories(folder).Order().OrderBy(directory => directory != unrelatedFolder));
         Assert.Equal(entry.Value, open.Get(entry.Key));
         open.Dispose();
         Directory.Delete(folder, recursive: true);

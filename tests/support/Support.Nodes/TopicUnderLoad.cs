@@ -56,7 +56,8 @@ public sealed class TopicUnderLoad : IAsyncDisposable
         {
             // A new leader's high watermark may lag. Once it acknowledges a record, it serves all earlier ones too.
             await Wait.UntilAsync(
-                () => TryProduce(askedAt, partition, _baseTimestampMs), () => $"{_topic}-{partition} takes a last record");
+                () => TryProduce(askedAt, partition, _baseTimestampMs),
+                () => $"{_topic}-{partition} takes a last record");
             await Wait.UntilAsync(
                 () => TryRead(askedAt, partition, found), () => $"{_topic}-{partition} is read to its end");
         }

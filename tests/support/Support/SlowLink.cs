@@ -81,7 +81,11 @@ public sealed class SlowLink : IAsyncDisposable
             var clientStream = client.GetStream();
             var brokerStream = broker.GetStream();
             Task[] directions =
-                [ReadRequestsAsync(clientStream), WriteRequestsAsync(brokerStream), brokerStream.CopyToAsync(clientStream, closing.Token)];
+                [
+                    ReadRequestsAsync(clientStream),
+                    WriteRequestsAsync(brokerStream),
+                    brokerStream.CopyToAsync(clientStream, closing.Token),
+                ];
             await Task.WhenAll(directions.Select(RunUntilClosedAsync));
         }
 

@@ -22,7 +22,8 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     private const short NodeEndpointsVersion = 16;
     private const sbyte ReadCommittedLevel = 1;
 
-    private readonly bool _isRackAwareFetchEnabled = !string.IsNullOrEmpty(broker.Settings.Find("replica.selector.class"));
+    private readonly bool _isRackAwareFetchEnabled =
+        !string.IsNullOrEmpty(broker.Settings.Find("replica.selector.class"));
     private readonly FetchReader _reader = new(broker);
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, FetchRequest request)

@@ -49,7 +49,8 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     private int _pausesToSkip;
 
     /// <summary>Whether a fetch that finds a few records now would wait for more.</summary>
-    internal bool WouldPause => _pausesToSkip == 0 && pause - time.GetElapsedTime(_lastResponseTimestamp) >= TimerResolution;
+    internal bool WouldPause =>
+        _pausesToSkip == 0 && pause - time.GetElapsedTime(_lastResponseTimestamp) >= TimerResolution;
 
     /// <param name="found">The result that would be sent now.</param>
     /// <param name="wakes">True if new data ends the wait.</param>

@@ -67,8 +67,8 @@ internal readonly struct ReplicaReader(
             && ReadOnlyTopics.CanWaitBeyondLogEnd(
                 broker.Image, replica.Id.TopicId, checksEpochs: state.CurrentLeaderEpoch >= 0))
         {
-            // A consumer that migrated from the source cluster may be ahead of this mirror. Return no records and let it
-            // wait, because OFFSET_OUT_OF_RANGE would make it reset its offset.
+            // A consumer that migrated from the source cluster may be ahead of this mirror. Return no records and let
+            // it wait, because OFFSET_OUT_OF_RANGE would make it reset its offset.
             return ErrorCode.None;
         }
 
@@ -252,8 +252,9 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// Reports a follower's fetch offset to the replica, if the follower's log is known to be a prefix of the local log.
-    /// That holds if its last fetched epoch passed the divergence check, or if it ends at or before the local log start.
+    /// Reports a follower's fetch offset to the replica, if the follower's log is known to be a prefix of the local
+    /// log. That holds if its last fetched epoch passed the divergence check, or if it ends at or before the local log
+    /// start.
     /// </summary>
     private void ReportFollowerPosition()
     {
@@ -400,8 +401,8 @@ internal readonly struct ReplicaReader(
 
     /// <summary>
     /// Chooses the error for a corrupt batch. Normally it is KAFKA_STORAGE_ERROR, which clients retry while the log is
-    /// checked or another replica takes over. If this is the only replica, it is CORRUPT_MESSAGE. The end of the corrupt
-    /// range is then sent in <c>SnapshotId</c>, which Kafka's consumers ignore.
+    /// checked or another replica takes over. If this is the only replica, it is CORRUPT_MESSAGE. The end of the
+    /// corrupt range is then sent in <c>SnapshotId</c>, which Kafka's consumers ignore.
     /// </summary>
     private ErrorCode RejectDamaged(long offset)
     {

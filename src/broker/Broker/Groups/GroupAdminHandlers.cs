@@ -38,7 +38,8 @@ public sealed class ListGroupsHandler(GroupRouting routing) : ApiHandler<ListGro
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ListGroupsRequest request)
     {
-        var requests = routing.LocalPartitions.Select(partition => routing.RequestAsync(context, partition, request)).ToList();
+        var requests = routing.LocalPartitions.Select(partition => routing.RequestAsync(context, partition, request))
+            .ToList();
         var response = new ListGroupsResponse();
         foreach (var pending in requests)
         {

@@ -15,7 +15,11 @@ public sealed class DescribeAclsHandler(BrokerContext broker) : GuardedApiHandle
         if (context.Authorizer is AllowAllAuthorizer)
         {
             return ResponseTo(
-                new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = AclsDisabled.ErrorMessage });
+                new DescribeAclsResponse
+                {
+                    ErrorCode = ErrorCode.SecurityDisabled,
+                    ErrorMessage = AclsDisabled.ErrorMessage,
+                });
         }
 
         var filter = new RuleFilter(
@@ -106,5 +110,6 @@ public sealed class DeleteAclsHandler(BrokerContext broker) : ForwardingHandler<
 
 internal static class AclsDisabled
 {
-    public const string ErrorMessage = "This broker has no authorizer: ACLs need authorizer.class.name in its configuration.";
+    public const string ErrorMessage =
+        "This broker has no authorizer: ACLs need authorizer.class.name in its configuration.";
 }

@@ -163,13 +163,15 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             return [];
         }
 
-        var definition = new SettingDefinition(LeftTierStore.Setting, SettingType.String, Default: null, Valid: "", BrokerSynonyms: []);
+        var definition = new SettingDefinition(
+            LeftTierStore.Setting, SettingType.String, Default: null, Valid: "", BrokerSynonyms: []);
         return [new ResolvedConfig(definition, location, ConfigSource.Default, [])];
     }
 
     /// <summary>An unknown setting, written by a newer version, is treated as a password in case it is one.</summary>
     private static ResolvedConfig ResolveClusterDefault(string name, string value) => new(
-        DynamicBrokerSettings.Find(name) ?? new SettingDefinition(name, SettingType.Password, Default: null, Valid: "", BrokerSynonyms: []),
+        DynamicBrokerSettings.Find(name)
+            ?? new SettingDefinition(name, SettingType.Password, Default: null, Valid: "", BrokerSynonyms: []),
         value,
         ConfigSource.DynamicDefaultBroker,
         [new ConfigSynonym(name, value, ConfigSource.DynamicDefaultBroker)]);

@@ -38,7 +38,8 @@ internal static class LoggerConfigs
     {
         foreach (var (name, logger) in levels.All)
         {
-            var definition = new SettingDefinition(name, SettingType.String, Default: null, Valid: "", BrokerSynonyms: []);
+            var definition =
+                new SettingDefinition(name, SettingType.String, Default: null, Valid: "", BrokerSynonyms: []);
             yield return new ResolvedConfig(
                 definition, LevelNames[(int)logger.Level], ConfigSource.DynamicBrokerLogger, []);
         }

@@ -38,7 +38,8 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
             };
         }
 
-        // In version 0, an empty list requests all topics. In later versions, null requests all and empty requests none.
+        // In version 0, an empty list requests all topics. In later versions, null requests all and empty requests
+        // none.
         var isLegacyWildcard = context.ApiVersion == 0 && request.Topics is [];
         var wantsAll = request.Topics is null || isLegacyWildcard;
         var creationErrors = wantsAll ? NoErrors : await CreateMissingTopicsAsync(context, request);
@@ -93,7 +94,9 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
     private static bool IsRequestedById(MetadataRequest.MetadataRequestTopic topic) =>
         topic.TopicId != Guid.Empty || topic.Name is null;
 
-    /// <summary>Briefly delays the response while a broker that has just failed still leads a requested topic.</summary>
+    /// <summary>
+    /// Briefly delays the response while a broker that has just failed still leads a requested topic.
+    /// </summary>
     /// <remarks>
     /// A client refreshes its metadata as soon as it loses its connection to a leader. If the response still names that
     /// leader, librdkafka waits for up to a second before it tries again.

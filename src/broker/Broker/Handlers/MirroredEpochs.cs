@@ -4,7 +4,9 @@ using Milena.Storage;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Finds the end of a leader epoch for a consumer whose epoch may come from a mirror's source cluster.</summary>
+/// <summary>
+/// Finds the end of a leader epoch for a consumer whose epoch may come from a mirror's source cluster.
+/// </summary>
 /// <remarks>
 /// The local log does not contain the source's epochs. A normal lookup would send such a consumer back to the start of
 /// the log, or make it reset its offset.

@@ -153,7 +153,8 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
             return ErrorCode.DelegationTokenRequestNotAllowed;
         }
 
-        if (!isOwnerTheRequester && !context.Allows(Operation.CreateTokens, new Resource(ResourceType.User, owner.ToString())))
+        if (!isOwnerTheRequester
+            && !context.Allows(Operation.CreateTokens, new Resource(ResourceType.User, owner.ToString())))
         {
             return ErrorCode.DelegationTokenAuthorizationFailed;
         }

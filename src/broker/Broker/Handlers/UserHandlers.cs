@@ -114,7 +114,8 @@ public sealed class DescribeScramKeysHandler(BrokerContext broker) : GuardedApiH
     protected override ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, DescribeScramKeysRequest request)
     {
-        if (context.Connection.Principal != MirrorServicePrincipal && !context.Allows(Operation.ClusterAction, Resource.Cluster))
+        if (context.Connection.Principal != MirrorServicePrincipal
+            && !context.Allows(Operation.ClusterAction, Resource.Cluster))
         {
             return ResponseTo(Reject(request, context.ApiVersion, ErrorCode.ClusterAuthorizationFailed));
         }

@@ -21,7 +21,9 @@ public enum RequestPart
 }
 
 /// <summary>Collects request counts and phase durations for each API.</summary>
-/// <remarks>Measuring allocates nothing. It reads the clock twice, or three times for an asynchronous handler.</remarks>
+/// <remarks>
+/// Measuring allocates nothing. It reads the clock twice, or three times for an asynchronous handler.
+/// </remarks>
 public sealed class RequestTimes(TimeProvider time)
 {
     private const int VersionCount = 32;

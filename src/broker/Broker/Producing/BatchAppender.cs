@@ -34,7 +34,9 @@ internal struct PartitionAppend(ProduceResponse.PartitionProduceResponse respons
     /// <summary>Set if the batch was sent to its replica.</summary>
     public ValueTask<AppendOutcome>? Outcome;
 
-    /// <summary>The leader replica. This and the next two fields are set once a complete batch has been found.</summary>
+    /// <summary>
+    /// The leader replica. This and the next two fields are set once a complete batch has been found.
+    /// </summary>
     public Replica? Leader;
     public int Bytes;
     public int RecordCount;
@@ -56,8 +58,8 @@ internal sealed class BatchAppender(
     private readonly ScheduleTopics _schedules = new();
 
     /// <summary>
-    /// The result of an append attempt. Done means sent or rejected. Otherwise the batch is untouched, and must wait for
-    /// earlier batches, for transaction verification, or for schemas.
+    /// The result of an append attempt. Done means sent or rejected. Otherwise the batch is untouched, and must wait
+    /// for earlier batches, for transaction verification, or for schemas.
     /// </summary>
     private enum Attempt { Done, NeedsTurn, NeedsVerification, NeedsSchemas }
 

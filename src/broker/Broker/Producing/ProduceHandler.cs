@@ -194,7 +194,8 @@ public sealed class ProduceHandler(
             outcome.Error is ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicasAfterAppend;
         if (outcome.MayBeWritten && !errorImpliesPossibleWrite)
         {
-            // Clients interpret any other error as "not written". librdkafka then resends the batch even with retries=0.
+            // Clients interpret any other error as "not written". librdkafka then resends the batch even with
+            // retries=0.
             response.ErrorCode = ErrorCode.NotEnoughReplicasAfterAppend;
             response.ErrorMessage = $"The batch was appended, and its leader gave up before it was committed ({outcome.Error}). It may be stored.";
         }

@@ -14,8 +14,8 @@ namespace Milena.Broker.Producing;
 /// </summary>
 /// <remarks>
 /// The batch must begin at the log end offset. It is stored and replicated like a produced batch, and its producer id
-/// makes retries idempotent. A restore bypasses a topic's restriction to conditional appends, and can move the log start
-/// offset. The client therefore needs AlterConfigs as well as Write, since AlterConfigs already lets it lift that
+/// makes retries idempotent. A restore bypasses a topic's restriction to conditional appends, and can move the log
+/// start offset. The client therefore needs AlterConfigs as well as Write, since AlterConfigs already lets it lift that
 /// restriction and have records deleted.
 /// </remarks>
 /// <param name="schemas">Null for a broker without a schema registry.</param>

@@ -3,8 +3,8 @@ namespace Milena.Broker.Sharing;
 /// <summary>Acquires available records for one fetch of a share consumer, up to the consumer's record limit.</summary>
 /// <remarks>
 /// A poison record that crashes its consumer also fails the records that were delivered with it. Records that have been
-/// redelivered several times are therefore "suspect": they are delivered in ever smaller groups, and alone on their last
-/// attempt. That way, only the poison record exceeds the delivery limit.
+/// redelivered several times are therefore "suspect": they are delivered in ever smaller groups, and alone on their
+/// last attempt. That way, only the poison record exceeds the delivery limit.
 /// </remarks>
 /// <param name="isStrict">Whether the record limit applies even in the middle of a batch.</param>
 /// <param name="order">Enforces per-key ordering; null if the group is unordered.</param>

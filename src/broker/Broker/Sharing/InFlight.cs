@@ -50,8 +50,8 @@ public readonly record struct InFlight(
 }
 
 /// <summary>
-/// The in-flight records, as sorted, contiguous ranges. Adjacent ranges with the same state are merged, so the cost of a
-/// change depends on the number of ranges that it touches, not the number of records.
+/// The in-flight records, as sorted, contiguous ranges. Adjacent ranges with the same state are merged, so the cost of
+/// a change depends on the number of ranges that it touches, not the number of records.
 /// </summary>
 internal sealed class InFlightList
 {

@@ -73,17 +73,20 @@ public sealed record ShareChange(long StartOffset, int CompleteCount, IReadOnlyL
 /// <remarks>
 /// A state machine without clock or I/O; not thread-safe. It tracks the "window" of offsets from
 /// <see cref="StartOffset"/> to <see cref="EndOffset"/>. Acknowledgements are confirmed once the result of
-/// <see cref="TakeChanges"/> is persisted. If that fails permanently, a new instance starts from the share coordinator's
-/// state. Only records whose acknowledgement was not confirmed may then be delivered again.
+/// <see cref="TakeChanges"/> is persisted. If that fails permanently, a new instance starts from the share
+/// coordinator's state. Only records whose acknowledgement was not confirmed may then be delivered again.
 /// </remarks>
 public sealed class SharePartition
 {
     /// <summary>
-    /// A hard limit on the offsets in flight, even for very large batches, so that the persisted state fits in a record.
+    /// A hard limit on the offsets in flight, even for very large batches, so that the persisted state fits in a
+    /// record.
     /// </summary>
     private const int MaxWindow = 20_000;
 
-    /// <summary>The delay before records become available again after a failed write to the dead-letter topic.</summary>
+    /// <summary>
+    /// The delay before records become available again after a failed write to the dead-letter topic.
+    /// </summary>
     private const int DeadLetterPauseMs = 1000;
 
     private readonly InFlightList _inFlight = new();
@@ -146,7 +149,9 @@ public sealed class SharePartition
     /// <param name="batches">
     /// The batches that were read. They are enumerated only until the consumer has enough.
     /// </param>
-    /// <param name="maxRecords">The record limit. Unless <paramref name="isStrict"/>, the last batch may exceed it.</param>
+    /// <param name="maxRecords">
+    /// The record limit. Unless <paramref name="isStrict"/>, the last batch may exceed it.
+    /// </param>
     /// <returns>
     /// The acquired records, in order. Each batch between the first and the last range contains some of them.
     /// </returns>
@@ -294,8 +299,8 @@ public sealed class SharePartition
     }
 
     /// <summary>
-    /// Removes and returns the records that are waiting for the dead-letter topic, in order. They are not complete until
-    /// <see cref="SettleDeadLetters"/> archives them.
+    /// Removes and returns the records that are waiting for the dead-letter topic, in order. They are not complete
+    /// until <see cref="SettleDeadLetters"/> archives them.
     /// </summary>
     public List<DeadLetter> TakeDeadLetters()
     {
@@ -305,8 +310,9 @@ public sealed class SharePartition
     }
 
     /// <summary>
-    /// Archives the records that were written to the dead-letter topic. The others become available again after a pause.
-    /// If they have reached the delivery limit, the next acquisition dead-letters them again instead of delivering them.
+    /// Archives the records that were written to the dead-letter topic. The others become available again after a
+    /// pause. If they have reached the delivery limit, the next acquisition dead-letters them again instead of
+    /// delivering them.
     /// </summary>
     /// <param name="writtenEndOffset">The records below this offset were written.</param>
     public void SettleDeadLetters(IReadOnlyList<DeadLetter> letters, long writtenEndOffset, long nowMs)
@@ -366,7 +372,8 @@ public sealed class SharePartition
     }
 
     /// <summary>The in-flight ranges, in offset order.</summary>
-    public IEnumerable<InFlight> InFlightRanges => Enumerable.Range(0, _inFlight.Count).Select(index => _inFlight[index]);
+    public IEnumerable<InFlight> InFlightRanges =>
+        Enumerable.Range(0, _inFlight.Count).Select(index => _inFlight[index]);
 
     private static InFlight UnlockWithState(InFlight range, DeliveryState state) =>
         range with { State = state, Member = null, UntilMs = 0, IsUnwritten = true };

@@ -33,7 +33,9 @@ internal sealed class ShareSession(string group, string member, ClientConnection
         _partitions.ExceptWith(forgotten);
     }
 
-    /// <summary>Returns the partitions, rotated by one on each call, so that a busy one cannot starve the others.</summary>
+    /// <summary>
+    /// Returns the partitions, rotated by one on each call, so that a busy one cannot starve the others.
+    /// </summary>
     public IReadOnlyList<SharePartitionId> RotatePartitions()
     {
         if (_partitions.Count == 0)
@@ -74,7 +76,8 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
     /// <summary>Finds the session of a request, or begins one.</summary>
     /// <param name="mayBegin">False for ShareAcknowledge, which requires an existing session.</param>
     /// <param name="isLast">
-    /// Whether the request closes the session. The caller must call <see cref="End"/> after applying its acknowledgements.
+    /// Whether the request closes the session. The caller must call <see cref="End"/> after applying its
+    /// acknowledgements.
     /// </param>
     internal ErrorCode ContinueOrBeginSession(
         string group,

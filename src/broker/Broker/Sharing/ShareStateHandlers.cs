@@ -94,7 +94,9 @@ public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
     }
 }
 
-/// <summary>Creates the handlers of the five share group state APIs, which differ only in their message types.</summary>
+/// <summary>
+/// Creates the handlers of the five share group state APIs, which differ only in their message types.
+/// </summary>
 public static class ShareStateHandlers
 {
     public static IEnumerable<IApiHandler> All(

@@ -17,7 +17,8 @@ internal sealed class ShareStateWriter(
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// How long transient errors are retried. It is enough for a coordinator failover, and clients would not wait longer.
+    /// How long transient errors are retried. It is enough for a coordinator failover, and clients would not wait
+    /// longer.
     /// </summary>
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(15);
 

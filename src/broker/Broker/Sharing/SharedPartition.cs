@@ -106,7 +106,9 @@ internal sealed partial class SharedPartition : IDisposable
         }
     }
 
-    /// <summary>The corrupt range that blocks the group's progress, if there is no other replica to repair it.</summary>
+    /// <summary>
+    /// The corrupt range that blocks the group's progress, if there is no other replica to repair it.
+    /// </summary>
     public DamagedRange? FindBlockingDamage()
     {
         lock (_gate)

@@ -71,8 +71,8 @@ public sealed class SharedPartitions
     internal SharedPartition? FindExisting(SharePartitionId id) => _partitions.GetValueOrDefault(id);
 
     /// <summary>
-    /// Unloads the partitions of a group that has no sessions on this broker. An administrator may now reset the group's
-    /// offsets at the share coordinator, which would make the loaded state stale.
+    /// Unloads the partitions of a group that has no sessions on this broker. An administrator may now reset the
+    /// group's offsets at the share coordinator, which would make the loaded state stale.
     /// </summary>
     /// <param name="isIdle">Checked again after all changes are persisted.</param>
     internal async Task RemoveIdleGroupAsync(string group, Func<bool> isIdle)

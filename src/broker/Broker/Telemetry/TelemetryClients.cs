@@ -25,7 +25,9 @@ public sealed partial class TelemetryClients(BrokerContext broker)
 
     private sealed record Snapshot(object Configs, MetricsSubscription[] Subscriptions);
 
-    /// <summary>The state of one client. It needs no lock, because a connection's requests are handled in turn.</summary>
+    /// <summary>
+    /// The state of one client. It needs no lock, because a connection's requests are handled in turn.
+    /// </summary>
     internal sealed record Client(
         Guid InstanceId,
         MetricsClient Names,

@@ -18,7 +18,8 @@ public sealed class ListTransactionsHandler(TransactionRouting routing) : ApiHan
             return response;
         }
 
-        var requests = routing.LocalPartitions.Select(partition => routing.RequestAsync(context, partition, request)).ToList();
+        var requests = routing.LocalPartitions.Select(partition => routing.RequestAsync(context, partition, request))
+            .ToList();
         foreach (var pending in requests)
         {
             var result = await pending;

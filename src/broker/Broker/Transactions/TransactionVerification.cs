@@ -77,10 +77,12 @@ public sealed class TransactionVerification(
         return isVerified ? entry : null;
     }
 
-    /// <summary>Verifies a transaction with its coordinator, after <see cref="FindVerifiedEntry"/> has returned null.</summary>
+    /// <summary>
+    /// Verifies a transaction with its coordinator, after <see cref="FindVerifiedEntry"/> has returned null.
+    /// </summary>
     /// <returns>
-    /// None if the partition is in the transaction, which <see cref="FindVerifiedEntry"/> reports from then on. Otherwise the error
-    /// for the client.
+    /// None if the partition is in the transaction, which <see cref="FindVerifiedEntry"/> reports from then on.
+    /// Otherwise the error for the client.
     /// </returns>
     public async Task<(ErrorCode Error, string? Message)> VerifyAsync(
         string transactionalId,

@@ -293,7 +293,8 @@ public sealed class GroupCoordinator : ICoordinator
         in CoordinatorRequest request, WriteTxnMarkersRequest.WritableTxnMarker requestedMarker, in Step step)
     {
         var producer = new TransactionalProducer(requestedMarker.ProducerId, requestedMarker.ProducerEpoch);
-        var error = _groups.PendingOffsets.CheckEnd(producer, requestedMarker.CoordinatorEpoch, requestedMarker.TransactionVersion);
+        var error = _groups.PendingOffsets.CheckEnd(
+            producer, requestedMarker.CoordinatorEpoch, requestedMarker.TransactionVersion);
         if (error == ErrorCode.None)
         {
             var markerType = requestedMarker.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort;
@@ -307,7 +308,11 @@ public sealed class GroupCoordinator : ICoordinator
         {
             Markers =
             [
-                new() { ProducerId = requestedMarker.ProducerId, Topics = [new() { Partitions = [new() { ErrorCode = error }] }] },
+                new()
+                {
+                    ProducerId = requestedMarker.ProducerId,
+                    Topics = [new() { Partitions = [new() { ErrorCode = error }] }],
+                },
             ],
         });
     }

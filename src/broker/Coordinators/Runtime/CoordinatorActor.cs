@@ -117,7 +117,9 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     /// </summary>
     private int _generation = Interlocked.Increment(ref _lastGeneration);
 
-    /// <summary>Links the appends since the last load, so that no step is written after an earlier one failed.</summary>
+    /// <summary>
+    /// Links the appends since the last load, so that no step is written after an earlier one failed.
+    /// </summary>
     private AppendSeries _series = new();
 
     /// <summary>

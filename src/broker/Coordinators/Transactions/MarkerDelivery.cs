@@ -34,7 +34,9 @@ public sealed partial class MarkerDelivery(
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
 
-    /// <summary>Retries are logged as warnings only after this time, since leader changes cause brief retries.</summary>
+    /// <summary>
+    /// Retries are logged as warnings only after this time, since leader changes cause brief retries.
+    /// </summary>
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>

@@ -35,9 +35,9 @@ public sealed record HostPort(string Host, int Port)
     }
 
     /// <summary>
-    /// Returns the endpoint to bind. An empty host binds all addresses, including IPv6 if available, while 0.0.0.0 binds
-    /// only IPv4. The default host and localhost bind both the IPv4 and the IPv6 loopback. An explicitly configured
-    /// 127.0.0.1 binds only that address, as in Kafka.
+    /// Returns the endpoint to bind. An empty host binds all addresses, including IPv6 if available, while 0.0.0.0
+    /// binds only IPv4. The default host and localhost bind both the IPv4 and the IPv6 loopback. An explicitly
+    /// configured 127.0.0.1 binds only that address, as in Kafka.
     /// </summary>
     /// <exception cref="StartupException">The name has no address.</exception>
     public IPEndPoint ToEndPoint()

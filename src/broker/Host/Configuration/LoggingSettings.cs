@@ -24,7 +24,8 @@ internal sealed record LoggingSettings(
             var other =>
                 throw new StartupException($"'{other}' is no value for {NodeKeys.LogFormat}: it takes text or json."),
         };
-        var loggers = SettingDefinition.SplitList(settings.GetValueOrDefault(NodeKeys.Loggers, "")).Select(ParseLoggerLevel);
+        var loggers = SettingDefinition.SplitList(settings.GetValueOrDefault(NodeKeys.Loggers, ""))
+            .Select(ParseLoggerLevel);
         return new LoggingSettings(level, format, [.. loggers]);
     }
 

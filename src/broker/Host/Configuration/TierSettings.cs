@@ -96,14 +96,16 @@ internal static class TierSettings
         return new StartupException($"{NodeKeys.TierUrl} takes no credentials: {hint}.");
     }
 
-    private static Func<Bucket> ReadS3(BucketAddress address, string? server, IReadOnlyDictionary<string, string> nodeSettings)
+    private static Func<Bucket> ReadS3(
+        BucketAddress address, string? server, IReadOnlyDictionary<string, string> nodeSettings)
     {
         var settings = new S3Settings
         {
             Bucket = address.Bucket,
             Prefix = address.Prefix,
             Url = server,
-            Region = FindSetting(nodeSettings, Region) ?? FindVariable("AWS_REGION") ?? FindVariable("AWS_DEFAULT_REGION"),
+            Region = FindSetting(nodeSettings, Region)
+                ?? FindVariable("AWS_REGION") ?? FindVariable("AWS_DEFAULT_REGION"),
             PathStyle = ReadPathStyle(nodeSettings),
             KeyId = FindSetting(nodeSettings, KeyId),
             Secret = FindSetting(nodeSettings, Secret),
@@ -153,7 +155,8 @@ internal static class TierSettings
         return () => new AzureBucket(settings, AzureNames);
     }
 
-    private static Func<Bucket> ReadGcs(BucketAddress address, string? server, IReadOnlyDictionary<string, string> nodeSettings)
+    private static Func<Bucket> ReadGcs(
+        BucketAddress address, string? server, IReadOnlyDictionary<string, string> nodeSettings)
     {
         var settings = new GcsSettings
         {

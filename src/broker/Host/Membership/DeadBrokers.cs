@@ -24,7 +24,8 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
     private const int MaxProbes = 7;
 
     /// <summary>
-    /// How long an entry is valid. By then, either missing heartbeats have confirmed the failure or the broker is alive.
+    /// How long an entry is valid. By then, either missing heartbeats have confirmed the failure or the broker is
+    /// alive.
     /// </summary>
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(5);
 

@@ -54,8 +54,8 @@ internal static class NodeAddress
 /// <remarks>
 /// Gossip about unreachable members counts only for members that this node does not monitor itself. When the link
 /// between two nodes is cut, each reports the other as unreachable, and a leader that reaches both must keep both.
-/// Heartbeats are enough to prove that a node is present. A node counts as absent only if its quorum traffic has stopped
-/// too, because the fault may be limited to the heartbeat connection.
+/// Heartbeats are enough to prove that a node is present. A node counts as absent only if its quorum traffic has
+/// stopped too, because the fault may be limited to the heartbeat connection.
 /// </remarks>
 internal sealed class Presence
 {

@@ -13,7 +13,8 @@ internal sealed class QuarantinedBy(TimeProvider time)
     public void Add(Address node) => _lastRejectionByNode[node] = time.GetTimestamp();
 
     /// <summary>Whether more than half of the given nodes have rejected this node recently.</summary>
-    public bool IsRejectedByMajority(IReadOnlyCollection<Address> nodes) => 2 * nodes.Count(HasRejectedRecently) > nodes.Count;
+    public bool IsRejectedByMajority(IReadOnlyCollection<Address> nodes) =>
+        2 * nodes.Count(HasRejectedRecently) > nodes.Count;
 
     /// <summary>Whether one of the given nodes has rejected this node recently.</summary>
     public bool IsRejectedByAny(IEnumerable<Address> nodes) => nodes.Any(HasRejectedRecently);

@@ -32,7 +32,8 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     private const long LifetimeIntervals = 3;
 
     /// <summary>
-    /// Values are kept for three push intervals, but at least this long, so that a client's final push is still scraped.
+    /// Values are kept for three push intervals, but at least this long, so that a client's final push is still
+    /// scraped.
     /// </summary>
     private static readonly TimeSpan MinLifetime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(1);

@@ -47,7 +47,8 @@ internal sealed class LoginMechanisms(
     public BrokerLogin? Brokers { get; init; }
 
     /// <summary>
-    /// The LDAP directory that verifies passwords if <see cref="CallbackHandlerSetting"/> selects it; null if none is configured.
+    /// The LDAP directory that verifies passwords if <see cref="CallbackHandlerSetting"/> selects it; null if none is
+    /// configured.
     /// </summary>
     public IPasswords? Directory { get; init; }
 
@@ -134,7 +135,8 @@ internal sealed class LoginMechanisms(
     {
         Plain =>
             new PlainMechanism(CreatePasswords(find, Brokers?.Listener == listener.Name ? Brokers : null), _services),
-        Bearer => new OAuthBearerMechanism(CreateTokenValidator(IPAddress.IsLoopback(listener.Bind.ToEndPoint().Address), find)),
+        Bearer => new OAuthBearerMechanism(
+            CreateTokenValidator(IPAddress.IsLoopback(listener.Bind.ToEndPoint().Address), find)),
         _ when _users.FirstOrDefault(user => user.Hash.MechanismName() == name) is { } known =>
             new ScramMechanism(known, _services, Delegated),
         _ => throw new FormatException(
@@ -143,7 +145,8 @@ internal sealed class LoginMechanisms(
 
     /// <summary>
     /// Creates the validator for PLAIN passwords. It uses the users of the JAAS configuration, as Kafka does, or the
-    /// cluster's SCRAM users if that defines none. With LDAP enabled, all other users are checked against the directory.
+    /// cluster's SCRAM users if that defines none. With LDAP enabled, all other users are checked against the
+    /// directory.
     /// </summary>
     /// <param name="brokers">
     /// The inter-broker credentials, accepted in addition to the cluster's SCRAM users. Brokers and those users can

@@ -14,7 +14,9 @@ internal sealed class ActorSystemService(ActorSystem system, NodeTerminator term
 
     public string Name => ServiceName;
 
-    /// <summary>The log directories must stay open until the actor system has ended, because actors write logs.</summary>
+    /// <summary>
+    /// The log directories must stay open until the actor system has ended, because actors write logs.
+    /// </summary>
     public IReadOnlyList<string> After => [LogDirectoriesService.ServiceName];
 
     public TimeSpan StopTimeout => NodeBootstrap.SystemTimeout;

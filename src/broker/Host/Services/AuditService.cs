@@ -11,9 +11,16 @@ namespace Milena.Host.Services;
 /// Failed writes are retried until they succeed. Meanwhile the trail fills up, and drops the events that do not fit.
 /// </remarks>
 /// <param name="connect">Creates a client that is connected to this node.</param>
-/// <param name="closeClientConnections">Closes client connections at shutdown, so that their last events are written too.</param>
+/// <param name="closeClientConnections">
+/// Closes client connections at shutdown, so that their last events are written too.
+/// </param>
 internal sealed class AuditService(
-    AuditTrail trail, string clusterId, Func<MilenaClient> connect, Func<Task> closeClientConnections, TimeProvider time, ILogger log)
+    AuditTrail trail,
+    string clusterId,
+    Func<MilenaClient> connect,
+    Func<Task> closeClientConnections,
+    TimeProvider time,
+    ILogger log)
     : INodeService
 {
     private const int MaxEventsInFlight = 500;

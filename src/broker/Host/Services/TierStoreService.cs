@@ -15,7 +15,8 @@ namespace Milena.Host.Services;
 /// </remarks>
 /// <param name="directory">The metadata directory, which holds the file because it is always available.</param>
 /// <param name="currentStore">The store that the settings name, without credentials.</param>
-internal sealed class TierStoreService(IDisk disk, string directory, string currentStore, MetadataStore metadata, ILogger log)
+internal sealed class TierStoreService(
+    IDisk disk, string directory, string currentStore, MetadataStore metadata, ILogger log)
     : INodeService
 {
     public const string FileName = "tier.store";

@@ -17,7 +17,9 @@ public static class KeyIndexFeature
     internal static string? Check(
         MetadataImage image, IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> after)
     {
-        if (KeyIndexRules.IsOn(after) && !KeyIndexRules.IsOn(before) && image.FindBrokerWithout(Name) is { } outdatedBroker)
+        if (KeyIndexRules.IsOn(after)
+            && !KeyIndexRules.IsOn(before)
+            && image.FindBrokerWithout(Name) is { } outdatedBroker)
         {
             return $"{KeyIndexes.Setting} cannot be set while broker {outdatedBroker.Id} runs an earlier version.";
         }

@@ -379,7 +379,9 @@ public static class UnregisterBrokerDecision
             });
         }
 
-        var records = context.CreatePartitionChanges(image, id => id != broker.Id).BrokerLostRecords(broker.Id).ToList();
+        var records = context.CreatePartitionChanges(image, id => id != broker.Id)
+            .BrokerLostRecords(broker.Id)
+            .ToList();
         records.Add(new UnregisterBrokerRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch });
         if (BalancerSettings.IsLeaving(image, broker.Id))
         {

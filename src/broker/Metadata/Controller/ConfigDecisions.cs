@@ -119,7 +119,8 @@ public static class AlterConfigsDecision
 
         if (records.Exists(record => record is ConfigRecord { Name: "unclean.leader.election.enable" }))
         {
-            changes.AddRange(context.CreatePartitionChanges(image.With([.. records, .. changes]), _ => true).ElectMissingLeaders());
+            changes.AddRange(
+                context.CreatePartitionChanges(image.With([.. records, .. changes]), _ => true).ElectMissingLeaders());
         }
 
         // A fork records where a topic diverged from its mirror's source after a forced cutover. Sinks reload the

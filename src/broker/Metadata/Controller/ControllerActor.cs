@@ -92,7 +92,8 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         Receive<SweepTokens>(_ => RunPeriodicDecision(TokenDecisions.Sweep));
         var startedAt = Stopwatch.GetTimestamp();
         var balancer = new Balancer(
-            () => Stopwatch.GetElapsedTime(startedAt), message => BalancerEvents.Progress(context.Logger, message, epoch));
+            () => Stopwatch.GetElapsedTime(startedAt),
+            message => BalancerEvents.Progress(context.Logger, message, epoch));
         var leaderRestorer = new PreferredLeaderRestorer(() => Stopwatch.GetElapsedTime(startedAt));
         Receive<BalanceReplicas>(_ =>
         {

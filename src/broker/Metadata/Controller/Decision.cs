@@ -62,7 +62,8 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
     /// Returns false for brokers that this decision disqualifies as leaders, although the image still allows them.
     /// </param>
     /// <param name="electUncleanly">Allows unclean elections for all topics, regardless of their settings.</param>
-    internal PartitionChanges CreatePartitionChanges(MetadataImage image, Func<int, bool> mayLead, bool electUncleanly = false)
+    internal PartitionChanges CreatePartitionChanges(
+        MetadataImage image, Func<int, bool> mayLead, bool electUncleanly = false)
     {
         var configs = new ConfigResolver(Settings, brokerId: -1);
         return new PartitionChanges(

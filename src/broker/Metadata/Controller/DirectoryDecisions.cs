@@ -69,7 +69,8 @@ public static class AssignReplicasToDirsDecision
         // This special directory id reports that the replica's disk is full.
         if (directory == DirectoryIds.NoSpace)
         {
-            if (context.CreatePartitionChanges(image, _ => true).OnDiskFull(topic, index, partition, broker.Id) is { } diskFullChange)
+            if (context.CreatePartitionChanges(image, _ => true).OnDiskFull(topic, index, partition, broker.Id)
+                is { } diskFullChange)
             {
                 records.Add(diskFullChange);
             }

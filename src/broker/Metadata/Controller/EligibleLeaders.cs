@@ -37,7 +37,9 @@ internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
                 [
                     .. completeReplicas.Where(
                         replica =>
-                            replica != uncleanReplica && wanted.Replicas.Contains(replica) && !wanted.Isr.Contains(replica)),
+                            replica != uncleanReplica
+                                && wanted.Replicas.Contains(replica)
+                                && !wanted.Isr.Contains(replica)),
                 ],
             LastKnownElr = wanted.Isr.IsEmpty ? FindLastKnownLeader(previous) : previous.LastKnownElr,
         };

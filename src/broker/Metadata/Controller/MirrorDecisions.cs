@@ -224,7 +224,8 @@ public static class MirrorDecisions
                 Marks = topic.Marks.SetItem(MirrorMarks.Switch, id).SetItem(MirrorMarks.SwitchTimeout, timeout),
             });
         var abortedFailbacks = inFailback.Select(topic => TransitionTopic(topic, MirrorState.Switched, context));
-        return Accept(switching.Concat(abortedFailbacks).SelectMany(topic => MirrorRecords.Write(image, topic)), topics);
+        return Accept(
+            switching.Concat(abortedFailbacks).SelectMany(topic => MirrorRecords.Write(image, topic)), topics);
     }
 
     /// <returns>Why only a forced cutover can start now; null if a clean one can.</returns>
@@ -257,7 +258,8 @@ public static class MirrorDecisions
         if (topics.FindAll(topic => topic.State < MirrorState.Switched) is { Count: > 0 } notCutOver)
         {
             return Reject(
-                ErrorCode.InvalidRequest, $"{DescribeTopicsAsSubject(notCutOver)} not cut over, and still the source's.");
+                ErrorCode.InvalidRequest,
+                $"{DescribeTopicsAsSubject(notCutOver)} not cut over, and still the source's.");
         }
 
         return Accept(

@@ -122,7 +122,11 @@ internal sealed class PartitionChanges(
     /// <param name="mayLack">A replica that may have lost records.</param>
     /// <returns>Null when nothing changes.</returns>
     public PartitionChangeRecord? ChangePartition(
-        TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted, int mayLack = NoReplica)
+        TopicImage topic,
+        int index,
+        PartitionRegistration previous,
+        PartitionRegistration wanted,
+        int mayLack = NoReplica)
     {
         var withEligibleReplicas = eligible.UpdateEligibleReplicas(
             topic.Name, previous, Reassignment.EndIfDone(wanted), mayLack);

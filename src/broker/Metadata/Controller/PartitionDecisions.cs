@@ -196,7 +196,8 @@ public static class ElectLeadersDecision
                 Topic = topic.Name,
                 Partitions = [.. Enumerable.Range(0, topic.Partitions.Length)],
             }).ToList();
-        var changes = context.CreatePartitionChanges(image, mayLead: _ => true, electUncleanly: request.ElectionType == Unclean);
+        var changes = context.CreatePartitionChanges(
+            image, mayLead: _ => true, electUncleanly: request.ElectionType == Unclean);
         var records = new Dictionary<(string, int), IMessage>();
         var response = new ElectLeadersResponse();
         foreach (var requestedTopic in requestedTopics)

@@ -350,7 +350,9 @@ internal static class ArrayInterner
     {
         if (directories.Count != replicas || directories.All(directory => directory == Guid.Empty))
         {
-            return replicas <= MaxSharedListLength ? UnassignedByReplicaCount[replicas] : [.. Enumerable.Repeat(Guid.Empty, replicas)];
+            return replicas <= MaxSharedListLength
+                ? UnassignedByReplicaCount[replicas]
+                : [.. Enumerable.Repeat(Guid.Empty, replicas)];
         }
 
         if (directories is ImmutableArray<Guid> same)

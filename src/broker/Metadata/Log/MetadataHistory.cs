@@ -143,7 +143,9 @@ internal sealed class MetadataHistory
         }
     }
 
-    /// <summary>One step of <see cref="ApplyRetention"/>. Call <see cref="SyncDropped"/> before the next step.</summary>
+    /// <summary>
+    /// One step of <see cref="ApplyRetention"/>. Call <see cref="SyncDropped"/> before the next step.
+    /// </summary>
     /// <returns>False if there is nothing to delete.</returns>
     public bool TryDropOldest()
     {

@@ -208,7 +208,8 @@ public sealed partial class QuorumMachine
         if (diverges)
         {
             RespondWhenDurable(
-                requestId, needsSnapshot ? CreateSnapshotOffer(_log.Snapshot!.Value) : CreateDivergingResponse(epochEnd));
+                requestId,
+                needsSnapshot ? CreateSnapshotOffer(_log.Snapshot!.Value) : CreateDivergingResponse(epochEnd));
             return;
         }
 

@@ -251,6 +251,8 @@ public sealed partial class QuorumMachine
                 UnalignedRecords = Records.Empty,
             }],
         }],
-            NodeEndpoints = GetLeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
+            NodeEndpoints = GetLeaderAddress() is { } at
+                ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }]
+                : [],
         };
 }

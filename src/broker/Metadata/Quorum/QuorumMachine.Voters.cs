@@ -107,7 +107,11 @@ public sealed partial class QuorumMachine
         }
 
         _voterChange = new VoterChange(
-            requestId, Newcomer: null, _now + _settings.VoterChangeMaxMs, AckWhenCommitted: true, CreateRemoveVoterResponse);
+            requestId,
+            Newcomer: null,
+            _now + _settings.VoterChangeMaxMs,
+            AckWhenCommitted: true,
+            CreateRemoveVoterResponse);
         AppendVoters(_log.Voters.Without(request.VoterId));
     }
 
@@ -145,7 +149,11 @@ public sealed partial class QuorumMachine
         }
 
         _voterChange = new VoterChange(
-            requestId, Newcomer: null, _now + _settings.VoterChangeMaxMs, AckWhenCommitted: true, CreateUpdateVoterResponse);
+            requestId,
+            Newcomer: null,
+            _now + _settings.VoterChangeMaxMs,
+            AckWhenCommitted: true,
+            CreateUpdateVoterResponse);
         AppendVoters(_log.Voters.With(new Voter(key, endpoints)));
     }
 

@@ -58,7 +58,9 @@ public sealed record QuorumSettings
     /// </summary>
     public int MaxReplicas { get; init; } = 1024;
 
-    /// <summary>How many responses may wait for the election state to reach the disk. Further requests are dropped.</summary>
+    /// <summary>
+    /// How many responses may wait for the election state to reach the disk. Further requests are dropped.
+    /// </summary>
     public int MaxParkedResponses { get; init; } = 1024;
 
     public static QuorumSettings From(FailureTimeouts timeouts) => new()

@@ -33,7 +33,8 @@ internal sealed record SegmentScan(
     {
         using var file = disk.Open(path, FileOpenMode.Read);
         var length = disk.FileLength(path);
-        var scan = new SegmentScan(path, baseOffset, EndOffset: baseOffset, LastEpoch: 0, IntactBytes: 0, Problem: null);
+        var scan =
+            new SegmentScan(path, baseOffset, EndOffset: baseOffset, LastEpoch: 0, IntactBytes: 0, Problem: null);
         var buffer = new byte[RecordBatchHeader.Size];
         while (scan.IntactBytes < length)
         {

@@ -209,7 +209,8 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     public Task RunCreationAsync(Action action) => _creatingThreads.RunAsync(action);
 
     /// <summary>
-    /// Finishes the queued disk work and rejects new work, because another process may own a directory once it is closed.
+    /// Finishes the queued disk work and rejects new work, because another process may own a directory once it is
+    /// closed.
     /// </summary>
     internal void StopThreads()
     {

@@ -152,7 +152,9 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         var move = replica.Leadership.IsOffline ? null : Find(replica.TopicPartition);
-        var directory = move is { IsTargetReported: true, IsCancelled: false } ? move.Target : _directories.Of(replica.Log);
+        var directory = move is { IsTargetReported: true, IsCancelled: false }
+            ? move.Target
+            : _directories.Of(replica.Log);
         var directoryId = directory.Identity.DirectoryId;
         if (registration.DirectoryOf(_metadata.BrokerId) == directoryId)
         {
@@ -359,7 +361,9 @@ internal sealed class ReplicaMoves : IDisposable
     }
 
     /// <summary>After a resource shortage the move begins again, with a new copy.</summary>
-    /// <remarks>A move is not restarted when disk space ran out, because each attempt would fill the disk again.</remarks>
+    /// <remarks>
+    /// A move is not restarted when disk space ran out, because each attempt would fill the disk again.
+    /// </remarks>
     private void RunOrStartOver(ReplicaMove move, Action step)
     {
         try

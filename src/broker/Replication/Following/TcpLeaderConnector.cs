@@ -351,7 +351,9 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             return _socket.ReceiveAsync(destination, SocketFlags.None);
         }
 
-        /// <summary>The frame's size including its length prefix; only the prefix's size until the prefix is read.</summary>
+        /// <summary>
+        /// The frame's size including its length prefix; only the prefix's size until the prefix is read.
+        /// </summary>
         private int GetKnownFrameSize(int bytesRead)
         {
             if (bytesRead < sizeof(int))

@@ -16,7 +16,9 @@ internal sealed class IsrProposals(
     int brokerId, Func<long?> brokerEpoch, IPartitionController controller, TimeProvider time, ILogger logger)
     : ControllerBatches<PendingProposal>(brokerEpoch, MaxPerRequest, RetryAfter, time)
 {
-    /// <summary>About a sixth of what fits in one message to the controller, with three replicas per proposal.</summary>
+    /// <summary>
+    /// About a sixth of what fits in one message to the controller, with three replicas per proposal.
+    /// </summary>
     private const int MaxPerRequest = 10_000;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(100);

@@ -169,7 +169,9 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
             var log = replica.Log;
             var hasMore = false;
             await _advanceThreads
-                .RunAsync(() => hasMore = log.Keys.Advance(range.Start, range.KeepFrom, _flushThresholdEntries, _stopped.Token))
+                .RunAsync(
+                    () => hasMore = log.Keys.Advance(
+                        range.Start, range.KeepFrom, _flushThresholdEntries, _stopped.Token))
                 .ConfigureAwait(false);
             MergeIfDue(replica, work, range.KeepFrom);
             if (!hasMore && !await TryIndexTieredBatchesAsync(replica, log, range.Start).ConfigureAwait(false))

@@ -12,7 +12,9 @@ public readonly record struct KeyResult(
 
 /// <summary>A validated batch whose records all have one key.</summary>
 /// <param name="AppendId">Null if the batch has none.</param>
-/// <param name="IsIdNew">Whether the append id was generated for this append, so that only its retries share it.</param>
+/// <param name="IsIdNew">
+/// Whether the append id was generated for this append, so that only its retries share it.
+/// </param>
 public sealed record KeyAppend(
     Memory<byte> Batch, int RecordCount, KeyHash Key, KeyHash? AppendId, bool IsIdNew, long ExpectedVersion);
 
@@ -24,9 +26,9 @@ public delegate bool KeyRecordSink(in RecordBatchHeader header, in RecordView re
 /// Reads and conditional appends by key, on the partitions that this broker leads. Both are linearizable.
 /// </summary>
 /// <remarks>
-/// An append looks up its key in this class, which may wait for the disk. The replica's actor then only checks in memory
-/// that nothing has changed since (<see cref="KeyGuard"/>). A commit proves that this broker still leads. A response
-/// without a commit needs the <see cref="ILeaderLease"/> instead, because another broker may have taken over.
+/// An append looks up its key in this class, which may wait for the disk. The replica's actor then only checks in
+/// memory that nothing has changed since (<see cref="KeyGuard"/>). A commit proves that this broker still leads. A
+/// response without a commit needs the <see cref="ILeaderLease"/> instead, because another broker may have taken over.
 /// </remarks>
 public sealed class KeyRequests
 {
@@ -42,7 +44,9 @@ public sealed class KeyRequests
     /// <summary>The <see cref="KeyResult.NextVersion"/> of a complete read.</summary>
     private const long NoNextVersion = -1;
 
-    /// <summary>Kept short, because a wait blocks the connection's later requests. The client retries instead.</summary>
+    /// <summary>
+    /// Kept short, because a wait blocks the connection's later requests. The client retries instead.
+    /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private readonly KeyIndexMaintenance _maintenance;

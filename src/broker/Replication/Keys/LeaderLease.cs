@@ -39,5 +39,7 @@ internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact co
 }
 
 /// <summary>The last other broker that a replica has known as its leader.</summary>
-/// <param name="ReplacedAt">The timestamp at which the replica learned that this broker had lost the leadership.</param>
+/// <param name="ReplacedAt">
+/// The timestamp at which the replica learned that this broker had lost the leadership.
+/// </param>
 internal sealed record FormerLeader(int BrokerId, long ReplacedAt);

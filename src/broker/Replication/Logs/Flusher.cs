@@ -40,7 +40,9 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
         _fullFlushes.Dispose();
     }
 
-    /// <summary>Merges repeated requests for a queued log into one flush, which covers all appends until it starts.</summary>
+    /// <summary>
+    /// Merges repeated requests for a queued log into one flush, which covers all appends until it starts.
+    /// </summary>
     private sealed class FlushQueue(DiskThreads threads, Action<Log> flush, ShortageWarnings shortages) : IDisposable
     {
         private readonly Lock _gate = new();

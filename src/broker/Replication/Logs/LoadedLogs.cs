@@ -47,8 +47,8 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     }
 
     /// <summary>
-    /// Whether the node's start must wait until a resource shortage ends. A full disk may stay full, so it postpones the
-    /// start only if the node has no other log directory.
+    /// Whether the node's start must wait until a resource shortage ends. A full disk may stay full, so it postpones
+    /// the start only if the node has no other log directory.
     /// </summary>
     private bool MustPostponeStart(LogIOException error) => Shortages.Classify(error) switch
     {

@@ -181,7 +181,8 @@ public sealed class ReplicaLogs(
             truncation(log);
             log.Flush();
             directories.Of(log).LowerCheckpoints(log);
-            // A repair may have raised the log start offset, and a follower reports that offset only once it is durable.
+            // A repair may have raised the log start offset, and a follower reports that offset only once it is
+            // durable.
             directories.Of(log).PersistLogStart(log);
         }
         catch (LogIOException e)

@@ -121,7 +121,8 @@ internal sealed class LastEpochRepair(
     /// <returns>
     /// The plausible epochs that other replicas have for a batch; null if the takeover has to try again.
     /// </returns>
-    private async Task<List<int>?> ReadPeerEpochsAsync(RecordBatchHeader header, List<PeerLog> peers, bool ignoresUnreadablePeers)
+    private async Task<List<int>?> ReadPeerEpochsAsync(
+        RecordBatchHeader header, List<PeerLog> peers, bool ignoresUnreadablePeers)
     {
         var epochs = new List<int>();
         var holders = peers

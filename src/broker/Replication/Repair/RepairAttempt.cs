@@ -91,11 +91,15 @@ internal sealed class RepairAttempt(
         var reportedLogs = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
         var peers = reportedLogs.ConvertAll(peer => peer.UpToEpoch(takeoverOptions.LeaderEpoch));
         var epochRepair = new LastEpochRepair(
-            repairs, _log, takeoverOptions.LeaderEpoch, (broker, offset) => ReadPeerLogAsync(broker, takeoverOptions.LeaderEpoch, offset),
+            repairs,
+            _log,
+            takeoverOptions.LeaderEpoch,
+            (broker, offset) => ReadPeerLogAsync(broker, takeoverOptions.LeaderEpoch, offset),
             change => TryChangeLogAsync(change, takeoverOptions.LeaderEpoch));
         if (otherBrokers.Count > 0)
         {
-            var isEpochChecked = await epochRepair.CorrectLocalEpochAsync(peers, stopsWaitingForPeers).ConfigureAwait(false);
+            var isEpochChecked =
+                await epochRepair.CorrectLocalEpochAsync(peers, stopsWaitingForPeers).ConfigureAwait(false);
             if (!isEpochChecked)
             {
                 return false;
@@ -117,7 +121,8 @@ internal sealed class RepairAttempt(
     }
 
     /// <returns>False if records are still missing, and the takeover has to try again.</returns>
-    private async Task<bool> TryCopyFromMostAdvancedAsync(List<PeerLog> peers, Takeover takeoverOptions, bool stopsWaitingForPeers)
+    private async Task<bool> TryCopyFromMostAdvancedAsync(
+        List<PeerLog> peers, Takeover takeoverOptions, bool stopsWaitingForPeers)
     {
         // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
         var peersAhead = peers
@@ -157,7 +162,8 @@ internal sealed class RepairAttempt(
             return true;
         }
 
-        if (!await TryChangeLogAsync(log => log.SkipTo(lost.To, takeoverOptions.LeaderEpoch), takeoverOptions.LeaderEpoch)
+        if (!await TryChangeLogAsync(
+            log => log.SkipTo(lost.To, takeoverOptions.LeaderEpoch), takeoverOptions.LeaderEpoch)
             .ConfigureAwait(false))
         {
             return false;
@@ -201,7 +207,8 @@ internal sealed class RepairAttempt(
 
             var isAppended = false;
             await TryChangeLogAsync(
-                log => isAppended = TryAppendPeerBatches(log, fetched, offset, copiesWholeLog, leaderEpoch), leaderEpoch)
+                log => isAppended = TryAppendPeerBatches(log, fetched, offset, copiesWholeLog, leaderEpoch),
+                leaderEpoch)
                 .ConfigureAwait(false);
             if (!isAppended)
             {
@@ -214,7 +221,8 @@ internal sealed class RepairAttempt(
         return hasCopied;
     }
 
-    private static bool TryAppendPeerBatches(Log log, PeerLog fetched, long offset, bool copiesWholeLog, int leaderEpoch)
+    private static bool TryAppendPeerBatches(
+        Log log, PeerLog fetched, long offset, bool copiesWholeLog, int leaderEpoch)
     {
         if (RecordBatchHeader.TryRead(fetched.Batches.Span, out var first) != ErrorCode.None)
         {
@@ -262,7 +270,8 @@ internal sealed class RepairAttempt(
         var end = _log.NextSegmentBase(segment);
         if (_log.Damage.FirstOrDefault(range => range.From >= segment && range.From < end) is not { } damage)
         {
-            await TryRestoreSegmentAsync(segment, sources: [], copiesWholeSegment: false, acceptsLoss: false).ConfigureAwait(false);
+            await TryRestoreSegmentAsync(segment, sources: [], copiesWholeSegment: false, acceptsLoss: false)
+                .ConfigureAwait(false);
             return;
         }
 
@@ -292,7 +301,8 @@ internal sealed class RepairAttempt(
         if (repairs.AcceptsLoss(replica.TopicPartition))
         {
             var usableSources = isCompacted ? [] : peers;
-            await TryRestoreSegmentAsync(segment, usableSources, copiesWholeSegment: false, acceptsLoss: true).ConfigureAwait(false);
+            await TryRestoreSegmentAsync(segment, usableSources, copiesWholeSegment: false, acceptsLoss: true)
+                .ConfigureAwait(false);
         }
     }
 
@@ -337,10 +347,12 @@ internal sealed class RepairAttempt(
         return false;
     }
 
-    private async Task<bool> TryRestoreSegmentAsync(long segment, List<PeerLog> sources, bool copiesWholeSegment, bool acceptsLoss)
+    private async Task<bool> TryRestoreSegmentAsync(
+        long segment, List<PeerLog> sources, bool copiesWholeSegment, bool acceptsLoss)
     {
         var restore =
-            await repairs.RunOnDiskThreadAsync(() => _log.BeginRestore(segment, copiesWholeSegment)).ConfigureAwait(false);
+            await repairs.RunOnDiskThreadAsync(() => _log.BeginRestore(segment, copiesWholeSegment))
+                .ConfigureAwait(false);
         if (restore is null)
         {
             return false;

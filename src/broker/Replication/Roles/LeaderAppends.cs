@@ -17,8 +17,8 @@ internal sealed class LeaderAppends(
     SequenceGapGrace sequenceGapGrace)
 {
     /// <summary>
-    /// Consecutive appends are gathered so that they share one write. The actor sends itself this message with the first
-    /// of them, so the message arrives after all appends that were in the mailbox at that time.
+    /// Consecutive appends are gathered so that they share one write. The actor sends itself this message with the
+    /// first of them, so the message arrives after all appends that were in the mailbox at that time.
     /// </summary>
     public sealed record GatheringEnded : INoSerializationVerificationNeeded, IDeadLetterSuppression
     {

@@ -52,7 +52,8 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
     /// </summary>
     private void VerifyAndPublishState(ReplicaHistory journalState)
     {
-        if (_state.LogStartOffset != journalState.LogStartOffset || !_state.Epochs.Starts.SequenceEqual(journalState.Epochs.Starts))
+        if (_state.LogStartOffset != journalState.LogStartOffset
+            || !_state.Epochs.Starts.SequenceEqual(journalState.Epochs.Starts))
         {
             logger.Warning(
                 "{0}: the journal gives other leader epochs or another log start offset than the log's files; the files are used",

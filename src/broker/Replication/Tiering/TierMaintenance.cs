@@ -124,7 +124,8 @@ public sealed class TierMaintenance : IDisposable
         var start = new TierStart(offset, leaderEpoch);
         if (replica.Tier?.HasStartMark(start) != true)
         {
-            await TieredPartition.WriteStartMarkAsync(_context, replica.Id.TopicId, replica.Id.Partition, start, cancellation)
+            await TieredPartition.WriteStartMarkAsync(
+                _context, replica.Id.TopicId, replica.Id.Partition, start, cancellation)
                 .WaitAsync(cancellation).ConfigureAwait(false);
         }
 

@@ -86,7 +86,8 @@ internal sealed class CompactionPass(
             return null;
         }
 
-        return new CleaningReport(compactedEnd, _bytesBefore, _bytesAfter, IsWhole: compactedEnd == cleanable.DirtyUntil);
+        return new CleaningReport(
+            compactedEnd, _bytesBefore, _bytesAfter, IsWhole: compactedEnd == cleanable.DirtyUntil);
     }
 
     public void Dispose() => _writeBuffer.Dispose();

@@ -35,7 +35,9 @@ internal static class DamagedFiles
     public static void SetSegmentAside(IDisk disk, Segment segment) =>
         disk.MoveFile(segment.Path, FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
 
-    /// <summary>Deletes the files below the log's first segment, because retention would have deleted their records.</summary>
+    /// <summary>
+    /// Deletes the files below the log's first segment, because retention would have deleted their records.
+    /// </summary>
     public static void DeleteBelow(IDisk disk, string folder, long offset)
     {
         foreach (var path in disk.Files(folder))

@@ -78,7 +78,9 @@ public sealed class KeyIndex
 
     /// <summary>Indexes the log up to an offset, if that is little work.</summary>
     /// <param name="start">The first offset that the index must cover.</param>
-    /// <returns>The index's end offset, which is at least <paramref name="end"/>; -1 if it could not catch up.</returns>
+    /// <returns>
+    /// The index's end offset, which is at least <paramref name="end"/>; -1 if it could not catch up.
+    /// </returns>
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
     public long TryCatchUp(long start, long end)
     {
@@ -170,8 +172,8 @@ public sealed class KeyIndex
     }
 
     /// <summary>
-    /// Returns true only if the hash certainly has no entry from the offset to the log's end. It never reads a run file,
-    /// so the log's writer can call it.
+    /// Returns true only if the hash certainly has no entry from the offset to the log's end. It never reads a run
+    /// file, so the log's writer can call it.
     /// </summary>
     /// <param name="onlyTransactional">Whether only records of transactions count.</param>
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
@@ -231,7 +233,9 @@ public sealed class KeyIndex
         }
     }
 
-    /// <summary>Loads the index if needed, indexes new records, and writes at most one run. Blocks on the disk.</summary>
+    /// <summary>
+    /// Loads the index if needed, indexes new records, and writes at most one run. Blocks on the disk.
+    /// </summary>
     /// <param name="start">
     /// The first offset that the index must cover. Offsets below the local log are added by <see cref="AddTiered"/>.
     /// </param>

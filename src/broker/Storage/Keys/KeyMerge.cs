@@ -7,7 +7,9 @@ internal static class KeyMerge
     /// Chooses the oldest run that has at most half as many entries as all later runs together, plus those later runs.
     /// This keeps both the number of runs and the rewrites per entry logarithmic in the number of entries.
     /// </summary>
-    /// <param name="highWatermark">Runs above it are excluded, so that a truncation never invalidates a large run.</param>
+    /// <param name="highWatermark">
+    /// Runs above it are excluded, so that a truncation never invalidates a large run.
+    /// </param>
     public static KeyRun[] ChooseRunsToMerge(KeyRun[] runs, long highWatermark)
     {
         var end = Array.FindLastIndex(runs, run => run.Range.To <= highWatermark) + 1;

@@ -14,7 +14,8 @@ namespace Milena.Akka.Persistence.Storage;
 /// </remarks>
 internal static class FieldComparer
 {
-    private const BindingFlags DeclaredInstanceMembers = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic
+    private const BindingFlags DeclaredInstanceMembers = BindingFlags.Instance | BindingFlags.Public
+        | BindingFlags.NonPublic
         | BindingFlags.DeclaredOnly;
 
     private static readonly JsonSerializerOptions Options = new()
@@ -49,7 +50,8 @@ internal static class FieldComparer
     private static string? FindDifferingPath(JsonNode? left, JsonNode? right, string path) => (left, right) switch
     {
         (JsonObject leftMembers, JsonObject rightMembers) when leftMembers.Count == rightMembers.Count =>
-            leftMembers.Select(member => FindDifferingPath(member.Value, rightMembers[member.Key], $"{path}/{member.Key}"))
+            leftMembers.Select(
+                member => FindDifferingPath(member.Value, rightMembers[member.Key], $"{path}/{member.Key}"))
                 .FirstOrDefault(IsFound),
         (JsonArray leftItems, JsonArray rightItems) when leftItems.Count == rightItems.Count =>
             leftItems.Select((item, index) => FindDifferingPath(item, rightItems[index], $"{path}/{index}"))
@@ -85,7 +87,9 @@ internal static class FieldComparer
         }
     }
 
-    /// <summary>Throws for a collection type that has public data members, because JSON stores only its items.</summary>
+    /// <summary>
+    /// Throws for a collection type that has public data members, because JSON stores only its items.
+    /// </summary>
     private static void RejectMembersOfCollections(JsonTypeInfo type)
     {
         if (type.Kind is not (JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary))
@@ -93,7 +97,9 @@ internal static class FieldComparer
             return;
         }
 
-        var unserializedMember = GetComparedFields(type.Type).Select(found => found.Member).FirstOrDefault(IsPublicApplicationMember);
+        var unserializedMember = GetComparedFields(type.Type)
+            .Select(found => found.Member)
+            .FirstOrDefault(IsPublicApplicationMember);
         if (unserializedMember is not null)
         {
             throw new JsonException(
@@ -119,7 +125,8 @@ internal static class FieldComparer
                 .Where(field => !field.FieldType.IsAssignableTo(typeof(Delegate))))
             {
                 MemberInfo? autoProperty = Array.Find(
-                    owner.GetProperties(DeclaredInstanceMembers), property => field.Name == $"<{property.Name}>k__BackingField");
+                    owner.GetProperties(DeclaredInstanceMembers),
+                    property => field.Name == $"<{property.Name}>k__BackingField");
                 var member = autoProperty ?? field;
                 var isIgnored = member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
                     == JsonIgnoreCondition.Always;

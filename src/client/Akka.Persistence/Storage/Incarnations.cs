@@ -11,7 +11,9 @@ internal sealed class Incarnation(string persistenceId)
 {
     public string PersistenceId => persistenceId;
 
-    /// <summary>The deletion mark, read before the actor's snapshot was loaded. Cleared when the replay begins.</summary>
+    /// <summary>
+    /// The deletion mark, read before the actor's snapshot was loaded. Cleared when the replay begins.
+    /// </summary>
     public long? DeletedTo { get; set; }
 
     /// <summary>

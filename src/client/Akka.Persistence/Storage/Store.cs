@@ -46,8 +46,9 @@ internal sealed class Store
     public static Store GetForPlugin(ActorSystem system, Config plugin) =>
         GetOrCreate(system, plugin.GetString("settings", PersistenceSection.Default));
 
-    public static Store GetOrCreate(ActorSystem system, string path) => system.WithExtension<Stores, StoresProvider>().ByPath
-        .GetOrAdd(path, static (section, owner) => new Store(owner, section), (ExtendedActorSystem)system);
+    public static Store GetOrCreate(ActorSystem system, string path) =>
+        system.WithExtension<Stores, StoresProvider>().ByPath
+            .GetOrAdd(path, static (section, owner) => new Store(owner, section), (ExtendedActorSystem)system);
 
     private sealed class Stores : IExtension
     {

@@ -66,15 +66,16 @@ internal sealed class AdminCalls(ClusterLink cluster)
         (await ForEachAsync(action, [""], route, send, cancellation, changes).ConfigureAwait(false))[""];
 
     /// <summary>The brokers that are alive now.</summary>
-    public Task<IReadOnlyList<int>> ListBrokersAsync(CancellationToken cancellation) => ExecuteSingleAsync<IReadOnlyList<int>>(
-        "list the brokers",
-        Routes.Any,
-        async request =>
-        {
-            await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
-            request.SetResult(key: "", ErrorCode.None, message: null, [.. cluster.View.Brokers.Keys.Order()]);
-        },
-        cancellation);
+    public Task<IReadOnlyList<int>> ListBrokersAsync(CancellationToken cancellation) =>
+        ExecuteSingleAsync<IReadOnlyList<int>>(
+            "list the brokers",
+            Routes.Any,
+            async request =>
+            {
+                await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
+                request.SetResult(key: "", ErrorCode.None, message: null, [.. cluster.View.Brokers.Keys.Order()]);
+            },
+            cancellation);
 
     /// <summary>
     /// Asks every broker for data that only it has, such as the groups that it coordinates, and combines the results.

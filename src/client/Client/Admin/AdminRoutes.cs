@@ -36,7 +36,8 @@ internal sealed class AdminRoutes(ClusterLink cluster)
         where TKey : notnull => RouteAllToBroker(PickAnyBroker(), pending, ConnectionUse.Calls);
 
     /// <summary>The broker that accepts requests for the controller.</summary>
-    public Task<IEnumerable<BrokerBatch<TKey>>> Controller<TKey>(PendingKeys<TKey> pending, CancellationToken cancellation)
+    public Task<IEnumerable<BrokerBatch<TKey>>> Controller<TKey>(
+        PendingKeys<TKey> pending, CancellationToken cancellation)
         where TKey : notnull
     {
         if (!cluster.View.Brokers.ContainsKey(cluster.View.ControllerId))
@@ -96,7 +97,8 @@ internal sealed class AdminRoutes(ClusterLink cluster)
         where TKey : notnull => async (pending, cancellation) =>
     {
         var topics = await FindTopicsAsync(
-            [.. pending.Remaining.Select(key => partitionOf(key).Topic).Distinct()], cancellation).ConfigureAwait(false);
+            [.. pending.Remaining.Select(key => partitionOf(key).Topic).Distinct()],
+            cancellation).ConfigureAwait(false);
         var leaderByKey = new Dictionary<TKey, int>();
         foreach (var key in pending.Remaining)
         {

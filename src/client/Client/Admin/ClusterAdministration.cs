@@ -33,7 +33,8 @@ public static class ClusterAdministration
                         IncludeFencedBrokers = includeFenced,
                         IncludeClusterAuthorizedOperations = includeAuthorizedOperations
                     }).ConfigureAwait(false);
-                    request.SetResult(key: "", response.ErrorCode, response.ErrorMessage, ToClusterDescription(response));
+                    request.SetResult(
+                        key: "", response.ErrorCode, response.ErrorMessage, ToClusterDescription(response));
                 },
                 cancellation);
 
@@ -141,7 +142,9 @@ public static class ClusterAdministration
                 cancellation);
 
         /// <summary>Adds a node to the voters of the metadata quorum.</summary>
-        /// <param name="directoryId">The node's directory id, from the observers in <see cref="DescribeQuorumAsync"/>.</param>
+        /// <param name="directoryId">
+        /// The node's directory id, from the observers in <see cref="DescribeQuorumAsync"/>.
+        /// </param>
         /// <param name="endpoints">Where the node listens for the other voters.</param>
         /// <exception cref="ClientException">The node is already a voter, or does not respond.</exception>
         public Task AddVoterAsync(

@@ -131,7 +131,11 @@ public static class GroupAdministration
                     {
                         foreach (var member in response.Members)
                         {
-                            request.SetResult(member.GroupInstanceId ?? member.MemberId, member.ErrorCode, message: null, value: true);
+                            request.SetResult(
+                                member.GroupInstanceId ?? member.MemberId,
+                                member.ErrorCode,
+                                message: null,
+                                value: true);
                         }
                     }
                 },

@@ -278,7 +278,8 @@ public static class GroupOffsetAdministration
                 var hasMembers = partition.ErrorCode is ErrorCode.UnknownMemberId or ErrorCode.RebalanceInProgress;
                 var reason = hasMembers ? "The group has members." : null;
                 var name = names.GetValueOrDefault(topic.TopicId, topic.Name);
-                request.SetResult(new TopicPartition(name, partition.PartitionIndex), partition.ErrorCode, reason, value: true);
+                request.SetResult(
+                    new TopicPartition(name, partition.PartitionIndex), partition.ErrorCode, reason, value: true);
             }
         }
     }

@@ -86,7 +86,8 @@ public static class LogDirectoryAdministration
                         foreach (var result in topic.Partitions)
                         {
                             var partition = new TopicPartition(topic.TopicName, result.PartitionIndex);
-                            request.SetResult(new Replica(partition, request.Broker), result.ErrorCode, message: null, value: true);
+                            request.SetResult(
+                                new Replica(partition, request.Broker), result.ErrorCode, message: null, value: true);
                         }
                     }
                 },

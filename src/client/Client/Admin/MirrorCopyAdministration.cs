@@ -121,7 +121,8 @@ internal static class MirrorCopyAdministration
                         .Append(response.ErrorCode)
                         .Concat(fetched.Select(entry => entry.Error))
                         .FirstOrDefault(IsOffsetFetchFailure);
-                    request.SetResult(key: "", error, message: null, fetched.ToDictionary(entry => entry.Partition, ToStableOffset));
+                    request.SetResult(
+                        key: "", error, message: null, fetched.ToDictionary(entry => entry.Partition, ToStableOffset));
                 },
                 cancellation);
 
@@ -147,7 +148,9 @@ internal static class MirrorCopyAdministration
                 },
                 cancellation);
 
-        /// <summary>Sets a user's SCRAM keys directly, without knowing the password. Only Milena has this API.</summary>
+        /// <summary>
+        /// Sets a user's SCRAM keys directly, without knowing the password. Only Milena has this API.
+        /// </summary>
         public Task SetScramKeysAsync(ScramKeys keys, CancellationToken cancellation) =>
             admin.Calls.ExecuteSingleAsync<bool>(
                 $"change the password of the user '{keys.User}'",

@@ -238,7 +238,8 @@ public static class PartitionAdministration
         var partitionsBySupport = request.Keys.ToLookup(partition => partitions[partition].FirstVersion <= version);
         foreach (var partition in partitionsBySupport[false])
         {
-            request.SetResult(partition, ErrorCode.UnsupportedVersion, "The broker is too old for this request.", value: null!);
+            request.SetResult(
+                partition, ErrorCode.UnsupportedVersion, "The broker is too old for this request.", value: null!);
         }
 
         var supported = partitionsBySupport[true];

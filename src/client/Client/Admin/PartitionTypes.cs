@@ -35,7 +35,8 @@ public readonly record struct OffsetSpec
     internal short FirstVersion { get; }
 
     /// <summary>The first record whose timestamp is at or after this time.</summary>
-    public static OffsetSpec At(DateTimeOffset time) => new(Math.Max(0, time.ToUnixTimeMilliseconds()), firstVersion: 1);
+    public static OffsetSpec At(DateTimeOffset time) =>
+        new(Math.Max(0, time.ToUnixTimeMilliseconds()), firstVersion: 1);
 }
 
 /// <summary>The offset that a leader has found in a partition.</summary>

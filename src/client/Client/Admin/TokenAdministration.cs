@@ -112,7 +112,8 @@ public static class TokenAdministration
                                 PrincipalName = name.Name
                             }).ToList(),
                     }).ConfigureAwait(false);
-                    request.SetResult(key: "", response.ErrorCode, message: null, [.. response.Tokens.Select(ToDelegationToken)]);
+                    request.SetResult(
+                        key: "", response.ErrorCode, message: null, [.. response.Tokens.Select(ToDelegationToken)]);
                 },
                 cancellation);
     }

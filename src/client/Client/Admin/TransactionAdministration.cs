@@ -127,7 +127,9 @@ public static class TransactionAdministration
         /// Aborts a hanging transaction in one partition: a transaction that its coordinator has forgotten, and that
         /// blocks read-committed consumers.
         /// </summary>
-        /// <param name="producer">A producer with an open transaction, from <see cref="DescribeProducersAsync"/>.</param>
+        /// <param name="producer">
+        /// A producer with an open transaction, from <see cref="DescribeProducersAsync"/>.
+        /// </param>
         /// <exception cref="ClientException">
         /// The producer's state has changed meanwhile, or this client is not authorized.
         /// </exception>

@@ -3,7 +3,9 @@ using Milena.Wire;
 
 namespace Milena.Client;
 
-/// <summary>Logs one warning when a broker has been unreachable for a second, and one message when it returns.</summary>
+/// <summary>
+/// Logs one warning when a broker has been unreachable for a second, and one message when it returns.
+/// </summary>
 /// <remarks>
 /// Calls retry for a minute or more, and consumers retry forever, so until then only the log shows what is wrong. All
 /// bootstrap addresses are tracked together as one broker. They are ignored once the cluster's brokers are known,

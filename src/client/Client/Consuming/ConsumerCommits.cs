@@ -182,7 +182,8 @@ internal sealed partial class ConsumerCommits(
     /// </param>
     public void OnRevoked(IEnumerable<TopicPartition> partitions, long since)
     {
-        if (partitions.Select(fetcher.Find).FirstOrDefault(position => position is { HasReturnedRecords: true }) is { } position)
+        if (partitions.Select(fetcher.Find).FirstOrDefault(position => position is { HasReturnedRecords: true })
+            is { } position)
         {
             _lastRevocation = new Revocation(since, position.Partition);
         }

@@ -178,9 +178,11 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     }
 
     /// <param name="baseOffset">-1 if the broker did not report it.</param>
-    public void Complete(long baseOffset) => CompletePart(new BatchPart(First: 0, RecordCount, baseOffset, Failure: null));
+    public void Complete(long baseOffset) =>
+        CompletePart(new BatchPart(First: 0, RecordCount, baseOffset, Failure: null));
 
-    public void Fail(ClientException reason) => CompletePart(new BatchPart(First: 0, RecordCount, BaseOffset: -1, reason));
+    public void Fail(ClientException reason) =>
+        CompletePart(new BatchPart(First: 0, RecordCount, BaseOffset: -1, reason));
 
     public void Dispose()
     {

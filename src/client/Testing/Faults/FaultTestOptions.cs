@@ -50,8 +50,8 @@ public sealed record FaultTestOptions
     public required Func<MilenaClient, int, CancellationToken, Task> Send { get; init; }
 
     /// <summary>
-    /// Runs one instance of the application with the given client, until the token is cancelled. Cancellation means that
-    /// the process is dead: the client reaches no broker any more, and the code should have no further effect. An
+    /// Runs one instance of the application with the given client, until the token is cancelled. Cancellation means
+    /// that the process is dead: the client reaches no broker any more, and the code should have no further effect. An
     /// instance that ends by itself or throws is started again.
     /// </summary>
     public required Func<MilenaClient, CancellationToken, Task> Run { get; init; }
@@ -106,6 +106,8 @@ public sealed class FaultTestException : Exception
         : base($"Seed = {seed} has broken the application: {reason.Message}\n{string.Join('\n', events)}", reason) =>
             Seed = seed;
 
-    /// <summary>The seed of the failed run. Set it as <see cref="FaultTestOptions.Seed"/> to repeat the faults.</summary>
+    /// <summary>
+    /// The seed of the failed run. Set it as <see cref="FaultTestOptions.Seed"/> to repeat the faults.
+    /// </summary>
     public int Seed { get; }
 }

@@ -7,7 +7,9 @@ namespace Milena.Testing;
 /// </summary>
 internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions options, Action<string> note)
 {
-    /// <summary>Advancing the clock by this much expires group sessions and transactions with default timeouts.</summary>
+    /// <summary>
+    /// Advancing the clock by this much expires group sessions and transactions with default timeouts.
+    /// </summary>
     public static readonly TimeSpan SessionExpiryTime = TimeSpan.FromSeconds(61);
 
     private static readonly TimeSpan RestartDelay = TimeSpan.FromMilliseconds(100);

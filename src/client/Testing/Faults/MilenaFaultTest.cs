@@ -153,7 +153,8 @@ public sealed class MilenaFaultTest
                 break;
             case Fault.NodeCutOff:
                 _broker.CutOff(fault.Node);
-                await WaitUntilAsync(() => _broker.IsSeenAsFenced(fault.Node), "the other nodes give the node up", ending)
+                await WaitUntilAsync(
+                    () => _broker.IsSeenAsFenced(fault.Node), "the other nodes give the node up", ending)
                     .ConfigureAwait(false);
                 await Task.Delay(fault.Length, ending).ConfigureAwait(false);
                 _broker.Heal(fault.Node);

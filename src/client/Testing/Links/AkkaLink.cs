@@ -41,7 +41,9 @@ internal sealed class AkkaLink : Transport
     /// <inheritdoc/>
     public override long MaximumPayloadBytes => _inner.MaximumPayloadBytes;
 
-    /// <summary>Registers a node's link, and returns the settings that make its Akka system use this transport.</summary>
+    /// <summary>
+    /// Registers a node's link, and returns the settings that make its Akka system use this transport.
+    /// </summary>
     internal static IEnumerable<string> SettingsFor(string name, NodeLink link)
     {
         Links[name] = link;

@@ -351,7 +351,8 @@ public sealed record PlainJson
     }
 
     /// <summary>
-    /// Whether the text has an unpaired surrogate that must be preserved. <see cref="Utf8JsonWriter"/> would replace it.
+    /// Whether the text has an unpaired surrogate that must be preserved. <see cref="Utf8JsonWriter"/> would replace
+    /// it.
     /// </summary>
     private bool HasLoneSurrogateToKeep(ReadOnlySpan<char> text)
     {

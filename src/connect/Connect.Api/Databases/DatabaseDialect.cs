@@ -220,7 +220,8 @@ public abstract class DatabaseDialect
 
     /// <summary>
     /// Whether the error is known to be caused by a row's values. The sink rejects a record only for such errors. The
-    /// default covers the SQLSTATE classes 22 (data exception) and 23 (constraint violation), and 42804 (type mismatch).
+    /// default covers the SQLSTATE classes 22 (data exception) and 23 (constraint violation), and 42804 (type
+    /// mismatch).
     /// </summary>
     public virtual bool IsDataError(DbException error) => error.SqlState is ['2', '2' or '3', ..] or "42804";
 

@@ -13,8 +13,9 @@ public abstract class SourceTask : IAsyncDisposable
     public abstract ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation);
 
     /// <summary>
-    /// Acknowledges records that were written to their topics or dropped by a transform, in the order in which they were
-    /// read. An offset-only record (<see cref="SourceRecord.OfOffset"/>) is acknowledged once its offset is stored.
+    /// Acknowledges records that were written to their topics or dropped by a transform, in the order in which they
+    /// were read. An offset-only record (<see cref="SourceRecord.OfOffset"/>) is acknowledged once its offset is
+    /// stored.
     /// </summary>
     public virtual ValueTask ArrivedAsync(IReadOnlyList<SourceRecord> records, CancellationToken cancellation) =>
         ValueTask.CompletedTask;

@@ -3,7 +3,9 @@ using Milena.Security;
 namespace Milena.Connect.Runtime;
 
 /// <summary>What a worker needs to share packages with the other workers of its cluster.</summary>
-/// <remarks>This is not a record, because a record's <see cref="object.ToString"/> would print the secret key.</remarks>
+/// <remarks>
+/// This is not a record, because a record's <see cref="object.ToString"/> would print the secret key.
+/// </remarks>
 public sealed class HubOptions
 {
     /// <summary>

@@ -15,7 +15,10 @@ internal sealed class ConfigProviders
     /// <exception cref="ConfigException">A provider's class is unknown.</exception>
     public ConfigProviders(IReadOnlyDictionary<string, string?> workerSettings, Action<string> warn) =>
         _providers = TranslateFormatErrors(
-            () => new SecretProviders(name => workerSettings.GetValueOrDefault(name), warn) { KeepsBackslashes = true });
+            () => new SecretProviders(name => workerSettings.GetValueOrDefault(name), warn)
+            {
+                KeepsBackslashes = true,
+            });
 
     /// <summary>
     /// The settings with the secrets that they refer to. References to unknown providers stay as they are.

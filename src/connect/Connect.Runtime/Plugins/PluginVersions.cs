@@ -62,13 +62,15 @@ internal sealed partial class PluginVersions
     /// The version used to choose among copies of a plug-in; the highest wins. Built-in plug-ins always rank as their
     /// first version, so that upgrading the program does not displace an installed plug-in.
     /// </summary>
-    public static NuGetVersion RankOf(Plugin plugin) => ParseForComparison(plugin.IsBuiltIn ? FirstBuiltInVersion : plugin.Version);
+    public static NuGetVersion RankOf(Plugin plugin) =>
+        ParseForComparison(plugin.IsBuiltIn ? FirstBuiltInVersion : plugin.Version);
 
     /// <summary>Parses a version for comparisons. An invalid version sorts before all others.</summary>
     public static NuGetVersion ParseForComparison(string version) =>
         NuGetVersion.TryParse(version, out var parsed) ? parsed : new NuGetVersion(0, 0, 0, releaseLabel: "0");
 
-    private bool Allow(string version) => _ranges.Count == 0 || _ranges.Exists(range => range.Satisfies(ParseForComparison(version)));
+    private bool Allow(string version) =>
+        _ranges.Count == 0 || _ranges.Exists(range => range.Satisfies(ParseForComparison(version)));
 
     private static IEnumerable<string> SplitRanges(string text)
     {

@@ -16,13 +16,16 @@ internal sealed class PreviewTask(
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, string?> _settings =
-        connectorSettings.Concat(taskSettings).GroupBy(pair => pair.Key).ToDictionary(group => group.Key, group => group.Last().Value);
+        connectorSettings.Concat(taskSettings)
+            .GroupBy(pair => pair.Key)
+            .ToDictionary(group => group.Key, group => group.Last().Value);
 
     /// <exception cref="Exception">The task has failed or was stopped.</exception>
     public async Task RunAsync(ChannelWriter<PreviewRecord> records, CancellationToken cancellation)
     {
         await using var source = plugin.Create<SourceConnector>();
-        using var converters = new RecordConverters(dependencies.Plugins, dependencies.Schemas, _settings, dependencies.WorkerSettings);
+        using var converters =
+            new RecordConverters(dependencies.Plugins, dependencies.Schemas, _settings, dependencies.WorkerSettings);
         using var transforms = new TransformChain(dependencies.Plugins, _settings);
         var isTolerant = ConnectorSettings.Common.Parse(_settings).GetString(ConnectorSettings.Tolerance)
             .Equals("all", StringComparison.OrdinalIgnoreCase);

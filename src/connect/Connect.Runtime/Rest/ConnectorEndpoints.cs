@@ -124,7 +124,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         var (worker, connector) = await requests.GetConnectorAsync(context);
         await ConnectRequests.RespondAsync(
             context,
-            json => ConnectRequests.WriteSettings(json, new RedactedSettings(context, worker).Redact(connector.Settings)));
+            json => ConnectRequests.WriteSettings(
+                json, new RedactedSettings(context, worker).Redact(connector.Settings)));
     }
 
     public async Task PutConfigAsync(HttpContext context)

@@ -94,7 +94,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             var committed = await ListCommittedOffsetsAsync(worker, connector, context.RequestAborted);
             if (committed.Count > 0)
             {
-                await worker.Dependencies.Client.Admin.DeleteGroupAsync(SinkGroup.Of(connector), context.RequestAborted);
+                await worker.Dependencies.Client.Admin.DeleteGroupAsync(
+                    SinkGroup.Of(connector), context.RequestAborted);
             }
         }
         else
@@ -238,7 +239,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     private static async Task<IReadOnlyList<SourceOffset>> ListSourceOffsetsAsync(
         Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
-        await using var offsets = new ConnectorOffsets(worker.Dependencies, worker.Dependencies.Resolve(connector.Settings));
+        await using var offsets =
+            new ConnectorOffsets(worker.Dependencies, worker.Dependencies.Resolve(connector.Settings));
         return await offsets.ListAsync(connector.Name, cancellation);
     }
 
@@ -254,7 +256,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             await worker.Dependencies.Fence!.FenceAsync(connector.Name, always: true, cancellation);
         }
 
-        await using var offsets = new ConnectorOffsets(worker.Dependencies, worker.Dependencies.Resolve(connector.Settings));
+        await using var offsets =
+            new ConnectorOffsets(worker.Dependencies, worker.Dependencies.Resolve(connector.Settings));
         await offsets.WriteAsync(connector.Name, changes, cancellation);
     }
 

@@ -51,7 +51,9 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
                     continue;
                 }
 
-                var isNewer = versions.Any() && versions.Max(PluginVersions.ParseForComparison) < PluginVersions.ParseForComparison(package.Version);
+                var isNewer = versions.Any()
+                    && versions.Max(PluginVersions.ParseForComparison)
+                        < PluginVersions.ParseForComparison(package.Version);
                 WritePackage(json, package, () => json.WriteBoolean("newer", isNewer));
             }
 
@@ -103,7 +105,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     /// <summary>
     /// Whether a connector with these settings cannot start without the plug-ins that are being removed.
     /// </summary>
-    internal static bool DependsOnRemovedPlugins(IReadOnlyDictionary<string, string?> settings, List<Plugin> removedPlugins, List<Plugin> remainingPlugins)
+    internal static bool DependsOnRemovedPlugins(
+        IReadOnlyDictionary<string, string?> settings, List<Plugin> removedPlugins, List<Plugin> remainingPlugins)
     {
         foreach (var (setting, value) in settings)
         {

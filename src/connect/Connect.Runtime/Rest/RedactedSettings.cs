@@ -19,7 +19,8 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
     /// <summary>Puts the stored secrets back into settings that a client has read with placeholders.</summary>
     /// <param name="old">Null for a new connector.</param>
     /// <exception cref="RejectedException">A placeholder stands for a secret that is not stored.</exception>
-    public static void Restore(Dictionary<string, string?> settings, ConnectorConfig? old, WorkerDependencies dependencies)
+    public static void Restore(
+        Dictionary<string, string?> settings, ConnectorConfig? old, WorkerDependencies dependencies)
     {
         foreach (var (name, placeholder) in settings.Where(setting => Redactor.IsPlaceholder(setting.Value)).ToList())
         {

@@ -2,7 +2,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>Validates a connector's steps, that is, its transforms and predicates, including unused predicates.</summary>
+/// <summary>
+/// Validates a connector's steps, that is, its transforms and predicates, including unused predicates.
+/// </summary>
 internal static class StepValidation
 {
     // The positions of the two settings that every step's results begin with.
@@ -19,7 +21,8 @@ internal static class StepValidation
     ];
 
     /// <summary>The settings of all steps under their full names. Forms show each step in a group of its own.</summary>
-    public static IEnumerable<ConfigResult> Validate(IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins) =>
+    public static IEnumerable<ConfigResult> Validate(
+        IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins) =>
         ValidateSteps(PluginKind.Transformation, ConnectorSettings.Transforms, "Transforms", settings, plugins)
             .Concat(ValidateSteps(PluginKind.Predicate, ConnectorSettings.Predicates, "Predicates", settings, plugins));
 
@@ -51,7 +54,8 @@ internal static class StepValidation
         Plugin? plugin = null;
         if (stepSettings.GetValueOrDefault(TransformChain.Type) is { } className)
         {
-            plugin = plugins.Find(kind, className, stepSettings.GetValueOrDefault(ConnectorSettings.PluginVersionSuffix));
+            plugin = plugins.Find(
+                kind, className, stepSettings.GetValueOrDefault(ConnectorSettings.PluginVersionSuffix));
         }
 
         List<ConfigKey> keys = [.. DefineClassSettings(kind, alias)];

@@ -118,7 +118,10 @@ internal static class Validation
     }
 
     private static List<ConfigResult> ValidateEachSetting(
-        Connector connector, Plugin plugin, IReadOnlyDictionary<string, string?> settings, WorkerDependencies dependencies)
+        Connector connector,
+        Plugin plugin,
+        IReadOnlyDictionary<string, string?> settings,
+        WorkerDependencies dependencies)
     {
         List<ConfigResult> results =
         [
@@ -198,7 +201,8 @@ internal static class Validation
             ConnectorSettings.KeyConverter or ConnectorSettings.ValueConverter =>
                 (dependencies.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.Converter)),
             ConnectorSettings.HeaderConverter =>
-                (dependencies.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.HeaderConverter)),
+                (dependencies.WorkerSettings.GetValueOrDefault(result.Key.Name),
+                    ListClassNames(PluginKind.HeaderConverter)),
             ConnectorSettings.PluginVersion => (connector.Version, [connector.Version]),
             _ => (result.Key.Default, result.Recommended),
         };

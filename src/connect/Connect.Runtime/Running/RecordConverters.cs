@@ -21,7 +21,8 @@ internal sealed class RecordConverters : IDisposable
     {
         (KeyClass, Key) = CreateConverter(ConnectorSettings.KeyConverter, isKey: true);
         (ValueClass, Value) = CreateConverter(ConnectorSettings.ValueConverter, isKey: false);
-        var (headerClass, settings) = Find(ConnectorSettings.HeaderConverter, DefaultHeaderConverterClass, connector, worker);
+        var (headerClass, settings) = Find(
+            ConnectorSettings.HeaderConverter, DefaultHeaderConverterClass, connector, worker);
         HeaderClass = headerClass;
         Header = plugins.CreateForSetting<HeaderConverter>(
             ConnectorSettings.HeaderConverter, PluginKind.HeaderConverter, HeaderClass,

@@ -85,7 +85,8 @@ internal static class RunnerSettings
             new(ConnectorSettings.Transforms, () => CheckAliases(ConnectorSettings.Transforms, settings)),
             new(ConnectorSettings.Predicates, () => CheckAliases(ConnectorSettings.Predicates, settings)),
             .. kindChecks,
-            new(ConnectorSettings.Class, () => ClientSettings.ReadProducerOptions(settings, dependencies.WorkerSettings)),
+            new(ConnectorSettings.Class, () =>
+                ClientSettings.ReadProducerOptions(settings, dependencies.WorkerSettings)),
             CreateClientCheck(ClientSettings.ProducerPrefix, settings, dependencies),
         ];
         foreach (var check in checks)
@@ -207,7 +208,8 @@ internal static class RunnerSettings
     private static SettingCheck CreateClientCheck(
         string prefix, IReadOnlyDictionary<string, string?> settings, WorkerDependencies dependencies) =>
         new(ConnectorSettings.Class, () =>
-            ClientSettings.ReadClientOptions(prefix, settings, dependencies.WorkerSettings, dependencies.Client.Options));
+            ClientSettings.ReadClientOptions(
+                prefix, settings, dependencies.WorkerSettings, dependencies.Client.Options));
 
     private static SettingCheck CreateConverterCheck(
         string name, IReadOnlyDictionary<string, string?> settings, WorkerDependencies dependencies)
@@ -219,7 +221,8 @@ internal static class RunnerSettings
             .ToDictionary();
         return new SettingCheck(
             name,
-            () => new RecordConverters(dependencies.Plugins, dependencies.Schemas, converterSettings, dependencies.WorkerSettings)
+            () => new RecordConverters(
+                dependencies.Plugins, dependencies.Schemas, converterSettings, dependencies.WorkerSettings)
                 .Dispose());
     }
 

@@ -9,9 +9,9 @@ namespace Milena.Connect.Runtime;
 /// The records of a source that are in flight, in the order in which they were read. Tracks the source's progress.
 /// </summary>
 /// <remarks>
-/// A record has "arrived" once the cluster has acknowledged it. Its offset may be stored when it and all earlier records
-/// of its source partition have arrived. Only one task adds records. The number and size of in-flight records are
-/// bounded, so that a source cannot outrun the cluster for long.
+/// A record has "arrived" once the cluster has acknowledged it. Its offset may be stored when it and all earlier
+/// records of its source partition have arrived. Only one task adds records. The number and size of in-flight records
+/// are bounded, so that a source cannot outrun the cluster for long.
 /// </remarks>
 /// <param name="canSkipFailed">Called when a delivery fails; returns whether the record may be skipped.</param>
 /// <param name="memory">

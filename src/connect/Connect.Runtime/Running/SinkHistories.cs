@@ -40,8 +40,8 @@ internal sealed class SinkHistories(AdminClient admin)
     }
 
     /// <summary>
-    /// Loads the histories of newly assigned partitions, so that the plug-in's first seeks can be mapped to log offsets.
-    /// This works even if a partition has no leader.
+    /// Loads the histories of newly assigned partitions, so that the plug-in's first seeks can be mapped to log
+    /// offsets. This works even if a partition has no leader.
     /// </summary>
     /// <exception cref="ClientException">No broker has responded.</exception>
     public async Task OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)

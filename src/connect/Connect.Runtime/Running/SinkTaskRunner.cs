@@ -112,7 +112,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             {
                 await _deadLetters.AddAsync(original, failure, cancellation);
 
-                // Flush now, because a sink that stores its own offsets may move past the record once this call returns.
+                // Flush now, because a sink that stores its own offsets may move past the record once this call
+                // returns.
                 await _deadLetters.FlushAsync(cancellation);
             }
             catch (Exception e)

@@ -19,7 +19,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
 
     /// <param name="configureProducer">Adjusts the producer options that result from the connector's settings.</param>
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
-    protected SourceRunner(TaskSetup setup, SourceConnector connector, Func<ProducerOptions, ProducerOptions> configureProducer)
+    protected SourceRunner(
+        TaskSetup setup, SourceConnector connector, Func<ProducerOptions, ProducerOptions> configureProducer)
         : base(setup, connector)
     {
         _config = connector.Config.Parse(Settings);

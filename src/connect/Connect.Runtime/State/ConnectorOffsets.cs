@@ -20,12 +20,16 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
         var topic = GetOffsetTopic(dependencies, settings);
         if (topic != dependencies.OffsetTopic)
         {
-            _connectorTopic = new OffsetTopic(dependencies.Client, topic, dependencies.Logs.CreateLogger("Milena.Connect"));
+            _connectorTopic = new OffsetTopic(
+                dependencies.Client, topic, dependencies.Logs.CreateLogger("Milena.Connect"));
         }
     }
 
-    public static string GetOffsetTopic(WorkerDependencies dependencies, IReadOnlyDictionary<string, string?> settings) =>
-        settings.GetValueOrDefault(ExactlyOnce.OffsetsTopic) is { Length: > 0 } topic ? topic : dependencies.OffsetTopic;
+    public static string GetOffsetTopic(
+        WorkerDependencies dependencies, IReadOnlyDictionary<string, string?> settings) =>
+        settings.GetValueOrDefault(ExactlyOnce.OffsetsTopic) is { Length: > 0 } topic
+            ? topic
+            : dependencies.OffsetTopic;
 
     public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
         string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation)

@@ -44,7 +44,9 @@ internal sealed record PluginStatus(string State, string Worker, string? Trace, 
         }
     }
 
-    /// <summary>Writes the <c>droppedRecords</c> property. The status topic and the REST API share its format.</summary>
+    /// <summary>
+    /// Writes the <c>droppedRecords</c> property. The status topic and the REST API share its format.
+    /// </summary>
     public void WriteDropped(Utf8JsonWriter json)
     {
         if (Dropped is not null)

@@ -33,6 +33,7 @@ internal sealed record TaskRate(string Worker, double RecordsPerSecond)
     {
         using var json = JsonDocument.Parse(value);
         return new TaskRate(
-            json.RootElement.GetProperty("worker_id").GetString()!, json.RootElement.GetProperty(JsonPropertyName).GetDouble());
+            json.RootElement.GetProperty("worker_id").GetString()!,
+            json.RootElement.GetProperty(JsonPropertyName).GetDouble());
     }
 }

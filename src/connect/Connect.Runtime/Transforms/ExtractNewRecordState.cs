@@ -75,7 +75,8 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         _addedFields = ReadAdditions(config, Fields, FieldPrefix);
         _addedHeaders = ReadAdditions(config, Headers, HeaderPrefix);
         _routingField = config.Find(Route) is { Length: > 0 } route ? route : null;
-        var hasOldSettings = config.Find(LegacyDeleteModeSetting) is not null || config.Find(LegacyDropTombstonesSetting) is not null;
+        var hasOldSettings = config.Find(LegacyDeleteModeSetting) is not null
+            || config.Find(LegacyDropTombstonesSetting) is not null;
         if (hasOldSettings && config.Find(DeleteModeSetting) is null)
         {
             _deleteMode = config.Find(LegacyDeleteModeSetting)?.ToLowerInvariant() switch
@@ -84,7 +85,8 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
                 "none" => DeletedRows.Empty,
                 _ => DeletedRows.Drop,
             };
-            _dropsTombstones = config.Find(LegacyDropTombstonesSetting) is null || config.GetBoolean(LegacyDropTombstonesSetting);
+            _dropsTombstones = config.Find(LegacyDropTombstonesSetting) is null
+                || config.GetBoolean(LegacyDropTombstonesSetting);
             return;
         }
 

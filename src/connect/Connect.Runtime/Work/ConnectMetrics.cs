@@ -24,28 +24,36 @@ public static class ConnectMetrics
     private static readonly Meter Meter = new(Name);
 
     private static readonly UpDownCounter<int> Connectors =
-        Meter.CreateUpDownCounter<int>($"{WorkerPrefix}connector-count", "{connector}", "Connectors that this worker runs.");
+        Meter.CreateUpDownCounter<int>(
+            $"{WorkerPrefix}connector-count", "{connector}", "Connectors that this worker runs.");
     private static readonly UpDownCounter<int> Tasks =
         Meter.CreateUpDownCounter<int>($"{WorkerPrefix}task-count", "{task}", "Tasks that this worker runs.");
     private static readonly (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) ConnectorStarts = CreateStartCounters("connector");
     private static readonly (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) TaskStarts = CreateStartCounters("task");
 
     private static readonly Histogram<int> BatchSize =
-        Meter.CreateHistogram<int>($"{TaskPrefix}batch-size", "{record}", "Records that a plug-in gave or got at once.");
+        Meter.CreateHistogram<int>(
+            $"{TaskPrefix}batch-size", "{record}", "Records that a plug-in gave or got at once.");
     private static readonly Histogram<double> CommitTime =
-        Meter.CreateHistogram<double>($"{TaskPrefix}offset-commit-time-ms", "ms", "The time that storing offsets took.");
+        Meter.CreateHistogram<double>(
+            $"{TaskPrefix}offset-commit-time-ms", "ms", "The time that storing offsets took.");
     private static readonly Counter<long> FailedCommits =
         Meter.CreateCounter<long>(
-            $"{TaskPrefix}offset-commit-failure-total", "{commit}", "Offsets that could not be stored, and are tried again.");
+            $"{TaskPrefix}offset-commit-failure-total",
+            "{commit}",
+            "Offsets that could not be stored, and are tried again.");
 
     private static readonly Counter<long> PolledRecords =
         Meter.CreateCounter<long>(
             $"{SourcePrefix}source-record-poll-total", "{record}", "Records that a source gave, before transforms.");
     private static readonly Counter<long> WrittenRecords =
         Meter.CreateCounter<long>(
-            $"{SourcePrefix}source-record-write-total", "{record}", "Records of a source that were sent to their topics.");
+            $"{SourcePrefix}source-record-write-total",
+            "{record}",
+            "Records of a source that were sent to their topics.");
     private static readonly Histogram<double> PollTime =
-        Meter.CreateHistogram<double>($"{SourcePrefix}poll-batch-time-ms", "ms", "The time that a source took for a batch.");
+        Meter.CreateHistogram<double>(
+            $"{SourcePrefix}poll-batch-time-ms", "ms", "The time that a source took for a batch.");
 
     private static readonly Counter<long> ReadRecords =
         Meter.CreateCounter<long>(
@@ -60,7 +68,8 @@ public static class ConnectMetrics
         "{error}",
         "Errors while records were handled, those among them that a retry fixed.");
     private static readonly Counter<long> RecordFailures =
-        Meter.CreateCounter<long>($"{ErrorPrefix}total-record-failures", "{record}", "Records that could not be handled.");
+        Meter.CreateCounter<long>(
+            $"{ErrorPrefix}total-record-failures", "{record}", "Records that could not be handled.");
     private static readonly Counter<long> SkippedRecords =
         Meter.CreateCounter<long>($"{ErrorPrefix}total-records-skipped", "{record}", "Records that were passed over.");
     private static readonly Counter<long> Retries = Meter.CreateCounter<long>(
@@ -73,7 +82,9 @@ public static class ConnectMetrics
             $"{ErrorPrefix}deadletterqueue-produce-requests", "{record}", "Records for the topic of dead letters.");
     private static readonly Counter<long> DeadLetterFailures =
         Meter.CreateCounter<long>(
-            $"{ErrorPrefix}deadletterqueue-produce-failures", "{flush}", "Failures to write to the topic of dead letters.");
+            $"{ErrorPrefix}deadletterqueue-produce-failures",
+            "{flush}",
+            "Failures to write to the topic of dead letters.");
 
     internal static void CountJob(JobId job, int change)
     {
@@ -145,7 +156,8 @@ public static class ConnectMetrics
 
     private static (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) CreateStartCounters(
         string jobKind) => (
-        Meter.CreateCounter<long>($"{WorkerPrefix}{jobKind}-startup-attempts-total", "{start}", $"Starts of a {jobKind}."),
+        Meter.CreateCounter<long>(
+            $"{WorkerPrefix}{jobKind}-startup-attempts-total", "{start}", $"Starts of a {jobKind}."),
         Meter.CreateCounter<long>(
             $"{WorkerPrefix}{jobKind}-startup-success-total", "{start}", $"Starts of a {jobKind} that succeeded."),
         Meter.CreateCounter<long>(

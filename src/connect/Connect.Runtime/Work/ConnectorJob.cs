@@ -34,7 +34,8 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         var plugin = ConnectorSettings.GetConnectorPlugin(config.Name, _settings, dependencies.Plugins);
         _connector = plugin.Create<Connector>();
         _writesInTransactions = plugin.Kind == PluginKind.Source && ExactlyOnce.IsEnabled(dependencies.WorkerSettings);
-        Logger = dependencies.Secrets.CreateRedactingLogger(job, dependencies.Logs.CreateLogger($"Milena.Connect.{config.Name}"));
+        Logger = dependencies.Secrets.CreateRedactingLogger(
+            job, dependencies.Logs.CreateLogger($"Milena.Connect.{config.Name}"));
         _drops = new DropLog(job, dependencies, Logger);
     }
 

@@ -74,7 +74,8 @@ public static class ConnectorKeys
             .ToList();
         var warnings = unknown
             .Take(MaxWarnings)
-            .Select(key => new ConfigProblem(KnownKeys.FormatKeyForDisplay(key), DescribeUnknownKey(key, known, settings)))
+            .Select(
+                key => new ConfigProblem(KnownKeys.FormatKeyForDisplay(key), DescribeUnknownKey(key, known, settings)))
             .ToList();
         if (unknown.Count > MaxWarnings)
         {
@@ -87,7 +88,8 @@ public static class ConnectorKeys
     private static ConfigProblem CreateMemberWarning(string name)
     {
         var description = KnownKeys.Describe(name, Spelling.FindMistyped(name, RequestMembers), "member");
-        return new ConfigProblem(KnownKeys.FormatKeyForDisplay(name), $"{description} A connector's settings stand within 'config'.");
+        return new ConfigProblem(
+            KnownKeys.FormatKeyForDisplay(name), $"{description} A connector's settings stand within 'config'.");
     }
 
     private static string DescribeUnknownKey(string key, KnownKeys known, IReadOnlyDictionary<string, string?> settings)
@@ -164,13 +166,15 @@ public static class ConnectorKeys
                 .. otherRunnerKeys.Select(key => key.Name),
                 .. clients.SelectMany(client => ClientKeys.WithPrefix(client, ClientKeys.All)),
                 .. Converters.SelectMany(
-                    converter => ClientKeys.WithPrefix($"{converter.Name}.", ["schemas.enable", "schema.registry.url"])),
+                    converter =>
+                        ClientKeys.WithPrefix($"{converter.Name}.", ["schemas.enable", "schema.registry.url"])),
             ]),
         };
     }
 
     /// <summary>
-    /// Lists a plug-in's keys. Returns a wildcard for a missing or broken plug-in, which is already reported as an error.
+    /// Lists a plug-in's keys. Returns a wildcard for a missing or broken plug-in, which is already reported as an
+    /// error.
     /// </summary>
     private static IEnumerable<string> ListPluginKeys(
         PluginCatalog plugins, PluginKind kind, string type, IReadOnlyDictionary<string, string?> pluginSettings)
@@ -183,7 +187,9 @@ public static class ConnectorKeys
                 return ["*"];
             }
 
-            return Validation.GetConfigDefinition(plugin).Select(key => key.Name).Append(ConnectorSettings.PluginVersionSuffix);
+            return Validation.GetConfigDefinition(plugin)
+                .Select(key => key.Name)
+                .Append(ConnectorSettings.PluginVersionSuffix);
         }
         catch (ConfigException)
         {

@@ -20,7 +20,9 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
     private static readonly TimeSpan DefaultReportDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>The subject for a job that failed and restarts automatically. It persists across restarts.</summary>
-    /// <remarks>The worker's subjects begin with a NUL character, so that they cannot collide with a plug-in's.</remarks>
+    /// <remarks>
+    /// The worker's subjects begin with a NUL character, so that they cannot collide with a plug-in's.
+    /// </remarks>
     public const string Restarts = "\0restarts";
 
     /// <summary>The subject for a poll or put that is being retried.</summary>

@@ -138,7 +138,9 @@ internal sealed partial class JobActor : ReceiveActor
                 ended => EndsWithError(_logger, ended.Exception!.GetBaseException(), _id),
                 TaskContinuationOptions.OnlyOnFaulted);
 
-    /// <summary>Restarts after a request or configuration change, and clears earlier failures and recent drops.</summary>
+    /// <summary>
+    /// Restarts after a request or configuration change, and clears earlier failures and recent drops.
+    /// </summary>
     private void ResetAndRestart()
     {
         _failureCount = 0;

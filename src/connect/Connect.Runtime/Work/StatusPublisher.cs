@@ -80,7 +80,9 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         }
     }
 
-    /// <summary>Does nothing if the job has no status yet, because creating one would show the job as RUNNING.</summary>
+    /// <summary>
+    /// Does nothing if the job has no status yet, because creating one would show the job as RUNNING.
+    /// </summary>
     public void SetDropped(JobId job, DropReport? dropped)
     {
         lock (_statusLock)

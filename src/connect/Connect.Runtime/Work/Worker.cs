@@ -245,7 +245,8 @@ internal sealed partial class Worker : IAsyncDisposable
             slotCount = offsetTopic.Partitions.Count;
         }
 
-        var actor = _system.ActorOf(Props.Create(() => new WorkerActor(Store, Dependencies, _publisher, _options, slotCount)));
+        var actor = _system.ActorOf(
+            Props.Create(() => new WorkerActor(Store, Dependencies, _publisher, _options, slotCount)));
         _actor = actor;
         Store.ConfigsChanged += () => actor.Tell(new WorkerActor.Check());
         Store.RestartRequested += request => actor.Tell(request);

@@ -25,7 +25,11 @@ internal sealed partial class WorkerActor : ReceiveActor
     private readonly List<(IActorRef ReplyTo, IReadOnlyCollection<int> Slots)> _releases = [];
 
     public WorkerActor(
-        ConnectStore store, WorkerDependencies dependencies, StatusPublisher publisher, ConnectOptions options, int slotCount)
+        ConnectStore store,
+        WorkerDependencies dependencies,
+        StatusPublisher publisher,
+        ConnectOptions options,
+        int slotCount)
     {
         _store = store;
         _dependencies = dependencies;

@@ -92,7 +92,9 @@ internal static class ChangeConfig
     [
         DefinePatternList(TableInclude, $"Regular expressions for the tables to read, as {table}. Left out, all are."),
         DefinePatternList(TableExclude, $"Regular expressions for the tables to leave out, as {table}."),
-        DefinePatternList(ColumnInclude, $"Regular expressions for the columns to read, as {table}.COLUMN. Columns of the primary key are always in the key."),
+        DefinePatternList(
+            ColumnInclude,
+            $"Regular expressions for the columns to read, as {table}.COLUMN. Columns of the primary key are always in the key."),
         DefinePatternList(ColumnExclude, $"Regular expressions for the columns to leave out, as {table}.COLUMN."),
         new(
             Snapshot,
@@ -103,10 +105,15 @@ internal static class ChangeConfig
             Default = "initial", Importance = ConfigImportance.High, Group = TablesGroup,
             AllowedValues = ["initial", "initial_only", "always", "no_data", "never", "when_needed"],
         },
-        DefinePatternList(SnapshotTables, $"Regular expressions for the tables whose rows are read then, as {table}. Left out, all are."),
+        DefinePatternList(
+            SnapshotTables,
+            $"Regular expressions for the tables whose rows are read then, as {table}. Left out, all are."),
         new(ChunkRows, ConfigType.Int, "The most rows that one query reads of a table that is captured later than the others.")
         {
-            Default = "1024", Group = TablesGroup, Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "1024",
+            Group = TablesGroup,
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
     ];
 
@@ -123,7 +130,9 @@ internal static class ChangeConfig
         },
         new(OldPrefix, ConfigType.String, "The old name of topic.prefix.")
         {
-            Importance = ConfigImportance.Low, Group = RecordsGroup, IsVisible = config => config.Find(OldPrefix) is not null
+            Importance = ConfigImportance.Low,
+            Group = RecordsGroup,
+            IsVisible = config => config.Find(OldPrefix) is not null
         },
         new(
             Tombstones, ConfigType.Boolean,
@@ -178,7 +187,10 @@ internal static class ChangeConfig
         },
         new(BatchRows, ConfigType.Int, "The most records that are handed on at once.")
         {
-            Default = "2048", Group = RecordsGroup, Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "2048",
+            Group = RecordsGroup,
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
     ];
 
@@ -267,7 +279,8 @@ internal static class ChangeConfig
         };
 
     private static bool IsUnsupported(string name) =>
-        !ColumnMasks.IsMaskSetting(name) && UnsupportedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+        !ColumnMasks.IsMaskSetting(name)
+        && UnsupportedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
     private static string? FindPrefixProblem(string prefix)
     {

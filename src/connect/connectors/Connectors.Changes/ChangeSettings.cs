@@ -68,7 +68,8 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     public int BatchRows { get; } = config.GetInt(ChangeConfig.BatchRows);
 
-    public bool IsTableIncluded(string schema, string table) => _schemas.Matches(schema) && _tables.Matches($"{schema}.{table}");
+    public bool IsTableIncluded(string schema, string table) =>
+        _schemas.Matches(schema) && _tables.Matches($"{schema}.{table}");
 
     /// <summary>
     /// The include patterns that match none of these tables, because of a typing error or a table that the server does
@@ -88,7 +89,8 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     /// <summary>Whether the snapshot reads the table's existing rows.</summary>
     public bool IsInSnapshot(string schema, string table) => _snapshotTables.Matches($"{schema}.{table}");
 
-    public bool IsColumnIncluded(string schema, string table, string column) => _columns.Matches($"{schema}.{table}.{column}");
+    public bool IsColumnIncluded(string schema, string table, string column) =>
+        _columns.Matches($"{schema}.{table}.{column}");
 
     public bool Skips(string operation) => _skippedOperations.Contains(operation);
 

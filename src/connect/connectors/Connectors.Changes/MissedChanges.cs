@@ -3,7 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Milena.Connectors.Changes;
 
 /// <summary>
-/// Handles changes that are missing from the log. Depending on the snapshot mode, the task fails or takes a new snapshot.
+/// Handles changes that are missing from the log. Depending on the snapshot mode, the task fails or takes a new
+/// snapshot.
 /// </summary>
 /// <param name="forget">Makes the source forget its position, so that its next read begins with a snapshot.</param>
 internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext context, Action forget)

@@ -50,8 +50,9 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
     };
 
     /// <summary>Whether the error names the view as one through which the rows went.</summary>
-    public bool IsFrom(MaterializedView view) => text.Replace("`", "", StringComparison.Ordinal).Split(ViewErrorMarker).Skip(1)
-        .Any(rest => Regex.IsMatch(rest, $@"^ {Regex.Escape(view.Name)}(?!\w)"));
+    public bool IsFrom(MaterializedView view) =>
+        text.Replace("`", "", StringComparison.Ordinal).Split(ViewErrorMarker).Skip(1)
+            .Any(rest => Regex.IsMatch(rest, $@"^ {Regex.Escape(view.Name)}(?!\w)"));
 
     private static string Shorten(string text) =>
         text.Length <= MaxLength ? text : $"{text[..(MaxLength / 2)]} … {text[^(MaxLength / 2)..]}";

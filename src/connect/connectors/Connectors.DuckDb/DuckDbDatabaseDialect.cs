@@ -144,7 +144,9 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
             _ => value,
         };
 
-    /// <remarks>An error is transient if another process locks the file, or another task changed the same rows.</remarks>
+    /// <remarks>
+    /// An error is transient if another process locks the file, or another task changed the same rows.
+    /// </remarks>
     public override bool IsPassing(DbException error)
     {
         var isFileLocked = error.Message.Contains("Could not set lock on file", StringComparison.Ordinal)

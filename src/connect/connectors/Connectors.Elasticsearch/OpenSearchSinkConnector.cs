@@ -18,7 +18,8 @@ public sealed class OpenSearchSinkConnector : SinkConnector
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, CancellationToken cancellation) =>
-        new(ConfigChecks.CatchProblems(SinkKeys.Urls, () => SearchServer.CreateTlsOptions(OpenSearchKeys.Read(config).Config)));
+        new(ConfigChecks.CatchProblems(
+            SinkKeys.Urls, () => SearchServer.CreateTlsOptions(OpenSearchKeys.Read(config).Config)));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {

@@ -41,7 +41,9 @@ internal sealed partial record Kcql(string Target, string Source)
 
     private static string Unquote(string name) => name[0] is '`' or '\'' or '"' ? name[1..^1] : name;
 
-    /// <summary>Matches one statement. The names may be quoted; the group "rest" captures any unsupported clauses.</summary>
+    /// <summary>
+    /// Matches one statement. The names may be quoted; the group "rest" captures any unsupported clauses.
+    /// </summary>
     [GeneratedRegex(
         """^INSERT\s+INTO\s+(?<target>`[^`]+`|'[^']+'|"[^"]+"|\S+)\s+SELECT\s+\*\s+FROM\s+(?<source>`[^`]+`|'[^']+'|"[^"]+"|\S+)\s*(?<rest>.*)$""",
         RegexOptions.IgnoreCase | RegexOptions.Singleline | RegexOptions.CultureInvariant)]

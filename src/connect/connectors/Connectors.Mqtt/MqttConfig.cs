@@ -165,7 +165,9 @@ internal static class MqttConfig
             FindProblem = FindQosProblem
         };
 
-    /// <summary>Reads a setting, preferring its Stream Reactor alias. Returns null if the value is missing or empty.</summary>
+    /// <summary>
+    /// Reads a setting, preferring its Stream Reactor alias. Returns null if the value is missing or empty.
+    /// </summary>
     public static string? FindWithAlias(this ConfigValues config, string name)
     {
         if (StreamReactorNames.TryGetValue(name, out var alias) && config.Find(alias) is { Length: > 0 } aliasValue)

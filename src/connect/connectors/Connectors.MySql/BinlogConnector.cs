@@ -1,7 +1,10 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>Captures a server's row changes and writes them to topics, in binary log order.</summary>
-/// <param name="name">The connector name written to records. It does not select MySQL or MariaDB: the server type is detected after connecting.</param>
+/// <param name="name">
+/// The connector name written to records. It does not select MySQL or MariaDB: the server type is detected after
+/// connecting.
+/// </param>
 public abstract class BinlogConnector(string name) : ChangeConnector(MySqlConfig.Definition())
 {
     public override IEnumerable<string> OtherKeys =>

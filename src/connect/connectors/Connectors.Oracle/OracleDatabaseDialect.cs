@@ -12,7 +12,9 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
 {
     private const int NoSuchTable = 942;
 
-    /// <summary>The scale used for a NUMBER without a declared scale. Confluent's connector uses the same value.</summary>
+    /// <summary>
+    /// The scale used for a NUMBER without a declared scale. Confluent's connector uses the same value.
+    /// </summary>
     private const int UndeclaredScale = 127;
 
     /// <summary>A FLOAT is a decimal number, but declares its precision in bits.</summary>
@@ -52,7 +54,10 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
 
     public override bool StoresEmptyAsNull => true;
 
-    /// <remarks>Fixes the decimal separator. Numbers are read and written as strings, because Oracle supports 40 digits and .NET's decimal only 28.</remarks>
+    /// <remarks>
+    /// Fixes the decimal separator. Numbers are read and written as strings, because Oracle supports 40 digits and
+    /// .NET's decimal only 28.
+    /// </remarks>
     public override IReadOnlyList<string> SessionSql => ["ALTER SESSION SET NLS_NUMERIC_CHARACTERS = '.,'"];
 
     public override string ClockSql => "SELECT SYSDATE FROM DUAL";
@@ -155,7 +160,10 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         _ => type.Name.StartsWith("interval", StringComparison.Ordinal) ? $"TO_CHAR({column})" : column,
     };
 
-    /// <remarks>A fetch size of -1 fetches whole values. Otherwise a LONG is empty or truncated, and each LOB needs an extra round trip.</remarks>
+    /// <remarks>
+    /// A fetch size of -1 fetches whole values. Otherwise a LONG is empty or truncated, and each LOB needs an extra
+    /// round trip.
+    /// </remarks>
     public override void PrepareReading(DbCommand command)
     {
         var oracle = (OracleCommand)command;

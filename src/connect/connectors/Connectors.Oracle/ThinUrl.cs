@@ -42,7 +42,9 @@ internal sealed partial record ThinUrl(string DataSource, string? User, string? 
         return address.StartsWith("//", StringComparison.Ordinal) ? address[2..] : address;
     }
 
-    /// <summary>Matches the whole URL: driver type, optional user/password (the password may be quoted), and @address.</summary>
+    /// <summary>
+    /// Matches the whole URL: driver type, optional user/password (the password may be quoted), and @address.
+    /// </summary>
     [GeneratedRegex(
         """^(thin|oci|oci8):((?<user>[^/@]*)/("(?<password>[^"]*)"|(?<password>[^@]*)))?@(?<address>[^@]*[^@\s][^@]*)\z""",
         RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]

@@ -75,7 +75,10 @@ internal static class CaptureConfig
             IsPath = true,
             Group = ChangeConfig.ConnectionGroup,
         },
-        new(SslSecret, ConfigType.Password, "The password of the private key.") { Group = ChangeConfig.ConnectionGroup },
+        new(SslSecret, ConfigType.Password, "The password of the private key.")
+        {
+            Group = ChangeConfig.ConnectionGroup,
+        },
         new(Plugin, ConfigType.String, "How the server decodes its log.")
         {
             Default = "pgoutput", Group = Replication,
@@ -117,7 +120,8 @@ internal static class CaptureConfig
             Importance = ConfigImportance.Low,
             FindProblem = ConfigChecks.AtLeast(1)
         },
-        ChangeConfig.DefinePatternList(SchemaInclude, "Regular expressions for the schemas to read. Left out, all are."),
+        ChangeConfig.DefinePatternList(
+            SchemaInclude, "Regular expressions for the schemas to read. Left out, all are."),
         ChangeConfig.DefinePatternList(SchemaExclude, "Regular expressions for the schemas to leave out."),
         .. ChangeConfig.TableKeys("SCHEMA.TABLE"),
         .. ChangeConfig.RecordKeys("adaptive", "adaptive_time_microseconds", "connect", "isostring"),

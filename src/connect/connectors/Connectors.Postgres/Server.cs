@@ -11,9 +11,9 @@ namespace Milena.Connectors.Postgres;
 internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
 {
     /// <summary>
-    /// The session options. Timeouts are disabled, as in pg_dump: timeouts meant for applications would abort every long
-    /// snapshot while the slot keeps retaining WAL. JIT is disabled because compiling a catalog query takes much longer
-    /// than running it.
+    /// The session options. Timeouts are disabled, as in pg_dump: timeouts meant for applications would abort every
+    /// long snapshot while the slot keeps retaining WAL. JIT is disabled because compiling a catalog query takes much
+    /// longer than running it.
     /// </summary>
     private const string Options = "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 "
         + "-c DateStyle=ISO -c IntervalStyle=iso_8601 -c TimeZone=UTC -c bytea_output=hex -c extra_float_digits=3 -c lc_monetary=C -c jit=off";

@@ -3,7 +3,9 @@ using Milena.Connectors.S3.Iceberg;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>An object that is still collecting records, together with its companion objects for keys and headers.</summary>
+/// <summary>
+/// An object that is still collecting records, together with its companion objects for keys and headers.
+/// </summary>
 /// <param name="name">The name without suffix and extension.</param>
 internal sealed class OpenObject(
     string name, string topic, Schema? schema, IReadOnlyList<ObjectPart> parts, StagingArea area) : IDisposable
@@ -72,7 +74,8 @@ internal sealed class OpenObject(
 
     /// <summary>Uploads the object and its companions. Those that are already stored are skipped.</summary>
     /// <remarks>
-    /// The main object (the values, or the keys for tombstones) is uploaded last, so that a reader who finds it also finds its companions.
+    /// The main object (the values, or the keys for tombstones) is uploaded last, so that a reader who finds it also
+    /// finds its companions.
     /// </remarks>
     /// <param name="mayBeLeft">Whether an earlier attempt may have left an incomplete multipart upload.</param>
     public async Task StoreAsync(ObjectStore store, ObjectTags? tags, bool mayBeLeft, CancellationToken cancellation)

@@ -28,12 +28,15 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     private bool _isCompleting;
 
     /// <summary>
-    /// Whether the open objects end at a fork: a point where this cluster took the partition over from a lost cluster. A stored
-    /// object with the same name contains the same records followed by lost ones, so it must not be overwritten.
+    /// Whether the open objects end at a fork: a point where this cluster took the partition over from a lost cluster.
+    /// A stored object with the same name contains the same records followed by lost ones, so it must not be
+    /// overwritten.
     /// </summary>
     private bool _endsAtFork;
 
-    /// <summary>Whether an earlier task or attempt may have left incomplete multipart uploads for the next objects.</summary>
+    /// <summary>
+    /// Whether an earlier task or attempt may have left incomplete multipart uploads for the next objects.
+    /// </summary>
     private bool _mayHaveOrphanedParts = true;
 
     /// <summary>The offset from which records must be read again after a crash; null if all are in the store.</summary>
@@ -136,7 +139,8 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     }
 
     /// <summary>
-    /// Whether a wall-clock rotation is due. If the clock was set back, the objects rotate instead of waiting for it to catch up.
+    /// Whether a wall-clock rotation is due. If the clock was set back, the objects rotate instead of waiting for it to
+    /// catch up.
     /// </summary>
     private bool IsTimeUp(DateTimeOffset now)
     {

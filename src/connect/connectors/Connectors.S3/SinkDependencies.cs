@@ -32,7 +32,8 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     public ObjectStore Store { get; } = new(config, kind, context.Logger);
 
     /// <summary>
-    /// Whether the same records always produce the same objects. This holds if neither folders nor rotation depend on the wall clock.
+    /// Whether the same records always produce the same objects. This holds if neither folders nor rotation depend on
+    /// the wall clock.
     /// </summary>
     public bool IsRepeatable
     {
@@ -86,9 +87,10 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     }
 
     /// <summary>
-    /// Chooses the offset for an object's name. At a fork, this cluster took over from a lost cluster that may have had further records; an object
-    /// stored before the fork may hold the only copy of those records. With wall-clock rotation, a rewritten object of
-    /// the same name could be shorter. To avoid overwriting, such objects always use the last fork's offset shift.
+    /// Chooses the offset for an object's name. At a fork, this cluster took over from a lost cluster that may have had
+    /// further records; an object stored before the fork may hold the only copy of those records. With wall-clock
+    /// rotation, a rewritten object of the same name could be shorter. To avoid overwriting, such objects always use
+    /// the last fork's offset shift.
     /// </summary>
     private long GetOffsetForName(SinkRecord record)
     {

@@ -82,7 +82,8 @@ internal static class SqlServerConfig
             Group = ChangeConfig.ConnectionGroup
         },
         .. DriverPrefixes.SelectMany(prefix => DriverKeys.Select(key => AddDriverPrefix(key, prefix))),
-        ChangeConfig.DefinePatternList(SchemaInclude, "Regular expressions for the schemas to read. Left out, all are."),
+        ChangeConfig.DefinePatternList(
+            SchemaInclude, "Regular expressions for the schemas to read. Left out, all are."),
         ChangeConfig.DefinePatternList(SchemaExclude, "Regular expressions for the schemas to leave out."),
         .. ChangeConfig.TableKeys("SCHEMA.TABLE").Select(RestrictSnapshotModes),
         new(Isolation, ConfigType.String, "How a snapshot reads a table. With repeatable_read, writers wait until the table has been read.")

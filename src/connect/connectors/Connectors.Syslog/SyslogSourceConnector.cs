@@ -64,7 +64,11 @@ public sealed class SyslogSourceConnector : SourceConnector
         {
             IsPath = true, Group = "TLS"
         },
-        new(PrivateKeyPath, ConfigType.String, "For TCPSSL: a PEM file with the private key.") { IsPath = true, Group = "TLS" },
+        new(PrivateKeyPath, ConfigType.String, "For TCPSSL: a PEM file with the private key.")
+        {
+            IsPath = true,
+            Group = "TLS",
+        },
         new(KeySecret, ConfigType.Password, "The password of the private key.") { Group = "TLS" },
         new(ReverseDns, ConfigType.Boolean, "Not supported: remoteAddress has the address of the sender.")
         {

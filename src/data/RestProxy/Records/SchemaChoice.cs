@@ -6,8 +6,8 @@ namespace Milena.RestProxy.Records;
 /// The format and schema that a request specifies for its keys or values. Equal choices share one writer.
 /// </summary>
 /// <remarks>
-/// At most one of <see cref="Id"/>, <see cref="Version"/> and <see cref="Text"/> is set. If none is, a format that needs
-/// a schema uses the subject's latest version.
+/// At most one of <see cref="Id"/>, <see cref="Version"/> and <see cref="Text"/> is set. If none is, a format that
+/// needs a schema uses the subject's latest version.
 /// </remarks>
 internal readonly record struct SchemaChoice
 {

@@ -48,7 +48,8 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
         context.GetQueryFlag("permanent") ? KeyAction.DeleteForGood : KeyAction.Delete;
 
     /// <summary>
-    /// Returns the subject whose ACLs apply. Per-owner keys are stored as <c>subject@owner</c>, so this removes the owner.
+    /// Returns the subject whose ACLs apply. Per-owner keys are stored as <c>subject@owner</c>, so this removes the
+    /// owner.
     /// </summary>
     private static string GetAclSubject(string subject) => SubjectName.WithoutContext(subject).Split('@', 2)[0];
 

@@ -57,7 +57,9 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
     private async Task GetByGuidAsync(HttpContext context)
     {
         var guid = ParseGuid(context);
-        var state = log.State.FindId(guid) is null ? await log.ReadStateWithGuidAsync(guid, context.RequestAborted) : log.State;
+        var state = log.State.FindId(guid) is null
+            ? await log.ReadStateWithGuidAsync(guid, context.RequestAborted)
+            : log.State;
         if (state.FindId(guid) is not { } id)
         {
             throw RegistryErrors.SchemaNotFound(guid);
@@ -121,10 +123,11 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
             versions = versions.Where(version => HasRule(version, type));
         }
 
-        var responses = context.SelectPage(versions).Select(version => SchemaResponse.ForVersion(version, wantsFullResponse) with
-        {
-            Aliases = aliasesByTarget.Contains(version.Subject) ? [.. aliasesByTarget[version.Subject]] : null,
-        });
+        var responses = context.SelectPage(versions).Select(
+            version => SchemaResponse.ForVersion(version, wantsFullResponse) with
+            {
+                Aliases = aliasesByTarget.Contains(version.Subject) ? [.. aliasesByTarget[version.Subject]] : null,
+            });
         await context.WriteJsonAsync([.. responses], RegistryJson.Relaxed.IReadOnlyListSchemaResponse);
     }
 

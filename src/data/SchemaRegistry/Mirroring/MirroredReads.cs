@@ -30,7 +30,8 @@ internal static partial class MirroredReads
     }
 
     /// <inheritdoc cref="ReadStateWithSchemaAsync(RegistryLog, ContextId, CancellationToken)"/>
-    public static Task<RegistryState> ReadStateWithGuidAsync(this RegistryLog log, Guid guid, CancellationToken cancellation) =>
+    public static Task<RegistryState> ReadStateWithGuidAsync(
+        this RegistryLog log, Guid guid, CancellationToken cancellation) =>
         log.ReadStateWithSchemaAsync(state => state.FindId(guid) is not null, $"schemas/guids/{guid}", cancellation);
 
     /// <summary>

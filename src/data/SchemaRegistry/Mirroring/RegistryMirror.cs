@@ -155,7 +155,8 @@ public sealed class RegistryMirror
 
     /// <returns>The version number in this registry.</returns>
     /// <exception cref="RejectedException">The version's id belongs to a different schema in this registry.</exception>
-    private WriteDecision<int> DecideVersionCopy(RegistryState state, SchemaVersion version, Func<string, bool> followsSource)
+    private WriteDecision<int> DecideVersionCopy(
+        RegistryState state, SchemaVersion version, Func<string, bool> followsSource)
     {
         if (state.ById.GetValueOrDefault(new ContextId(SubjectName.ContextOf(version.Subject), version.Id))
             is [var localVersion, ..])
@@ -228,7 +229,9 @@ public sealed class RegistryMirror
         foreach (var (subject, sourceVersions) in sourceSubjects)
         {
             // An interrupted import may have left the subject in the import mode.
-            if (shouldCopyBack(subject) && !_subjectsOutOfImportMode.Contains(subject) && sourceVersions.Exists(HasLocalId))
+            if (shouldCopyBack(subject)
+                && !_subjectsOutOfImportMode.Contains(subject)
+                && sourceVersions.Exists(HasLocalId))
             {
                 await _source.EndImportAsync(subject, cancellation);
                 _subjectsOutOfImportMode.Add(subject);
@@ -304,7 +307,8 @@ public sealed class RegistryMirror
             contexts = [""];
         }
 
-        var sourceSettings = await _source.ReadSettingsAsync(contexts.Concat(subjects).Where(followsSource), cancellation);
+        var sourceSettings =
+            await _source.ReadSettingsAsync(contexts.Concat(subjects).Where(followsSource), cancellation);
         var widestFirst = sourceSettings
             .OrderBy(pair => pair.Key != SubjectName.AllContexts)
             .ThenBy(pair => pair.Key, StringComparer.Ordinal);
@@ -403,6 +407,7 @@ public sealed class RegistryMirror
         var missingKeys = sourceKeys.Where(key => !localKeys.Deks.ContainsKey(key));
         // The key of one owner's data is kept under subject@owner.
         var subjects = missingKeys.Select(key => key.Subject.Split('@', 2)[0]).Distinct();
-        return subjects.Where(followsSource).Select(subject => new SchemaNote(subject, MissingKeysNote, IsConflict: true));
+        return subjects.Where(followsSource)
+            .Select(subject => new SchemaNote(subject, MissingKeysNote, IsConflict: true));
     }
 }

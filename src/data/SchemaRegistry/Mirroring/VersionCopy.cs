@@ -10,9 +10,11 @@ namespace Milena.SchemaRegistry.Mirroring;
 /// <param name="storeVersion">
 /// Stores a version in the target registry and returns its number there, or throws a <see cref="RejectedException"/>.
 /// </param>
-internal sealed class VersionCopy(IEnumerable<SchemaVersion> sourceVersions, Func<SchemaVersion, Task<int>> storeVersion)
+internal sealed class VersionCopy(
+    IEnumerable<SchemaVersion> sourceVersions, Func<SchemaVersion, Task<int>> storeVersion)
 {
-    private readonly Dictionary<SubjectVersion, SchemaVersion> _versions = sourceVersions.ToDictionary(version => version.Key);
+    private readonly Dictionary<SubjectVersion, SchemaVersion> _versions = sourceVersions.ToDictionary(
+        version => version.Key);
 
     /// <summary>The number of each version in the other registry; null if it was refused, or is being copied.</summary>
     private readonly Dictionary<SubjectVersion, int?> _targetNumbers = [];

@@ -10,7 +10,9 @@ internal static class ContractShape
     private static readonly string[] MigrationModes = ["UPGRADE", "DOWNGRADE", "UPDOWN"];
     private static readonly string[] DataModes = ["WRITE", "READ", "WRITEREAD"];
 
-    /// <exception cref="Http.RejectedException">The metadata does not have the structure that clients expect.</exception>
+    /// <exception cref="Http.RejectedException">
+    /// The metadata does not have the structure that clients expect.
+    /// </exception>
     public static void ValidateMetadata(JsonElement? metadata)
     {
         if (metadata is not { ValueKind: not JsonValueKind.Null } value)

@@ -99,7 +99,8 @@ internal static class DataContract
         {
             if (list is JsonArray array)
             {
-                var remainingRules = array.Where(node => node is not JsonObject rule || !names.Contains(GetRuleName(rule)));
+                var remainingRules = array.Where(
+                    node => node is not JsonObject rule || !names.Contains(GetRuleName(rule)));
                 ruleSet[kind] = CloneToArray(remainingRules);
             }
         }

@@ -96,8 +96,8 @@ internal static class Deletion
         new(RecordKey.Of(version.Key), RegistryState.ToBytes(version with { Deleted = true }));
 
     /// <summary>
-    /// Creates the records that delete versions permanently. The first record saves the highest ids. Without it, the ids
-    /// of deleted schemas could be reassigned after compaction, while existing data still carries them.
+    /// Creates the records that delete versions permanently. The first record saves the highest ids. Without it, the
+    /// ids of deleted schemas could be reassigned after compaction, while existing data still carries them.
     /// </summary>
     public static List<KeyValuePair<RecordKey, byte[]?>> CreatePermanentDeleteRecords(
         RegistryState state, IEnumerable<SchemaVersion> versions) =>

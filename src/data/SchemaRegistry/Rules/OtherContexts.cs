@@ -22,8 +22,12 @@ internal static class OtherContexts
         return otherContexts.Select(context => $":{context}:{subject}").Where(state.Subjects.ContainsKey);
     }
 
-    /// <param name="find">Looks up the version in one subject. Throws an error with status 404 if it is missing.</param>
-    /// <exception cref="RejectedException">No context has the version. The first lookup's error is rethrown.</exception>
+    /// <param name="find">
+    /// Looks up the version in one subject. Throws an error with status 404 if it is missing.
+    /// </param>
+    /// <exception cref="RejectedException">
+    /// No context has the version. The first lookup's error is rethrown.
+    /// </exception>
     public static SchemaVersion Find(RegistryState state, string subject, Func<string, SchemaVersion> find)
     {
         try

@@ -523,8 +523,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     /// <summary>
-    /// Queues an empty change to trigger a write round, which rewrites the <see cref="TopicReplay.UnsettledKeys"/> keys.
-    /// The registry that lost the write race normally does that, but it may have stopped.
+    /// Queues an empty change to trigger a write round, which rewrites the <see cref="TopicReplay.UnsettledKeys"/>
+    /// keys. The registry that lost the write race normally does that, but it may have stopped.
     /// </summary>
     private void RequestUnsettledKeyRewrite() => _changes.Writer.TryWrite(new PendingChange(_ => []));
 

@@ -24,7 +24,9 @@ internal sealed record RegistryState
     public ImmutableSortedDictionary<string, ImmutableSortedDictionary<int, SchemaVersion>> Subjects { get; init; } =
         ImmutableSortedDictionary.Create<string, ImmutableSortedDictionary<int, SchemaVersion>>(StringComparer.Ordinal);
 
-    /// <summary>The versions by schema id, including soft-deleted ones. Versions with one id share one schema.</summary>
+    /// <summary>
+    /// The versions by schema id, including soft-deleted ones. Versions with one id share one schema.
+    /// </summary>
     public ImmutableDictionary<ContextId, ImmutableList<SchemaVersion>> ById { get; init; } =
         ImmutableDictionary<ContextId, ImmutableList<SchemaVersion>>.Empty;
 

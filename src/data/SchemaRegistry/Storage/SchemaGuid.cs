@@ -7,7 +7,8 @@ using System.Text.Json;
 namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>
-/// Computes a schema's GUID, which is the same in every registry: the MD5 hash of its text, references, metadata and rules.
+/// Computes a schema's GUID, which is the same in every registry: the MD5 hash of its text, references, metadata and
+/// rules.
 /// </summary>
 /// <remarks>
 /// The input of the hash, with strings in UTF-8 and without separators:

@@ -11,8 +11,8 @@ namespace Milena.SchemaRegistry.Storage;
 /// </summary>
 /// <remarks>
 /// Several registries may write at once, and brokers have no conditional append. So each record carries the offset that
-/// its writer expects it to get. If the record lands at a different offset, the writer had not seen the preceding record,
-/// so every reader ignores the new one. The first of two writers wins, and the second retries on the new state.
+/// its writer expects it to get. If the record lands at a different offset, the writer had not seen the preceding
+/// record, so every reader ignores the new one. The first of two writers wins, and the second retries on the new state.
 /// <code>
 /// offset   7           8           9
 /// writer   A           B           B
@@ -20,9 +20,9 @@ namespace Milena.SchemaRegistry.Storage;
 ///          applied     ignored     applied
 /// </code>
 /// The check needs only the record itself, so compaction does not change its result. However, compaction keeps the last
-/// record of a key, which may be an ignored one. Such a key is in <see cref="UnsettledKeys"/> until a registry rewrites its
-/// correct value. The header also holds the topic id, so that the check is skipped in a copy of the topic, where offsets
-/// differ. Records without the header, such as those of Confluent's registry, are always applied.
+/// record of a key, which may be an ignored one. Such a key is in <see cref="UnsettledKeys"/> until a registry rewrites
+/// its correct value. The header also holds the topic id, so that the check is skipped in a copy of the topic, where
+/// offsets differ. Records without the header, such as those of Confluent's registry, are always applied.
 /// </remarks>
 /// <param name="topicId">The topic that is read.</param>
 internal sealed class TopicReplay(Guid topicId)

@@ -4,7 +4,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Schemas.Build.Checking;
 
 /// <summary>
-/// An incompatibility between two schema versions, with the affected field's name. Registries report only a numeric path.
+/// An incompatibility between two schema versions, with the affected field's name. Registries report only a numeric
+/// path.
 /// </summary>
 /// <param name="Name">The dotted field name, such as <c>address.zip</c>; empty for the schema's root.</param>
 /// <param name="Place">The field's path in the new schema, or as much of that path as exists there.</param>

@@ -144,7 +144,8 @@ internal static class AvroInCSharp
     {
         var entries = map.Members.Select(
             member => $"[{ToStringLiteral(member.Key)}] = {FormatValue(valueType, member.Value, isLogical)}");
-        return FormatObjectInitializer($"{GenericNamespace}.Dictionary<string, {FormatType(valueType, isLogical)}>", entries);
+        return FormatObjectInitializer(
+            $"{GenericNamespace}.Dictionary<string, {FormatType(valueType, isLogical)}>", entries);
     }
 
     private static string FormatRecordValue(AvroType type, JsonData record, bool isLogical)

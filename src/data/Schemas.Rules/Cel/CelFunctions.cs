@@ -107,7 +107,8 @@ internal static class CelFunctions
             return new CelNode(operand.Evaluate);
         }
 
-        var function = FunctionsByName.GetValueOrDefault(name) ?? throw new CelException($"There is no function '{name}'.");
+        var function = FunctionsByName.GetValueOrDefault(name)
+            ?? throw new CelException($"There is no function '{name}'.");
         return new CelNode(scope =>
         {
             var values = new object?[arguments.Count];

@@ -235,7 +235,9 @@ internal sealed class CelLexer(string text)
         }
     }
 
-    /// <returns>The escaped value, and whether it is a hex or octal escape, which is one byte in a bytes literal.</returns>
+    /// <returns>
+    /// The escaped value, and whether it is a hex or octal escape, which is one byte in a bytes literal.
+    /// </returns>
     private (int Code, bool IsByte) ReadEscape()
     {
         var at = _position;

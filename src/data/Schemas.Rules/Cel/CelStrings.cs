@@ -114,7 +114,8 @@ internal static class CelStrings
 
         if (remaining != 0)
         {
-            throw new CelException($"The position {position} is none of a string of {CountCodePoints(text)} characters.");
+            throw new CelException(
+                $"The position {position} is none of a string of {CountCodePoints(text)} characters.");
         }
 
         return at;

@@ -96,13 +96,14 @@ internal static partial class CelTimes
     /// argument, such as <c>Europe/Rome</c> or <c>+02:00</c>.
     /// </summary>
     private static Func<object?[], object?> CreateFieldGetter(
-        Func<DateTimeOffset, int> getFromTimestamp, Func<TimeSpan, double>? getFromDuration = null) => arguments => arguments switch
-    {
-        [DateTimeOffset time] => (long)getFromTimestamp(time.ToUniversalTime()),
-        [DateTimeOffset time, string zone] => (long)getFromTimestamp(ConvertToZone(time, zone)),
-        [TimeSpan duration] when getFromDuration is not null => (long)getFromDuration(duration),
-        _ => null,
-    };
+        Func<DateTimeOffset, int> getFromTimestamp, Func<TimeSpan, double>? getFromDuration = null) =>
+            arguments => arguments switch
+        {
+            [DateTimeOffset time] => (long)getFromTimestamp(time.ToUniversalTime()),
+            [DateTimeOffset time, string zone] => (long)getFromTimestamp(ConvertToZone(time, zone)),
+            [TimeSpan duration] when getFromDuration is not null => (long)getFromDuration(duration),
+            _ => null,
+        };
 
     private static DateTimeOffset ConvertToZone(DateTimeOffset time, string zone)
     {

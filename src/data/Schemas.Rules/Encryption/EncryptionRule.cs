@@ -9,8 +9,8 @@ namespace Milena.Schemas.Rules;
 /// Runs an encryption rule. All errors are thrown as <see cref="FormatException"/>, and never include field values.
 /// </summary>
 /// <remarks>
-/// If keys are rotated, the ciphertext is prefixed with a zero byte and the key's version (i32, big-endian). In a string
-/// field, the result is encoded as base64.
+/// If keys are rotated, the ciphertext is prefixed with a zero byte and the key's version (i32, big-endian). In a
+/// string field, the result is encoded as base64.
 /// </remarks>
 internal sealed class EncryptionRule
 {
@@ -133,8 +133,8 @@ internal sealed class EncryptionRule
         });
         if (values is JsonSchemaValues)
         {
-            // Several subschemas may describe the same value, so it may be visited more than once. It is enough that one
-            // visit encrypted it.
+            // Several subschemas may describe the same value, so it may be visited more than once. It is enough that
+            // one visit encrypted it.
             var handledStrings = encryptedStrings.SelectMany(text => new object[] { text.Plain, text.Cipher })
                 .ToHashSet(ReferenceEqualityComparer.Instance);
             if (undeclaredStrings.Find(entry => !handledStrings.Contains(entry.Text)).Place is { } unencryptedField)
@@ -183,7 +183,8 @@ internal sealed class EncryptionRule
         values.ChangeFields(message, (place, value) =>
         {
             var isOwner = value is not null && place.Name == _ownerField && ReferenceEquals(place.Message, message);
-            if (isOwner && rulesUpToThis.Any(rule => rule.Type != PayloadRuleType && AppliesToField(rule, _ruleSet, place)))
+            if (isOwner
+                && rulesUpToThis.Any(rule => rule.Type != PayloadRuleType && AppliesToField(rule, _ruleSet, place)))
             {
                 throw new FormatException($"{place.FullName} names the owner of the key, so it cannot be encrypted.");
             }
@@ -195,7 +196,8 @@ internal sealed class EncryptionRule
     private object? ChangeSelectedFields(object? message, DataValues values, FieldChange change) =>
         values.ChangeFields(
             message,
-            (place, value) => value is not null && AppliesToField(_rule, _ruleSet, place) ? change(place, value) : value);
+            (place, value) =>
+                value is not null && AppliesToField(_rule, _ruleSet, place) ? change(place, value) : value);
 
     private KeyName ResolveKeyName(object? message)
     {

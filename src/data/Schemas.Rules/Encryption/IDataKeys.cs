@@ -18,7 +18,8 @@ internal sealed record KeyName(string Kek, string? KmsType, string? KmsKeyId, st
 }
 
 /// <summary>
-/// The already fetched data keys of one subject. Rules do no I/O, so the caller must fetch the keys before running them.
+/// The already fetched data keys of one subject. Rules do no I/O, so the caller must fetch the keys before running
+/// them.
 /// </summary>
 internal interface IDataKeys
 {

@@ -540,7 +540,9 @@ internal sealed class JsonataEvaluator
 
     private static JsonataFunction BindPartialArguments(JsonataFunction function, IReadOnlyList<object?> boundArguments)
     {
-        var placeholders = Enumerable.Range(0, boundArguments.Count).Where(position => boundArguments[position] is JsonataNode).ToList();
+        var placeholders = Enumerable.Range(0, boundArguments.Count)
+            .Where(position => boundArguments[position] is JsonataNode)
+            .ToList();
         return new JsonataFunction(placeholders.Count, remainingArguments =>
         {
             var arguments = boundArguments.ToArray();

@@ -57,8 +57,8 @@ internal sealed record JsonataCall(JsonataFunction Function, IReadOnlyList<objec
 /// <summary>A built-in function of JSONata.</summary>
 /// <param name="Signature">In the notation of <see cref="JsonataSignature"/>.</param>
 /// <param name="Apply">
-/// Receives a value or <see cref="JsonataValues.Nothing"/> for each parameter. Returns null to reject the arguments, and
-/// <see cref="Null"/> if the result is JSON null.
+/// Receives a value or <see cref="JsonataValues.Nothing"/> for each parameter. Returns null to reject the arguments,
+/// and <see cref="Null"/> if the result is JSON null.
 /// </param>
 /// <param name="TakesNothing">
 /// Whether the function runs even if its first argument is missing. If not, the result is then missing too.

@@ -9,7 +9,9 @@ internal static class JsonataFunctions
 {
     private static readonly object Nothing = JsonataValues.Nothing;
 
-    /// <summary>Each entry has a signature (see <see cref="JsonataSignature"/>) and a function of the arguments.</summary>
+    /// <summary>
+    /// Each entry has a signature (see <see cref="JsonataSignature"/>) and a function of the arguments.
+    /// </summary>
     private static readonly Dictionary<string, JsonataBuiltIn> GeneralFunctions = new()
     {
         ["count"] = new("a", static a => (long)GetInputItems(a).Count, TakesNothing: true),
@@ -38,7 +40,8 @@ internal static class JsonataFunctions
         ["sort"] = new("af?", static a => SortItems(GetInputItems(a), a[1] as JsonataFunction)),
         ["keys"] = new(
             "x-",
-            static a => JsonataList.Sequence(GetInputItems(a).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
+            static a =>
+                JsonataList.Sequence(GetInputItems(a).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
         ["lookup"] = new(
             "x-s", static a => WrapNull(a[1] is string name ? JsonataEvaluator.LookUpField(name, a[0]) : Nothing)),
         ["spread"] = new("x-", static a => WrapNull(SpreadMembers(a[0]))),
@@ -68,7 +71,8 @@ internal static class JsonataFunctions
         ["assert"] = new("bs?", static a => AssertCondition(a[0], a[1] as string), TakesNothing: true),
     };
 
-    private static readonly Dictionary<string, JsonataFunction> FunctionsByName = GeneralFunctions.Concat(JsonataStrings.Functions)
+    private static readonly Dictionary<string, JsonataFunction> FunctionsByName = GeneralFunctions.Concat(
+        JsonataStrings.Functions)
         .Concat(JsonataNumbers.Functions)
         .ToDictionary(function => function.Key, function => CreateFunction(function.Key, function.Value));
 
@@ -96,7 +100,8 @@ internal static class JsonataFunctions
             try
             {
                 var result = function.Apply(arguments)
-                    ?? throw new JsonataCall(FunctionsByName[name], [.. arguments.Where(argument => argument != Nothing)], Nothing)
+                    ?? throw new JsonataCall(
+                        FunctionsByName[name], [.. arguments.Where(argument => argument != Nothing)], Nothing)
                         .CreateArgumentError();
                 return result == JsonataBuiltIn.Null ? null : result;
             }

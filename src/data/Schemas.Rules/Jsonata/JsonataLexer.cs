@@ -71,7 +71,8 @@ internal sealed class JsonataLexer(string text)
             return ReadNumber(start);
         }
 
-        if (Array.Find(TwoCharacterOperators, sign => string.CompareOrdinal(text, start, sign, 0, 2) == 0) is { } operatorText)
+        if (Array.Find(TwoCharacterOperators, sign => string.CompareOrdinal(text, start, sign, 0, 2) == 0)
+            is { } operatorText)
         {
             _position += 2;
             return new JsonataToken(JsonataTokenKind.Sign, operatorText, start);
@@ -111,7 +112,8 @@ internal sealed class JsonataLexer(string text)
 
     private void SkipWhitespaceAndComments()
     {
-        while (_position < text.Length && (char.IsWhiteSpace(text[_position]) || string.CompareOrdinal(text, _position, "/*", 0, 2) == 0))
+        while (_position < text.Length
+            && (char.IsWhiteSpace(text[_position]) || string.CompareOrdinal(text, _position, "/*", 0, 2) == 0))
         {
             if (text[_position] != '/')
             {

@@ -9,7 +9,9 @@ internal static partial class JsonataNumbers
 {
     private const string Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
 
-    /// <summary>Each entry has a signature (see <see cref="JsonataSignature"/>) and a function of the arguments.</summary>
+    /// <summary>
+    /// Each entry has a signature (see <see cref="JsonataSignature"/>) and a function of the arguments.
+    /// </summary>
     public static Dictionary<string, JsonataBuiltIn> Functions { get; } = new()
     {
         ["number"] = new("(nsb)-", static args => args[0] switch

@@ -103,7 +103,9 @@ internal sealed class JsonataParser
         }
 
         var left = ReadValue();
-        while (_token.Kind == JsonataTokenKind.Sign && Precedences.TryGetValue(_token.Text, out var nextPrecedence) && minPrecedence < nextPrecedence)
+        while (_token.Kind == JsonataTokenKind.Sign
+            && Precedences.TryGetValue(_token.Text, out var nextPrecedence)
+            && minPrecedence < nextPrecedence)
         {
             _operations++;
             if (_operations > MaxOperations)

@@ -6,9 +6,9 @@ namespace Milena.Schemas.Rules;
 /// The types of a function's parameters, as in <c>s-nn?:s</c>. Built-in functions and lambdas use the same notation.
 /// </summary>
 /// <remarks>
-/// Type symbols: s string, n number, b boolean, l null, a array, o object, f function, u any primitive, j any JSON type,
-/// x any type. Internally, m is a missing value. <c>(sf)</c> is a choice of types, and <c>a&lt;n&gt;</c> an array of
-/// numbers. The return type after the colon is ignored.
+/// Type symbols: s string, n number, b boolean, l null, a array, o object, f function, u any primitive, j any JSON
+/// type, x any type. Internally, m is a missing value. <c>(sf)</c> is a choice of types, and <c>a&lt;n&gt;</c> an array
+/// of numbers. The return type after the colon is ignored.
 /// </remarks>
 internal sealed class JsonataSignature
 {
@@ -140,7 +140,8 @@ internal sealed class JsonataSignature
     /// <summary>
     /// Finds how many arguments each parameter gets. Earlier parameters take as many as possible, with backtracking.
     /// </summary>
-    private bool TryDistributeArguments(IReadOnlyList<object?> given, int[] counts, int parameterIndex, int argumentIndex)
+    private bool TryDistributeArguments(
+        IReadOnlyList<object?> given, int[] counts, int parameterIndex, int argumentIndex)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         if (parameterIndex == Count)
@@ -150,7 +151,9 @@ internal sealed class JsonataSignature
 
         var parameter = _parameters[parameterIndex];
         var count = 0;
-        while (argumentIndex + count < given.Count && (count == 0 || parameter.HasOption('+')) && parameter.Accepts(given[argumentIndex + count]))
+        while (argumentIndex + count < given.Count
+            && (count == 0 || parameter.HasOption('+'))
+            && parameter.Accepts(given[argumentIndex + count]))
         {
             count++;
         }

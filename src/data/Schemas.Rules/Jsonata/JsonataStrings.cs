@@ -56,7 +56,8 @@ internal static partial class JsonataStrings
     private static JsonataBuiltIn DefineFunction(Func<string, object> apply) => new("s-", a => apply((string)a[0]!));
 
     /// <param name="remainingSignature">The signature of the parameters after the string.</param>
-    private static JsonataBuiltIn DefineFunction(string remainingSignature, Func<string, IReadOnlyList<object?>, object?> apply) =>
+    private static JsonataBuiltIn DefineFunction(
+        string remainingSignature, Func<string, IReadOnlyList<object?>, object?> apply) =>
         new($"s-{remainingSignature}", a => apply((string)a[0]!, a));
 
     private static int IndexOf(string text, object? part) =>

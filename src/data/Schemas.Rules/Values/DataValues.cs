@@ -65,7 +65,9 @@ internal abstract class DataValues(IJsonCodec? codec)
     /// </summary>
     public virtual string? FindUnknown(ReadOnlySpan<byte> data) => null;
 
-    /// <summary>Copies the unknown fields of the original data into rewritten data that differs only in scalars.</summary>
+    /// <summary>
+    /// Copies the unknown fields of the original data into rewritten data that differs only in scalars.
+    /// </summary>
     /// <exception cref="FormatException">The structure has changed, so unknown fields would be lost.</exception>
     public virtual ReadOnlyMemory<byte> KeepUnknown(ReadOnlySpan<byte> before, ReadOnlyMemory<byte> after) => after;
 

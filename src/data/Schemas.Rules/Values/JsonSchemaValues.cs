@@ -163,7 +163,9 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                 {
                     VisitTags(json["items"], list[i], place);
                     VisitSubschema(
-                        i < positionalSchemas.Count ? positionalSchemas[i] : json["additionalItems"] ?? json["unevaluatedItems"],
+                        i < positionalSchemas.Count
+                            ? positionalSchemas[i]
+                            : json["additionalItems"] ?? json["unevaluatedItems"],
                         list[i],
                         place,
                         $"{path}[]");
@@ -252,7 +254,9 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         return value;
     };
 
-    /// <summary>The alternatives for which the value is valid or, if there are none, those that match its type.</summary>
+    /// <summary>
+    /// The alternatives for which the value is valid or, if there are none, those that match its type.
+    /// </summary>
     private static List<JsonSchemaNode> FindMatchingAlternatives(JsonSchemaNode node, object? value, int depth)
     {
         var fitting = node.Parts.Where(part => MatchesType(part, value, depth + 1)).ToList();

@@ -8,7 +8,9 @@ namespace Milena.Schemas.Rules;
 /// </summary>
 internal static class ProtobufUnknownFields
 {
-    /// <param name="countsAny">Whether to also report a <c>google.protobuf.Any</c>, which may hide unknown fields.</param>
+    /// <param name="countsAny">
+    /// Whether to also report a <c>google.protobuf.Any</c>, which may hide unknown fields.
+    /// </param>
     /// <returns>A description of the first unknown field; null if there is none.</returns>
     public static string? Find(ProtoShape shape, ReadOnlySpan<byte> data, bool countsAny, int depth = 0)
     {
@@ -98,7 +100,9 @@ internal static class ProtobufUnknownFields
         output.WriteRaw(unknown.Written);
     }
 
-    /// <summary>Copies a message's unknown fields to <paramref name="unknown"/>, and returns its nested messages.</summary>
+    /// <summary>
+    /// Copies a message's unknown fields to <paramref name="unknown"/>, and returns its nested messages.
+    /// </summary>
     private static Dictionary<(int Number, string Item), List<byte>> SplitOffUnknownFields(
         ProtoShape shape, ReadOnlySpan<byte> data, ProtoEncoder unknown, int depth)
     {

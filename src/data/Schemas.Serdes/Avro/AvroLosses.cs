@@ -6,11 +6,13 @@ using System.Runtime.Serialization;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Rejects a value that would lose data because its Avro schema has no field for a member. Thread-safe.</summary>
+/// <summary>
+/// Rejects a value that would lose data because its Avro schema has no field for a member. Thread-safe.
+/// </summary>
 /// <remarks>
 /// A read-only member is not serialized. That loses nothing if deserialization produces the same value anyway, for
-/// example because the constructor computes it. So the check builds a copy the way a deserializer would, and compares the
-/// member in both objects. For types without such members, the check is a single type comparison.
+/// example because the constructor computes it. So the check builds a copy the way a deserializer would, and compares
+/// the member in both objects. For types without such members, the check is a single type comparison.
 /// </remarks>
 internal sealed class AvroLosses<T>
 {

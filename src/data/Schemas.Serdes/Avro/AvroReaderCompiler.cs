@@ -16,14 +16,16 @@ internal sealed class AvroReaderCompiler
     private readonly Dictionary<(AvroType, Type), object> _recordReaders = [];
     private readonly Dictionary<(AvroType, Type), string> _mismatches = [];
     private readonly Dictionary<AvroType, AvroSkipper> _skippers = [];
-    private readonly ParameterExpression _decoderParameter = Expression.Parameter(typeof(AvroDecoder).MakeByRefType(), "data");
+    private readonly ParameterExpression _decoderParameter = Expression.Parameter(
+        typeof(AvroDecoder).MakeByRefType(), "data");
 
     /// <exception cref="InvalidSchemaException">No data of the schema can be read as the type.</exception>
     public static AvroRead<T> Compile<T>(AvroType writer, ClrType type) =>
         (AvroRead<T>)new AvroReaderCompiler().Compile(writer, type);
 
     private Delegate Compile(AvroType writer, ClrType type) =>
-        Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type.Declared), BuildValueRead(writer, type), _decoderParameter)
+        Expression.Lambda(
+            typeof(AvroRead<>).MakeGenericType(type.Declared), BuildValueRead(writer, type), _decoderParameter)
             .Compile();
 
     /// <returns>An expression of the declared type, which may be a nullable value type.</returns>
@@ -134,7 +136,8 @@ internal sealed class AvroReaderCompiler
 
         void SetBody(Expression body)
         {
-            var compiledBody = Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type), body, _decoderParameter).Compile();
+            var compiledBody = Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type), body, _decoderParameter)
+                .Compile();
             reader.GetType().GetProperty(nameof(AvroRecordReader<>.Body))!.SetValue(reader, compiledBody);
         }
     }
@@ -304,7 +307,8 @@ internal sealed class AvroReaderCompiler
             AvroKind.Float when target == typeof(double) => Expression.Convert(value, target),
             AvroKind.Bytes when target == typeof(string) => CallHelper(nameof(CompiledAvroHelpers.TextOf), value),
             AvroKind.String when target == typeof(byte[]) =>
-                Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _decoderParameter),
+                Expression.Call(
+                    typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _decoderParameter),
             _ => null,
         };
     }
@@ -351,13 +355,16 @@ internal sealed class AvroReaderCompiler
         AvroKind.Double => CallDecoder(nameof(AvroDecoder.ReadDouble)),
         AvroKind.String => CallHelper(nameof(CompiledAvroHelpers.ReadString), _decoderParameter),
         AvroKind.Bytes => CallHelper(nameof(CompiledAvroHelpers.ReadBytes), _decoderParameter),
-        AvroKind.Fixed => CallHelper(nameof(CompiledAvroHelpers.ReadFixed), _decoderParameter, Expression.Constant(writer.Size)),
+        AvroKind.Fixed =>
+            CallHelper(nameof(CompiledAvroHelpers.ReadFixed), _decoderParameter, Expression.Constant(writer.Size)),
         _ => null,
     };
 
     private MethodCallExpression CallDecoder(string method, params Expression[] arguments) =>
         Expression.Call(
-            _decoderParameter, typeof(AvroDecoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
+            _decoderParameter,
+            typeof(AvroDecoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!,
+            arguments);
 
     private static MethodCallExpression CallHelper(string method, params Expression[] arguments) =>
         Expression.Call(typeof(CompiledAvroHelpers), method, typeArguments: null, arguments);

@@ -1,8 +1,8 @@
 namespace Milena.Schemas.Serdes;
 
 /// <summary>
-/// Specifies the Avro schema of a record or enum, instead of deriving it from the type's members. Values are written with
-/// this schema, and its defaults are used for fields that are missing in data of other versions.
+/// Specifies the Avro schema of a record or enum, instead of deriving it from the type's members. Values are written
+/// with this schema, and its defaults are used for fields that are missing in data of other versions.
 /// <c>Milena.Schemas.Build</c> adds this attribute to the types that it generates.
 /// </summary>
 /// <param name="text">

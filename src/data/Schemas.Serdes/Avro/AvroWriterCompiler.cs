@@ -11,7 +11,8 @@ internal sealed class AvroWriterCompiler
 {
     private readonly Dictionary<(AvroType, Type), object> _recordWriters = [];
     private readonly Dictionary<(AvroType, Type), string> _mismatches = [];
-    private readonly ParameterExpression _encoderParameter = Expression.Parameter(typeof(AvroEncoder).MakeByRefType(), "data");
+    private readonly ParameterExpression _encoderParameter = Expression.Parameter(
+        typeof(AvroEncoder).MakeByRefType(), "data");
 
     /// <exception cref="InvalidSchemaException">The type does not fit the schema.</exception>
     public static AvroWrite<T> Compile<T>(AvroType schema, ClrType type) =>
@@ -88,7 +89,8 @@ internal sealed class AvroWriterCompiler
     }
 
     /// <summary>
-    /// Ranks a union branch for a .NET type. Lower ranks are tried first, and go to branches that keep the value unchanged.
+    /// Ranks a union branch for a .NET type. Lower ranks are tried first, and go to branches that keep the value
+    /// unchanged.
     /// </summary>
     private static int RankUnionBranch(AvroType branch, Type type) => branch.Kind switch
     {
@@ -128,7 +130,8 @@ internal sealed class AvroWriterCompiler
                 BuildCollectionWrite(nameof(CompiledAvroHelpers.WriteMap), schema, type.Item!, value, place),
             (AvroKind.Enum, ClrKind.Enum) => BuildEnumWrite(schema, type.Type, value, place),
             (AvroKind.Enum, ClrKind.Value) when type.Type == typeof(string) =>
-                CallHelper(nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _encoderParameter),
+                CallHelper(
+                    nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _encoderParameter),
             (_, ClrKind.Value or ClrKind.Enum) =>
                 BuildPrimitiveWrite(schema, type, value) ?? throw CreateMismatchError(schema, type, place),
             _ => throw CreateMismatchError(schema, type, place),
@@ -164,7 +167,8 @@ internal sealed class AvroWriterCompiler
             }
         }
 
-        return Expression.Call(Expression.Constant(writer), nameof(AvroRecordWriter<>.Write), null, value, _encoderParameter);
+        return Expression.Call(
+            Expression.Constant(writer), nameof(AvroRecordWriter<>.Write), null, value, _encoderParameter);
     }
 
     private Delegate CompileFields(AvroType schema, ClrRecord record)
@@ -291,7 +295,8 @@ internal sealed class AvroWriterCompiler
             AvroKind.Bytes when source == typeof(byte[]) =>
                 CallHelper(nameof(CompiledAvroHelpers.WriteBytes), value, _encoderParameter),
             AvroKind.Fixed when source == typeof(byte[]) =>
-                CallHelper(nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _encoderParameter),
+                CallHelper(
+                    nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _encoderParameter),
             _ => null,
         };
     }
@@ -338,7 +343,9 @@ internal sealed class AvroWriterCompiler
 
     private MethodCallExpression CallEncoder(string method, params Expression[] arguments) =>
         Expression.Call(
-            _encoderParameter, typeof(AvroEncoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
+            _encoderParameter,
+            typeof(AvroEncoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!,
+            arguments);
 
     private static MethodCallExpression CallHelper(string method, params Expression[] arguments) =>
         Expression.Call(typeof(CompiledAvroHelpers), method, typeArguments: null, arguments);

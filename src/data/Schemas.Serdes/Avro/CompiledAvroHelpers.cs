@@ -180,7 +180,9 @@ internal static class CompiledAvroHelpers
     private static long ToTicksInRange(
         long value, double ticksPerUnit, long epochTicks, long min, long max, string rangeDescription)
     {
-        var ticksSinceEpoch = ticksPerUnit < 1 ? value / TimeSpan.NanosecondsPerTick : (Int128)value * (long)ticksPerUnit;
+        var ticksSinceEpoch = ticksPerUnit < 1
+            ? value / TimeSpan.NanosecondsPerTick
+            : (Int128)value * (long)ticksPerUnit;
         var ticks = ticksSinceEpoch + epochTicks;
         if (ticks < min || ticks > max)
         {

@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 namespace Milena.Schemas.Serdes;
 
 /// <summary>
-/// A service that encrypts and decrypts data keys with a master key that it never reveals, such as a cloud key management
-/// service (KMS) or a vault.
+/// A service that encrypts and decrypts data keys with a master key that it never reveals, such as a cloud key
+/// management service (KMS) or a vault.
 /// </summary>
 /// <remarks>
 /// It is called when a data key is created or fetched, not for each record, and from several threads. A

@@ -65,8 +65,8 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     }
 
     /// <summary>
-    /// Whether a cached entry can be used without fetching it again. A cached "not found" never can: a writer may create
-    /// the key at any moment, and that writer's records must be readable immediately.
+    /// Whether a cached entry can be used without fetching it again. A cached "not found" never can: a writer may
+    /// create the key at any moment, and that writer's records must be readable immediately.
     /// </summary>
     private bool IsFresh(string subject, KeyName name) =>
         _entries.TryGetValue((subject, name), out var entry)

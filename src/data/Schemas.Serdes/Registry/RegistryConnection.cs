@@ -89,14 +89,16 @@ internal sealed class RegistryConnection : IDisposable
             if (candidates.Count == 0 || round >= _options.Retries)
             {
                 var allFailures = failures.Values.ToList();
-                // Milena.Streams does not know RegistryException. It retries if an inner exception is a retriable client
-                // error, so add one as the cause.
+                // Milena.Streams does not know RegistryException. It retries if an inner exception is a retriable
+                // client error, so add one as the cause.
                 var cause = new ClientException(
                     ErrorCode.NetworkException,
                     "No server of the registry could respond.",
                     new AggregateException(allFailures));
                 throw new RegistryException(
-                    allFailures[^1].ErrorCode, string.Join(" ", allFailures.Select(exception => exception.Message)), cause);
+                    allFailures[^1].ErrorCode,
+                    string.Join(" ", allFailures.Select(exception => exception.Message)),
+                    cause);
             }
 
             await Task.Delay(backoff, _options.Time, cancellation).ConfigureAwait(false);
@@ -123,10 +125,11 @@ internal sealed class RegistryConnection : IDisposable
             // With this header, registries respond to a registration with the schema's rules and GUID, not only with
             // its id.
             request.Headers.Add("Confluent-Accept-Unknown-Properties", "true");
-            // Tell the registry not to search other contexts for the subject. An id from another context would resolve to
-            // a different schema for readers in this context.
+            // Tell the registry not to search other contexts for the subject. An id from another context would resolve
+            // to a different schema for readers in this context.
             request.Headers.Add("Milena-Own-Context", "true");
-            request.Headers.Authorization = await CreateAuthorizationAsync(server, linkedCancellation.Token).ConfigureAwait(false);
+            request.Headers.Authorization = await CreateAuthorizationAsync(server, linkedCancellation.Token)
+                .ConfigureAwait(false);
             request.Content = body is null
                 ? null
                 : new ByteArrayContent(body) { Headers = { ContentType = MediaType } };
@@ -157,7 +160,8 @@ internal sealed class RegistryConnection : IDisposable
         }
         catch (HttpRequestException e)
         {
-            var failure = new RegistryException(0, $"The schema registry {server.Url} cannot be reached: {e.Message}", e);
+            var failure =
+                new RegistryException(0, $"The schema registry {server.Url} cannot be reached: {e.Message}", e);
             return (Result: null, failure, TimedOut: false);
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)

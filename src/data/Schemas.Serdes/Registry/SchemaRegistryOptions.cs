@@ -46,8 +46,8 @@ public sealed class SchemaRegistryOptions
 
     /// <summary>
     /// How long a schema that was looked up by id or version is used before it is fetched again. If set, it replaces
-    /// <see cref="LatestMaxAge"/>; if null, deletions go unnoticed. A lookup waits at most this long for the new response,
-    /// and returns the cached schema if the registry fails.
+    /// <see cref="LatestMaxAge"/>; if null, deletions go unnoticed. A lookup waits at most this long for the new
+    /// response, and returns the cached schema if the registry fails.
     /// </summary>
     public TimeSpan? RevalidateAfter { get; init; }
 

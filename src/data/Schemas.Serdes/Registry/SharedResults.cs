@@ -53,7 +53,9 @@ internal sealed class SharedResults<TKey, TResult>(
         return new ValueTask<TResult>(AwaitAndEvictOnFailureAsync(key, entry, cancellation));
     }
 
-    /// <returns>The new result if it arrives in time; otherwise the cached one. A still fresh entry never waits.</returns>
+    /// <returns>
+    /// The new result if it arrives in time; otherwise the cached one. A still fresh entry never waits.
+    /// </returns>
     private async Task<TResult> RevalidateAsync(
         TKey key, CacheEntry cached, Func<TKey, Task<TResult>> sendRequest, TimeSpan interval)
     {

@@ -128,7 +128,8 @@ internal sealed class AvroParser
         var branches = new List<AvroType>();
         foreach (var (index, branch) in json.Items.Index())
         {
-            branches.Add(ReadAtPath(index.ToString(CultureInfo.InvariantCulture), () => ReadType(branch, currentNamespace)));
+            branches.Add(
+                ReadAtPath(index.ToString(CultureInfo.InvariantCulture), () => ReadType(branch, currentNamespace)));
         }
 
         if (branches.Any(branch => branch.Kind == AvroKind.Union))

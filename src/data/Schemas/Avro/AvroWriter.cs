@@ -200,7 +200,9 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
             // 1 and 1.0 are the same default.
             var number = double.Parse(value.Text, CultureInfo.InvariantCulture);
             _text.Append(
-                type.Kind == AvroKind.Float ? JsonText.FormatFloatLikeJava((float)number) : JsonText.FormatLikeJava(number));
+                type.Kind == AvroKind.Float
+                    ? JsonText.FormatFloatLikeJava((float)number)
+                    : JsonText.FormatLikeJava(number));
         }
         else if (value.Text is "NaN" or "Infinity" or "-Infinity")
         {

@@ -244,7 +244,9 @@ internal static class JsonValues
         ArrayPool<char>.Shared.Return(text);
     }
 
-    /// <summary>Computes the limit for <see cref="CheckLimit"/>: the writer's current position plus the maximum size.</summary>
+    /// <summary>
+    /// Computes the limit for <see cref="CheckLimit"/>: the writer's current position plus the maximum size.
+    /// </summary>
     public static long GetOutputLimit(Utf8JsonWriter json) => json.BytesCommitted + json.BytesPending + MaxBytes;
 
     public static void CheckLimit(Utf8JsonWriter json, long limit)

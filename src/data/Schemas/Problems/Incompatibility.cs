@@ -3,7 +3,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Schemas;
 
 /// <summary>
-/// One parsed compatibility problem, as reported by a registry or <see cref="ParsedSchema.FindProblemsReading(ParsedSchema)"/>.
+/// One parsed compatibility problem, as reported by a registry or
+/// <see cref="ParsedSchema.FindProblemsReading(ParsedSchema)"/>.
 /// </summary>
 /// <remarks>
 /// A problem is <c>{errorType:'…', description:'…', additionalInfo:'…'}</c>. Other messages are notes about what was

@@ -127,7 +127,9 @@ public sealed class SchemaRules
     /// Searches the schemas' texts, which works for all three formats. It detects a schema without the tag, such as one
     /// derived from a type, but not a tag that only some fields have lost.
     /// </remarks>
-    /// <returns>What the other version lacks, such as "has no rule that encrypts"; null if encryption is kept.</returns>
+    /// <returns>
+    /// What the other version lacks, such as "has no rule that encrypts"; null if encryption is kept.
+    /// </returns>
     public string? FindLostEncryption(ParsedSchema own, SchemaRules? otherRules, ParsedSchema other)
     {
         if (!Encrypts)

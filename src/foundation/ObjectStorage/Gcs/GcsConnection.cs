@@ -56,7 +56,12 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
                 // This call only translates errors. The caller applies one timeout to all attempts together.
                 return await Deadline
                     .RunWithTimeoutAsync(
-                        stop => SendAsync(createRequest, until, stop), least: null, bytes: 0, Where, TranslateError, cancellation)
+                        stop => SendAsync(createRequest, until, stop),
+                        least: null,
+                        bytes: 0,
+                        Where,
+                        TranslateError,
+                        cancellation)
                     .ConfigureAwait(false);
             }
             catch (StoreException e) when (e.IsTemporary && retries < settings.Retries)
@@ -177,7 +182,9 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
             {
                 // The library's message may show a part of the secret.
                 throw new StoreException(
-                    $"{Where} needs the key of a service account, in Google's JSON: {names.Credentials}.", isTemporary: false, inner: null);
+                    $"{Where} needs the key of a service account, in Google's JSON: {names.Credentials}.",
+                    isTemporary: false,
+                    inner: null);
             }
         }
 

@@ -85,7 +85,9 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
                 ContinuationToken = token,
             };
             var page = await _store.RequestAsync(
-                (client, stop) => client.ListObjectsV2Async(request, stop), bytes: 0, cancellation).ConfigureAwait(false);
+                (client, stop) => client.ListObjectsV2Async(request, stop),
+                bytes: 0,
+                cancellation).ConfigureAwait(false);
             var items = page.S3Objects ?? [];
             var nextToken = page.IsTruncated == true ? page.NextContinuationToken : null;
             return (items.Select(ToListedObject), nextToken);

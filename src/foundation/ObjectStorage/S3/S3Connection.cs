@@ -99,7 +99,12 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
     private Task<T> RunWithDeadlineAsync<T>(
         Func<CancellationToken, Task<T>> work, string region, long bytes, CancellationToken cancellation) =>
         Deadline.RunWithTimeoutAsync(
-            work, settings.RequestTimeout, bytes, _errors.DescribeBucket(region), e => _errors.TranslateError(region, e), cancellation);
+            work,
+            settings.RequestTimeout,
+            bytes,
+            _errors.DescribeBucket(region),
+            e => _errors.TranslateError(region, e),
+            cancellation);
 
     private AmazonS3Client GetOrCreateClient(string region)
     {

@@ -179,7 +179,9 @@ public sealed class DatePattern
         return ZoneLetters.Contains(part.Letter, StringComparison.Ordinal) ? TimeFields.Zone : TimeFields.Date;
     }
 
-    /// <returns>The maximum repeat count of a pattern letter, or 0 if the dialect does not support the letter.</returns>
+    /// <returns>
+    /// The maximum repeat count of a pattern letter, or 0 if the dialect does not support the letter.
+    /// </returns>
     private int GetMaxLetters(char letter) => (_dialect, letter) switch
     {
         (DateDialect.Joda, _) when JodaLetters.Contains(letter, StringComparison.Ordinal) => int.MaxValue,

@@ -16,7 +16,9 @@ internal sealed class LenientDateReader(string text)
 
     private static readonly string[] UtcNames = ["UTC", "GMT", "UT", "Z"];
 
-    /// <summary>The parsed values by pattern letter. 'Z' is the UTC offset in minutes; 'a' is 0 for AM, 1 for PM.</summary>
+    /// <summary>
+    /// The parsed values by pattern letter. 'Z' is the UTC offset in minutes; 'a' is 0 for AM, 1 for PM.
+    /// </summary>
     private readonly Dictionary<char, long> _fields = new(capacity: 8);
     private int _position;
 

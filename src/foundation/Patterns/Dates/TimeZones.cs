@@ -36,7 +36,8 @@ public static class TimeZones
     public static TimeZoneInfo Gmt { get; } = CreateFixedZone(TimeSpan.Zero, "GMT");
 
     /// <summary>
-    /// Finds the zone named in a timestamp. An abbreviation maps to a region: PST and PDT both mean America/Los_Angeles.
+    /// Finds the zone named in a timestamp. An abbreviation maps to a region: PST and PDT both mean
+    /// America/Los_Angeles.
     /// </summary>
     /// <exception cref="FormatException">There is no such time zone.</exception>
     internal static TimeZoneInfo FindByNameOrAbbreviation(string text) =>

@@ -198,7 +198,8 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         _position += 2;
         switch (letter)
         {
-            // .NET's \b treats letters of all scripts as word characters, as Java 17 does. The other dialects use ASCII.
+            // .NET's \b treats letters of all scripts as word characters, as Java 17 does. The other dialects use
+            // ASCII.
             case 'b' when isExact && !_isJava:
                 return $"(?(?<={WordCharacter})(?!{WordCharacter})|(?={WordCharacter}))";
             case 'B' when isExact && !_isJava:
@@ -224,7 +225,9 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         }
     }
 
-    /// <summary>Reads the number of a backreference. It takes further digits while they name an existing group.</summary>
+    /// <summary>
+    /// Reads the number of a backreference. It takes further digits while they name an existing group.
+    /// </summary>
     private int ReadGroupNumber(char firstDigit)
     {
         var number = firstDigit - '0';

@@ -12,7 +12,9 @@ internal static class Spelling
     private const int CharactersPerAllowedEdit = 3;
     private const int MaxTextToNameLengthRatio = 3;
 
-    /// <summary>A "Did you mean" question with a leading space, to append to an error; empty if no name is similar.</summary>
+    /// <summary>
+    /// A "Did you mean" question with a leading space, to append to an error; empty if no name is similar.
+    /// </summary>
     public static string Suggest(string typed, IEnumerable<string> known) =>
         Nearest(typed, known) is { } name ? $" Did you mean '{name}'?" : "";
 

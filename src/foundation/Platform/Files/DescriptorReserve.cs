@@ -23,7 +23,9 @@ internal static class DescriptorReserve
     /// <summary>The number of descriptors that client connections and log files must leave free.</summary>
     public const int Full = 48;
 
-    /// <summary>The number of descriptors that broker connections, health probes and assembly loading must leave free.</summary>
+    /// <summary>
+    /// The number of descriptors that broker connections, health probes and assembly loading must leave free.
+    /// </summary>
     public const int Minimum = 16;
 
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
@@ -59,7 +61,9 @@ internal static class DescriptorReserve
         return true;
     }
 
-    /// <summary>Waits until <paramref name="size"/> descriptors are free. Listeners call it before each accept.</summary>
+    /// <summary>
+    /// Waits until <paramref name="size"/> descriptors are free. Listeners call it before each accept.
+    /// </summary>
     public static async ValueTask RestoreAsync(int size, CancellationToken cancellationToken)
     {
         while (!TryRestore(size))

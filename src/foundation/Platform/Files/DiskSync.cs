@@ -82,7 +82,8 @@ internal static partial class DiskSync
         }
         catch (IOException error)
         {
-            // Omit the inner exception, because its error code could get the failure classified as a retriable shortage.
+            // Omit the inner exception, because its error code could get the failure classified as a retriable
+            // shortage.
             throw new IOException($"A sync failed: {error.Message}");
         }
     }

@@ -7,8 +7,8 @@ namespace Milena.Platform;
 /// <remarks>
 /// .NET's shared pool keeps an array of each size for each thread, and dozens for each core, even while other
 /// allocations run out of memory. It is therefore used only for small arrays. Medium arrays have a pool that is limited
-/// to a fraction of the heap. Up to <see cref="MaxLargeArrays"/> large arrays are held by weak references, so that the garbage
-/// collector can reclaim them.
+/// to a fraction of the heap. Up to <see cref="MaxLargeArrays"/> large arrays are held by weak references, so that the
+/// garbage collector can reclaim them.
 /// </remarks>
 internal static class BytePool
 {

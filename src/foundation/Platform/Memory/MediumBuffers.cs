@@ -77,7 +77,9 @@ internal sealed class MediumBuffers(long maxBytes, TimeProvider time)
         private readonly Lock _gate = new();
         private readonly Stack<byte[]> _free = new();
 
-        /// <summary>The smallest size of the stack since the last trim: the number of arrays that were never rented.</summary>
+        /// <summary>
+        /// The smallest size of the stack since the last trim: the number of arrays that were never rented.
+        /// </summary>
         private int _unused;
 
         public byte[]? TryTake()

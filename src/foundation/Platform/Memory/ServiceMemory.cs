@@ -28,7 +28,8 @@ public sealed class ServiceMemory(long maxBytes)
     public long MaxBytes { get; set; } = maxBytes;
 
     /// <summary>
-    /// The sum of all reservations. It can exceed the budget, because producers and consumers always get a small buffer.
+    /// The sum of all reservations. It can exceed the budget, because producers and consumers always get a small
+    /// buffer.
     /// </summary>
     public long ReservedBytes => Volatile.Read(ref _reservedBytes);
 

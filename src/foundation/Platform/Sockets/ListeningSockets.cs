@@ -27,7 +27,9 @@ internal sealed class BoundEndPoint(ListeningSockets sockets, Task ready)
 /// </summary>
 internal sealed class ListeningSockets : IDisposable
 {
-    /// <summary>The attempts to bind port 0. The port that the system picks on 127.0.0.1 may be in use on ::1.</summary>
+    /// <summary>
+    /// The attempts to bind port 0. The port that the system picks on 127.0.0.1 may be in use on ::1.
+    /// </summary>
     private const int MaxPortAttempts = 20;
 
     private readonly Socket[] _sockets;

@@ -6,9 +6,9 @@ namespace Milena.Platform;
 /// </summary>
 /// <remarks>
 /// Normally, the thread that queues work also starts any additional worker. With all workers started in advance, the
-/// pool still decides how many are active, and the others sleep. If all workers stay busy, the pool's maximum is raised,
-/// because blocked workers could otherwise deadlock. It is raised only if more threads can be started, because .NET
-/// terminates the process when the pool fails to start a worker.
+/// pool still decides how many are active, and the others sleep. If all workers stay busy, the pool's maximum is
+/// raised, because blocked workers could otherwise deadlock. It is raised only if more threads can be started, because
+/// .NET terminates the process when the pool fails to start a worker.
 /// </remarks>
 internal static class FixedThreadPool
 {
@@ -37,8 +37,8 @@ internal static class FixedThreadPool
     }
 
     /// <returns>
-    /// False if too few threads are available, or if the runtime configuration lets idle workers exit or pins the pool's
-    /// limits.
+    /// False if too few threads are available, or if the runtime configuration lets idle workers exit or pins the
+    /// pool's limits.
     /// </returns>
     private static bool TryStart()
     {

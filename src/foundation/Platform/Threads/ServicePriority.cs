@@ -12,9 +12,9 @@ namespace Milena.Platform;
 internal static partial class ServicePriority
 {
     /// <summary>
-    /// Gives a service thread a third of a normal thread's CPU share. A service thread may run a garbage collection that
-    /// suspends all other threads. With a much smaller share, or under <c>SCHED_IDLE</c>, other processes could delay
-    /// that collection and so stall the broker.
+    /// Gives a service thread a third of a normal thread's CPU share. A service thread may run a garbage collection
+    /// that suspends all other threads. With a much smaller share, or under <c>SCHED_IDLE</c>, other processes could
+    /// delay that collection and so stall the broker.
     /// </summary>
     private const int AddedNiceness = 5;
 
@@ -33,7 +33,9 @@ internal static partial class ServicePriority
     /// <summary>Call it before the first service starts, and only in a process that belongs to the node.</summary>
     public static void Lower() => _isLowered = !OperatingSystem.IsLinux() || FixedThreadPool.HasStarted;
 
-    /// <summary>Lowers the calling thread's priority. If the system refuses, the thread keeps its normal priority.</summary>
+    /// <summary>
+    /// Lowers the calling thread's priority. If the system refuses, the thread keeps its normal priority.
+    /// </summary>
     public static void ApplyToCurrentThread()
     {
         if (!_isLowered)

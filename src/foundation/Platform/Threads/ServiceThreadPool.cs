@@ -99,7 +99,8 @@ internal sealed class ServiceThreadPool : SynchronizationContext
             lock (_gate)
             {
                 _workersInSlots.RemoveAll(
-                    static worker => !worker.IsWaking && Stopwatch.GetElapsedTime(worker.BusySince) >= LongRunningThreshold);
+                    static worker =>
+                        !worker.IsWaking && Stopwatch.GetElapsedTime(worker.BusySince) >= LongRunningThreshold);
                 if (_workersInSlots.Count == SlotCount || (_idleWorkers.Count == 0 && _threadCount == MaxThreads))
                 {
                     return false;
@@ -140,7 +141,9 @@ internal sealed class ServiceThreadPool : SynchronizationContext
         }
     }
 
-    /// <summary>Takes the most recently active worker, so that surplus workers reach their idle timeout and exit.</summary>
+    /// <summary>
+    /// Takes the most recently active worker, so that surplus workers reach their idle timeout and exit.
+    /// </summary>
     private Worker? TakeIdleWorker()
     {
         var worker = _idleWorkers.Last?.Value;

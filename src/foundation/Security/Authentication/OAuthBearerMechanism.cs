@@ -18,8 +18,8 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
     public IExchange Begin(ClientOrigin origin) => new Exchange(tokens);
 
     /// <summary>
-    /// Parses <c>n,[a=name to act as],</c> followed by <c>key=value</c> pairs. The byte 0x01 precedes each pair, and two
-    /// such bytes end the message. The token is in the value of <c>auth</c>.
+    /// Parses <c>n,[a=name to act as],</c> followed by <c>key=value</c> pairs. The byte 0x01 precedes each pair, and
+    /// two such bytes end the message. The token is in the value of <c>auth</c>.
     /// </summary>
     private static bool TryParseMessage(ReadOnlySpan<byte> message, out string? actAs, out string token)
     {

@@ -6,7 +6,8 @@ namespace Milena.Security.Authentication;
 /// <param name="services">Null if services cannot log in through this mechanism.</param>
 public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services = null) : IMechanism
 {
-    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 =
+        new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     public string Name => "PLAIN";
 

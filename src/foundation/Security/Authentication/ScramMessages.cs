@@ -8,7 +8,9 @@ namespace Milena.Security.Authentication;
 /// <param name="Bare">Everything after the header, exactly as received.</param>
 internal sealed record ClientFirst(string Header, string Bare, string ActAs, string User, string Nonce)
 {
-    /// <summary>Whether the client logs in with a delegation token. <see cref="User"/> is then the token's id.</summary>
+    /// <summary>
+    /// Whether the client logs in with a delegation token. <see cref="User"/> is then the token's id.
+    /// </summary>
     public bool IsOfToken { get; private init; }
 
     /// <param name="user">
@@ -100,7 +102,8 @@ internal sealed record ClientFinal(string Binding, string Nonce, string WithoutP
 
 internal static class ScramText
 {
-    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 =
+        new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     public static bool TryDecode(ReadOnlySpan<byte> message, out string text)
     {

@@ -37,7 +37,9 @@ public sealed class ClientQuotas(
     /// <summary>Whether there are any quotas: most clusters have none, and count nothing.</summary>
     public bool AreSet => !quotas().IsEmpty;
 
-    /// <summary>The quota sample length (<c>quota.window.size.seconds</c>). A fetch may borrow one sample's bytes.</summary>
+    /// <summary>
+    /// The quota sample length (<c>quota.window.size.seconds</c>). A fetch may borrow one sample's bytes.
+    /// </summary>
     public TimeSpan Sample { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The current number of buckets.</summary>

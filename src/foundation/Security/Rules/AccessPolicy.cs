@@ -28,15 +28,16 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
         new ServiceAuthorizer(new RuleAuthorizer(rules, SuperUsers, AllowWithoutRule, Directory), AuditTopic);
 
     /// <summary>
-    /// Makes the same decision as a broker, and gives the reason. For diagnostics only: it is too slow for request paths.
+    /// Makes the same decision as a broker, and gives the reason. For diagnostics only: it is too slow for request
+    /// paths.
     /// </summary>
     /// <param name="rules">At least all rules that are in force for the resource and for the cluster.</param>
     public AccessDecision Explain(
         IReadOnlyList<AccessRule> rules, Requester client, Operation operation, Resource resource)
     {
         KeyValuePair<Guid, AccessRule>[] keyedRules = [.. rules.Select(rule => KeyValuePair.Create(Guid.Empty, rule))];
-        // The decision comes from the broker's real authorizer, so it always matches the broker. The remaining code only
-        // determines the reason.
+        // The decision comes from the broker's real authorizer, so it always matches the broker. The remaining code
+        // only determines the reason.
         var isAllowed = AuthorizerOf(() => keyedRules).IsAllowed(client.Principal, client.Host, operation, resource);
         var isAllowedByRules = new RuleAuthorizer(() => keyedRules, superUsers: [], AllowWithoutRule, Directory)
             .IsAllowed(client.Principal, client.Host, operation, resource);

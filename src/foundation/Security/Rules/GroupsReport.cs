@@ -30,7 +30,9 @@ public sealed record GroupsReport(IReadOnlyList<string>? Groups) : IUserGroups
     /// <summary>Returns <see cref="Groups"/>. The argument is ignored, because a report covers one user.</summary>
     public IReadOnlyList<string>? Of(string user) => Groups;
 
-    /// <summary>Formats the report in ASCII: <c>unknown</c>, or <c>known</c> followed by the URL-encoded groups.</summary>
+    /// <summary>
+    /// Formats the report in ASCII: <c>unknown</c>, or <c>known</c> followed by the URL-encoded groups.
+    /// </summary>
     public override string ToString() =>
         Groups is null ? "unknown" : string.Join(',', Groups.Select(Uri.EscapeDataString).Prepend(Known));
 }

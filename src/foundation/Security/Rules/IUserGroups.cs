@@ -5,8 +5,8 @@ public interface IUserGroups
 {
     /// <remarks>Called for each decision. It must be fast and must not allocate.</remarks>
     /// <returns>
-    /// The user's groups, or null while they are unknown. In that case, no directory group grants the user anything, and
-    /// the deny rules of all groups apply.
+    /// The user's groups, or null while they are unknown. In that case, no directory group grants the user anything,
+    /// and the deny rules of all groups apply.
     /// </returns>
     IReadOnlyList<string>? Of(string user);
 }

@@ -2,8 +2,8 @@ namespace Milena.Security.Rules;
 
 /// <summary>The filter of DescribeAcls and DeleteAcls. Null, or the number 1, matches any value.</summary>
 /// <param name="Pattern">
-/// Kafka's pattern type filter: 1 (ANY), 2 (MATCH: every rule that applies to the named resource, including wildcard and
-/// prefix rules), or a <see cref="RulePattern"/> value.
+/// Kafka's pattern type filter: 1 (ANY), 2 (MATCH: every rule that applies to the named resource, including wildcard
+/// and prefix rules), or a <see cref="RulePattern"/> value.
 /// </param>
 public sealed record RuleFilter(
     sbyte ResourceType,

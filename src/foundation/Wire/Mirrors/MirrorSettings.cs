@@ -51,7 +51,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     /// <summary>
     /// How long a source topic must be without writes before its cutover (<c>switch.quiet.ms</c>).
     /// </summary>
-    public TimeSpan SwitchQuiet => TimeSpan.FromMilliseconds(FindPositiveNumber("switch.quiet.ms", max: 3_600_000) ?? 2000);
+    public TimeSpan SwitchQuiet =>
+        TimeSpan.FromMilliseconds(FindPositiveNumber("switch.quiet.ms", max: 3_600_000) ?? 2000);
 
     /// <summary>Whether any groups are copied.</summary>
     public bool HasGroups => Find("groups") is not null;
@@ -104,7 +105,9 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
         return isIncluded && !_excludedTopics.Value.IsMatch(name);
     }
 
-    /// <summary>The patterns in the <c>topics</c> setting that match none of these topics, and may be mistyped.</summary>
+    /// <summary>
+    /// The patterns in the <c>topics</c> setting that match none of these topics, and may be mistyped.
+    /// </summary>
     public IEnumerable<string> PatternsWithout(IReadOnlyCollection<string> topics) =>
         _topicParts.Value.Where(part => !topics.Contains(part.Text) && !topics.Any(part.Pattern.Value.IsMatch))
             .Select(part => part.Text);
@@ -208,7 +211,9 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     [GeneratedRegex(@"://[^/\s]*@")]
     private static partial Regex LoginInUrl();
 
-    /// <summary>Broader than <see cref="LoginInUrl"/>: users put unescaped spaces and slashes in URL passwords.</summary>
+    /// <summary>
+    /// Broader than <see cref="LoginInUrl"/>: users put unescaped spaces and slashes in URL passwords.
+    /// </summary>
     [GeneratedRegex("://.*@", RegexOptions.Singleline)]
     private static partial Regex LoginInSetting();
 

@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Wire;
 
-/// <summary>Tests whether any of a list of regular expressions matches a whole name. <c>*</c> matches all. Immutable.</summary>
+/// <summary>
+/// Tests whether any of a list of regular expressions matches a whole name. <c>*</c> matches all. Immutable.
+/// </summary>
 /// <remarks>
 /// A list may have thousands of plain names, which exceeds the size limit of a non-backtracking regex. Plain names are
 /// therefore looked up in hash sets.

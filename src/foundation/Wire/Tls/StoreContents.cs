@@ -15,7 +15,9 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
 
     /// <param name="content">A file in JKS, PKCS12 or PEM.</param>
     /// <param name="keyPassword">The password of the private key, if it differs from the store's.</param>
-    /// <exception cref="FormatException">The store is unreadable. The message is a clause that gives the reason.</exception>
+    /// <exception cref="FormatException">
+    /// The store is unreadable. The message is a clause that gives the reason.
+    /// </exception>
     public static StoreContents Read(byte[] content, string? password, string? keyPassword)
     {
         try

@@ -60,7 +60,10 @@ internal static class AclCommands
             Description = "such as read, write, describe, all",
         };
         operations.CompletionSources.Add([.. AccessGrant.Words]);
-        var prefix = new Option<bool>(PrefixedOptionName, "--prefix") { Description = "the names are beginnings of names" };
+        var prefix = new Option<bool>(PrefixedOptionName, "--prefix")
+        {
+            Description = "the names are beginnings of names",
+        };
         var host = new Option<string?>("--host") { HelpName = "ADDRESS", Description = "only from this address" };
         return new ClusterCommand(name, summary, async session =>
         {
@@ -111,7 +114,10 @@ internal static class AclCommands
             HelpName = "ADDRESS",
             Description = "only ACLs for this address; * for those for any",
         };
-        var prefixed = new Option<bool>(PrefixedOptionName, "--prefix") { Description = "only ACLs for beginnings of names" };
+        var prefixed = new Option<bool>(PrefixedOptionName, "--prefix")
+        {
+            Description = "only ACLs for beginnings of names",
+        };
         var literal = new Option<bool>("--literal") { Description = "only ACLs for whole names" };
         return new ClusterCommand("delete", "delete ACLs", async session =>
         {

@@ -73,7 +73,10 @@ internal static class RoleCommands
         };
         var role = new Argument<string>("ROLE") { Description = "such as DeveloperRead" };
         role.CompletionSources.Add([.. Role.Predefined.Select(predefined => predefined.Name)]);
-        var prefix = new Option<bool>(PrefixedOptionName, "--prefix") { Description = "the names are beginnings of names" };
+        var prefix = new Option<bool>(PrefixedOptionName, "--prefix")
+        {
+            Description = "the names are beginnings of names",
+        };
         return new ClusterCommand(name, summary, session =>
         {
             try

@@ -17,7 +17,9 @@ internal sealed class Latencies(long records)
     private Part _total = new(Stopwatch.GetTimestamp());
     private Part _window = new(Stopwatch.GetTimestamp());
 
-    /// <param name="startTimestamp">The <see cref="Stopwatch"/> timestamp at which the record was due to be sent.</param>
+    /// <param name="startTimestamp">
+    /// The <see cref="Stopwatch"/> timestamp at which the record was due to be sent.
+    /// </param>
     public void Add(long startTimestamp)
     {
         var ticks = Stopwatch.GetElapsedTime(startTimestamp).Ticks;
@@ -88,6 +90,7 @@ internal sealed class Latencies(long records)
         }
 
         public readonly Summary Summarize() =>
-            new(Count, Stopwatch.GetElapsedTime(startTimestamp), Count == 0 ? 0 : _sum / TicksPerMs / Count, _max / TicksPerMs);
+            new(Count, Stopwatch.GetElapsedTime(startTimestamp), Count == 0 ? 0 : _sum / TicksPerMs / Count, _max
+                / TicksPerMs);
     }
 }

@@ -89,7 +89,9 @@ internal static class ConfigCommands
         }, "The others stay as they are.") { kind, name, settings, yes };
     }
 
-    /// <summary>Returns notes on settings that the broker ignores. Milena's brokers document those as "No effect".</summary>
+    /// <summary>
+    /// Returns notes on settings that the broker ignores. Milena's brokers document those as "No effect".
+    /// </summary>
     private static async Task<string> DescribeIgnoredSettingsAsync(
         Session session, ConfigResource resource, string[] names)
     {

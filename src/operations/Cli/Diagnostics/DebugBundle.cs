@@ -17,7 +17,9 @@ namespace Milena.Cli.Diagnostics;
 /// Collects the parts of a debug bundle. Most are the JSON of other commands, each with its own connection and time
 /// limits.
 /// </summary>
-/// <param name="connectionArguments">The arguments, such as --server, with which those commands reach the brokers.</param>
+/// <param name="connectionArguments">
+/// The arguments, such as --server, with which those commands reach the brokers.
+/// </param>
 internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, ServiceConnections services)
 {
     /// <summary>The maximum number of characters taken from the end of a log.</summary>
@@ -97,7 +99,9 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
             parts, new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrency }, async (part, _) => await part());
     }
 
-    /// <summary>Writes all parts. Secrets are redacted only here, because one part may quote a secret found in another.</summary>
+    /// <summary>
+    /// Writes all parts. Secrets are redacted only here, because one part may quote a secret found in another.
+    /// </summary>
     public void WriteTo(ZipArchive zip)
     {
         _parts["missing.txt"] = string.Concat(Missing.Select(line => $"{line}\n"));
@@ -189,7 +193,8 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
         for (var runs = 0; processedCount < names.Count && runs < MaxFailures; runs++)
         {
             var described =
-                await CollectCommandOutputAsync($"{kind}s/details.jsonl", [kind, "describe", "--", .. names[processedCount..]]);
+                await CollectCommandOutputAsync(
+                    $"{kind}s/details.jsonl", [kind, "describe", "--", .. names[processedCount..]]);
             // The command ends at the first name that fails, such as one that was deleted meanwhile. Skip that name.
             processedCount += described.Count + 1;
             if (processedCount < names.Count && runs + 1 == MaxFailures)

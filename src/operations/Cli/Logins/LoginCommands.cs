@@ -58,7 +58,8 @@ internal static class LoginCommands
     }
 
     /// <summary>
-    /// Checks that a broker accepts the token before the login is saved. A rejected login would break all later commands.
+    /// Checks that a broker accepts the token before the login is saved. A rejected login would break all later
+    /// commands.
     /// </summary>
     private static async Task VerifyAtBrokersAsync(Session session, SavedLogin login)
     {
@@ -105,7 +106,8 @@ internal static class LoginCommands
     private static async Task<int> LogOutAsync(Session session, bool all)
     {
         var removed =
-            await LoginStore.ForCurrentUser.RemoveAsync(login => all || login.IsFor(session.Server)).ConfigureAwait(false);
+            await LoginStore.ForCurrentUser.RemoveAsync(login => all || login.IsFor(session.Server))
+                .ConfigureAwait(false);
         if (removed is [] && !all)
         {
             throw new CommandException(

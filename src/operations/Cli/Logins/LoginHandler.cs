@@ -1,7 +1,11 @@
 namespace Milena.Cli.Logins;
 
-/// <summary>Adds a saved login's bearer token to requests for that login's services that have no credentials yet.</summary>
-/// <remarks>A redirect cannot leak the token, because .NET removes the Authorization header when it follows one.</remarks>
+/// <summary>
+/// Adds a saved login's bearer token to requests for that login's services that have no credentials yet.
+/// </summary>
+/// <remarks>
+/// A redirect cannot leak the token, because .NET removes the Authorization header when it follows one.
+/// </remarks>
 internal sealed class LoginHandler(LoginStore logins, HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     protected override async Task<HttpResponseMessage> SendAsync(

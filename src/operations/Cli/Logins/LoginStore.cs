@@ -4,7 +4,8 @@ using Milena.Operations.Oidc;
 namespace Milena.Cli.Logins;
 
 /// <summary>
-/// Stores the user's logins in a file that only the user can read. Methods throw <see cref="CommandException"/> on failure.
+/// Stores the user's logins in a file that only the user can read. Methods throw <see cref="CommandException"/> on
+/// failure.
 /// </summary>
 internal sealed class LoginStore(string path, TimeProvider time)
 {
@@ -124,7 +125,9 @@ internal sealed class LoginStore(string path, TimeProvider time)
     private Task WriteLoginsAsync(IEnumerable<SavedLogin> logins) =>
         SecretFile.WriteAsync(path, JsonSerializer.Serialize(logins, JsonOptions));
 
-    /// <summary>Serializes changes across processes, because a provider may revoke a login whose refresh token is reused.</summary>
+    /// <summary>
+    /// Serializes changes across processes, because a provider may revoke a login whose refresh token is reused.
+    /// </summary>
     private async Task RunUnderFileLockAsync(Func<Task> change)
     {
         try

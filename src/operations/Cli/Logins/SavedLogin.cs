@@ -52,7 +52,9 @@ internal sealed record SavedLogin(
         return OidcResponse.Parse(Base64Url.DecodeFromChars(claims));
     }
 
-    /// <summary>Whether the login covers all given bootstrap servers. The client may send the token to any of them.</summary>
+    /// <summary>
+    /// Whether the login covers all given bootstrap servers. The client may send the token to any of them.
+    /// </summary>
     public bool IsFor(string server)
     {
         var bootstrapServers = BrokersIn(server);

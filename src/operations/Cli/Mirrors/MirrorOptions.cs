@@ -98,7 +98,9 @@ internal sealed partial class MirrorOptions
     private static string DescribeWildcardMistake(string pattern) =>
         $"In '{pattern}' the * only repeats the character before it. For any characters, write '{ShellWildcard().Replace(pattern, ".*")}'.";
 
-    /// <summary>Matches a * after a literal character, as in "orders*", which was probably meant as a shell wildcard.</summary>
+    /// <summary>
+    /// Matches a * after a literal character, as in "orders*", which was probably meant as a shell wildcard.
+    /// </summary>
     [GeneratedRegex(@"(?<=(?<!\\)[\w-]|\\\.)\*")]
     private static partial Regex ShellWildcard();
 

@@ -31,7 +31,8 @@ internal static class Reassignments
         {
             var partitions = await PartitionText.FindAsync(session.Admin, session.Get(selection)).ConfigureAwait(false);
             var currentReplicas = partitions.ToDictionary(pair => pair.Key, pair => pair.Value.Replicas);
-            var racksByBroker = await SelectBrokersWithRacksAsync(session, session.Get(targetBrokers)).ConfigureAwait(false);
+            var racksByBroker =
+                await SelectBrokersWithRacksAsync(session, session.Get(targetBrokers)).ConfigureAwait(false);
             var plan = PlanReassignment(currentReplicas, racksByBroker, session.Get(replicas));
             session.Output.WriteRows(
                 plan.OrderBy(pair => pair.Key.Topic, StringComparer.Ordinal)

@@ -5,8 +5,8 @@ using Milena.Operations.Connectors;
 namespace Milena.Cli.Plugins;
 
 /// <summary>
-/// Implements the plug-in commands' <c>--worker</c> mode, which sends the request to a Connect worker that applies it to
-/// the whole cluster.
+/// Implements the plug-in commands' <c>--worker</c> mode, which sends the request to a Connect worker that applies it
+/// to the whole cluster.
 /// </summary>
 internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) : IDisposable
 {
@@ -16,7 +16,9 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
           --worker URL       works on the whole cluster, through this Connect worker and with its feeds. --config FILE then has the credentials
         """;
 
-    /// <summary>Longer than the worker's 30-minute download timeout, so that the worker's error is the one shown.</summary>
+    /// <summary>
+    /// Longer than the worker's 30-minute download timeout, so that the worker's error is the one shown.
+    /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(40);
 
     /// <returns>Null without <c>--worker</c>.</returns>

@@ -46,7 +46,9 @@ public abstract class ConnectCommand(PluginHost host) : ICommand
     private protected static Arguments ParseArguments(IReadOnlyList<string> arguments, params string[] more) =>
         new(arguments, [Plugins, Data, Config, .. more]);
 
-    /// <summary>The folders from --plugins, or else those that a node with the same configuration would search.</summary>
+    /// <summary>
+    /// The folders from --plugins, or else those that a node with the same configuration would search.
+    /// </summary>
     private protected IReadOnlyList<string> GetPluginPath(Arguments arguments)
     {
         if (arguments.Find(Plugins) is { Length: > 0 } folders)

@@ -15,13 +15,14 @@ namespace Milena.Cli.Plugins;
 /// Kafka's <c>connect-standalone</c>.
 /// </summary>
 /// <param name="openAllLogs">
-/// Creates an unfiltered logger factory. The worker filters by level itself, because users can change levels at run time.
+/// Creates an unfiltered logger factory. The worker filters by level itself, because users can change levels at run
+/// time.
 /// </param>
 public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactory> openAllLogs) : ConnectCommand(host)
 {
     /// <summary>
-    /// Akka's shutdown hook is off, because the command must stop the actor system only after the tasks have stored their
-    /// offsets.
+    /// Akka's shutdown hook is off, because the command must stop the actor system only after the tasks have stored
+    /// their offsets.
     /// </summary>
     private const string AkkaSettings = """
         akka.loglevel = WARNING

@@ -19,8 +19,8 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
     private static readonly string[] ClientPrefixes = ["", "producer.", "consumer.", "admin."];
 
     /// <summary>
-    /// Unsupported settings that secure the REST interface in Kafka. They are rejected, because ignoring them would leave
-    /// the interface unprotected.
+    /// Unsupported settings that secure the REST interface in Kafka. They are rejected, because ignoring them would
+    /// leave the interface unprotected.
     /// </summary>
     private static readonly string[] RestSecuritySettings = ["rest.extension.classes", "admin.listeners"];
 

@@ -189,7 +189,9 @@ internal static class KeyCommands
         { key.Topic, key.Key, expect, values, file, delete, headers, id, key.Format, valueFormat, key.Registry };
     }
 
-    /// <summary>Buffers all lines for one atomic append, and fails as soon as they exceed the limits of an append.</summary>
+    /// <summary>
+    /// Buffers all lines for one atomic append, and fails as soon as they exceed the limits of an append.
+    /// </summary>
     private static List<byte[]> ReadAndEncodeLines(
         Session session, string? file, Func<string, byte[]> encode, bool skipsBlank)
     {

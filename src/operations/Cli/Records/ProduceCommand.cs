@@ -239,7 +239,8 @@ internal static class ProduceCommand
                     ExitCodes.Failure);
             }
 
-            return text => RecordWriter.Encode(text, RecordWriter.FormatOf(schema), schema, isShown: format == ShownFormatName);
+            return text =>
+                RecordWriter.Encode(text, RecordWriter.FormatOf(schema), schema, isShown: format == ShownFormatName);
         }
         catch (RegistryException e)
         {

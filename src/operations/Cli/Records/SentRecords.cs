@@ -7,7 +7,9 @@ namespace Milena.Cli.Records;
 /// </summary>
 internal sealed class SentRecords
 {
-    /// <summary>A higher limit would only use more memory, because the producer itself limits records in flight.</summary>
+    /// <summary>
+    /// A higher limit would only use more memory, because the producer itself limits records in flight.
+    /// </summary>
     private const int MaxPending = 50_000;
 
     private readonly Queue<(long Line, Task<RecordPosition> Writing)> _pending = new();

@@ -90,7 +90,9 @@ internal static class ResourceCommands
                 foreach (var kind in kinds)
                 {
                     var service = FindServiceForSection(kind);
-                    var isOptional = service is not null && !session.Has(only) && !connections.HasConfiguredUrl(service);
+                    var isOptional = service is not null
+                        && !session.Has(only)
+                        && !connections.HasConfiguredUrl(service);
                     try
                     {
                         set = await connections.Servers.ExportAsync(kind, set, secrets, note => session.Warn([note]));
@@ -292,7 +294,9 @@ internal static class ResourceCommands
 
         public IReadOnlyList<Option> All => [_prune, _secrets, _unchecked, .. _services.All];
 
-        /// <summary>Computes the plan and passes it to <paramref name="work"/>. Throws if the plan has errors.</summary>
+        /// <summary>
+        /// Computes the plan and passes it to <paramref name="work"/>. Throws if the plan has errors.
+        /// </summary>
         public async Task<int> RunAsync(Session session, Func<FileRun, Task<int>> work)
         {
             var path = session.Get(File);

@@ -22,7 +22,9 @@ internal sealed class ResourceFile
 
     private ResourceFile(string path) => _folder = Path.GetDirectoryName(path) ?? "";
 
-    /// <summary>The YAML keys under which an ACL lists resource names. The cluster is absent, because it has no name.</summary>
+    /// <summary>
+    /// The YAML keys under which an ACL lists resource names. The cluster is absent, because it has no name.
+    /// </summary>
     public static IReadOnlyDictionary<string, AclResourceType> RuleKeys { get; } = new Dictionary<string, AclResourceType>
     {
         ["topics"] = AclResourceType.Topic,
@@ -338,7 +340,9 @@ internal sealed class ResourceFile
             schema.Line);
     }
 
-    /// <summary>Reads a schema's metadata or rule set, which comes from an environment variable if it has secrets.</summary>
+    /// <summary>
+    /// Reads a schema's metadata or rule set, which comes from an environment variable if it has secrets.
+    /// </summary>
     private string ReadJsonObject(YamlValue value)
     {
         var isVariable = value.IsMap && value.Entries is [("env", _)];

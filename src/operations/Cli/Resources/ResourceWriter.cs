@@ -12,7 +12,8 @@ using Map = System.Collections.Generic.List<(string Key, object? Value)>;
 namespace Milena.Cli.Resources;
 
 /// <summary>
-/// Writes resources in the format that <see cref="ResourceFile"/> reads. Secrets become environment variable references.
+/// Writes resources in the format that <see cref="ResourceFile"/> reads. Secrets become environment variable
+/// references.
 /// </summary>
 internal sealed partial class ResourceWriter
 {
@@ -117,7 +118,9 @@ internal sealed partial class ResourceWriter
         _ => char.IsControl(character),
     };
 
-    /// <summary>Matches text that needs no quotes: a simple name or an integer, but not words like yes, off or null.</summary>
+    /// <summary>
+    /// Matches text that needs no quotes: a simple name or an integer, but not words like yes, off or null.
+    /// </summary>
     [GeneratedRegex(@"^(?!(?i:y|n|yes|no|on|off|null)\z)(?:[A-Za-z_][A-Za-z0-9_./,-]*|-?[1-9][0-9]{0,14}|0)\z")]
     private static partial Regex Plain();
 

@@ -6,7 +6,9 @@ using YamlDotNet.Core.Events;
 
 namespace Milena.Cli.Resources;
 
-/// <summary>An error at a line of a resource file. The message never quotes a setting's value, which may be a secret.</summary>
+/// <summary>
+/// An error at a line of a resource file. The message never quotes a setting's value, which may be a secret.
+/// </summary>
 internal sealed class FileMistake(long line, string message) : Exception(message)
 {
     public int Line { get; } = (int)line;
@@ -174,7 +176,8 @@ internal sealed class YamlValue
     public FileMistake CreateError(string message) => new(Line, message);
 
     /// <summary>
-    /// Returns the map's entries, and rejects any key not in <paramref name="known"/>. A blank node counts as an empty map.
+    /// Returns the map's entries, and rejects any key not in <paramref name="known"/>. A blank node counts as an empty
+    /// map.
     /// </summary>
     public Dictionary<string, YamlValue> Fields(params IReadOnlyList<string> known)
     {

@@ -18,7 +18,8 @@ internal sealed class SampleShape
     /// The types to emit. "null" comes first, because an Avro default must match the union's first type. "integer" is
     /// omitted if "number", which includes it, is present.
     /// </summary>
-    private IEnumerable<string> Types => _types.Where(type => type != "integer" || !_types.Contains("number")).OrderBy(type => type != "null");
+    private IEnumerable<string> Types =>
+        _types.Where(type => type != "integer" || !_types.Contains("number")).OrderBy(type => type != "null");
 
     public void Add(JsonElement value)
     {
@@ -57,7 +58,12 @@ internal sealed class SampleShape
     {
         var types = Types.Where(type => type != "null").DefaultIfEmpty("string").Select(type => type switch
         {
-            "object" => new JsonObject { ["type"] = "record", ["name"] = name, ["fields"] = new JsonArray([.. _members.Select(ToAvroField)]) },
+            "object" => new JsonObject
+            {
+                ["type"] = "record",
+                ["name"] = name,
+                ["fields"] = new JsonArray([.. _members.Select(ToAvroField)]),
+            },
             "array" => new JsonObject { ["type"] = "array", ["items"] = _items!.ToAvro($"{name}_item") },
             "integer" => "long",
             "number" => "double",
@@ -73,7 +79,11 @@ internal sealed class SampleShape
         JsonNode ToAvroField(KeyValuePair<string, SampleShape> member)
         {
             var isNullable = member.Value._valueCount < _objectCount || member.Value._types.Contains("null");
-            var field = new JsonObject { ["name"] = member.Key, ["type"] = member.Value.ToAvro($"{name}_{member.Key}", isNullable) };
+            var field = new JsonObject
+            {
+                ["name"] = member.Key,
+                ["type"] = member.Value.ToAvro($"{name}_{member.Key}", isNullable),
+            };
             if (isNullable)
             {
                 field["default"] = null;
@@ -105,9 +115,15 @@ internal sealed class SampleShape
         if (_objectCount > 0)
         {
             schema["properties"] =
-                new JsonObject(_members.Select(member => new KeyValuePair<string, JsonNode?>(member.Key, member.Value.ToJsonSchema())));
+                new JsonObject(
+                    _members.Select(
+                        member => new KeyValuePair<string, JsonNode?>(member.Key, member.Value.ToJsonSchema())));
             schema["required"] =
-                new JsonArray([.. _members.Where(member => member.Value._valueCount == _objectCount).Select(member => (JsonNode)member.Key)]);
+                new JsonArray(
+                [
+                    .. _members.Where(member => member.Value._valueCount == _objectCount)
+                        .Select(member => (JsonNode)member.Key),
+                ]);
             // Registries let a later version add a property only if this version forbids additional properties.
             schema["additionalProperties"] = false;
         }

@@ -118,7 +118,9 @@ internal static class ConnectStatus
 
     private static string FormatCondition(Condition condition) => condition.ToString().ToLowerInvariant();
 
-    /// <summary>Collects the notices of the connector and its tasks, such as how an ambiguous file was interpreted.</summary>
+    /// <summary>
+    /// Collects the notices of the connector and its tasks, such as how an ambiguous file was interpreted.
+    /// </summary>
     private static List<(int? Task, string Subject, string Text)> CollectNotices(ConnectorStatus status) =>
     [
         .. GetJobNotes(status.State).Select(note => ((int?)null, note.Key, note.Value)),

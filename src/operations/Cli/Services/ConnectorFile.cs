@@ -23,7 +23,9 @@ internal static class ConnectorFile
     /// <param name="tell">
     /// Receives a warning for each JSON property that has no effect, and one if the file's encoding had to be guessed.
     /// </param>
-    /// <returns>The settings, and the name from a <c>{"name": ..., "config": ...}</c> wrapper, or null without one.</returns>
+    /// <returns>
+    /// The settings, and the name from a <c>{"name": ..., "config": ...}</c> wrapper, or null without one.
+    /// </returns>
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static (JsonObject Settings, string? Name) Read(string file, Action<string> tell)
     {
@@ -92,7 +94,8 @@ internal static class ConnectorFile
                     warn($"The setting '{KnownKeys.FormatKeyForDisplay(setting.Name)}' is given twice. The last value counts.");
                 }
 
-                settings[setting.Name] = JsonNode.Parse(setting.Value.GetRawText(), documentOptions: LenientJsonOptions);
+                settings[setting.Name] = JsonNode.Parse(
+                    setting.Value.GetRawText(), documentOptions: LenientJsonOptions);
             }
 
             return (settings, ReadWrapperMember("name"),

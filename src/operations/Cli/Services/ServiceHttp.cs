@@ -15,7 +15,9 @@ namespace Milena.Cli.Services;
 /// </summary>
 internal static class ServiceHttp
 {
-    /// <param name="address">The service URL. Credentials in the URL take precedence over those in the settings.</param>
+    /// <param name="address">
+    /// The service URL. Credentials in the URL take precedence over those in the settings.
+    /// </param>
     /// <returns>A client without a base address. The caller disposes it.</returns>
     /// <exception cref="CommandException">
     /// A setting is not understood, or a store of certificates cannot be read.

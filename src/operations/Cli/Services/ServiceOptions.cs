@@ -6,7 +6,9 @@ using Milena.Operations.Services;
 
 namespace Milena.Cli.Services;
 
-/// <summary>The URL options of a command that uses the schema registry, Connect and SQL as well as the brokers.</summary>
+/// <summary>
+/// The URL options of a command that uses the schema registry, Connect and SQL as well as the brokers.
+/// </summary>
 internal sealed class ServiceOptions
 {
     private readonly Dictionary<Service, Option<string?>> _urls = new[]

@@ -4,7 +4,9 @@ using Milena.Operations.Sql;
 
 namespace Milena.Cli.Sql;
 
-/// <summary>Finds completions: SQL keywords, and the server's sources (streams and tables), columns and functions.</summary>
+/// <summary>
+/// Finds completions: SQL keywords, and the server's sources (streams and tables), columns and functions.
+/// </summary>
 /// <param name="client">Returns the current client.</param>
 internal sealed partial class Completion(Func<SqlClient> client)
 {

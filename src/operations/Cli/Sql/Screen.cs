@@ -1,6 +1,8 @@
 namespace Milena.Cli.Sql;
 
-/// <summary>Writes the SQL shell's output, and optionally copies it to a spool file (a transcript of the session).</summary>
+/// <summary>
+/// Writes the SQL shell's output, and optionally copies it to a spool file (a transcript of the session).
+/// </summary>
 /// <param name="width">Returns the terminal's width in columns; null if the output is not a terminal.</param>
 internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
 {

@@ -213,7 +213,10 @@ public sealed class SqlCommand : ICommand
     private static async Task<int> RunInteractiveAsync(SqlShell shell, Screen screen)
     {
         await RunAndReportErrorsAsync(
-            shell.Server, screen, prefix: "", () => shell.RunAsync(new StringReader("version"), file: null, CancellationToken.None));
+            shell.Server,
+            screen,
+            prefix: "",
+            () => shell.RunAsync(new StringReader("version"), file: null, CancellationToken.None));
         screen.WriteLine("Statements end with a semicolon. For more: help");
         var completion = new Completion(() => shell.Client);
         await using var editor = new LineEditor(completion);
@@ -224,7 +227,10 @@ public sealed class SqlCommand : ICommand
             {
                 shell.History.Add(text);
                 await RunAndReportErrorsAsync(
-                    shell.Server, screen, prefix: "", () => shell.RunAsync(new StringReader(text), file: null, interrupt));
+                    shell.Server,
+                    screen,
+                    prefix: "",
+                    () => shell.RunAsync(new StringReader(text), file: null, interrupt));
                 completion.ClearCache();
             }
         }

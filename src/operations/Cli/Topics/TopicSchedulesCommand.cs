@@ -38,7 +38,8 @@ internal static class TopicSchedulesCommand
                         DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(schedule.DueMs, 0, MaxTimeMs))),
                     new("partition", schedule => schedule.Partition),
                     new("offset", schedule => schedule.Offset),
-                    new("key", schedule => Texts.DecodeIfReadable(schedule.Key) ?? $"0x{Convert.ToHexStringLower(schedule.Key)}"));
+                    new("key", schedule =>
+                        Texts.DecodeIfReadable(schedule.Key) ?? $"0x{Convert.ToHexStringLower(schedule.Key)}"));
             }, "It reads the topic up to its first open transaction, a large one several times. A key that is not text is shown in hex.") { topic, max };
     }
 }

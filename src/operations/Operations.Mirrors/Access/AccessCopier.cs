@@ -61,7 +61,10 @@ internal sealed class AccessCopier : IMirrorCopier
     /// <param name="localRules">Null if this cluster has no authorizer.</param>
     /// <param name="allowsWithoutAcl">Whether a resource without any rule is open to all here.</param>
     private static async Task<List<MirrorNote>> CopyRulesAsync(
-        MirrorContext context, IReadOnlyList<AclRule>? localRules, bool allowsWithoutAcl, CancellationToken cancellation)
+        MirrorContext context,
+        IReadOnlyList<AclRule>? localRules,
+        bool allowsWithoutAcl,
+        CancellationToken cancellation)
     {
         const string Subject = "access rules";
         var localAdmin = context.Own.Admin;

@@ -48,7 +48,9 @@ internal sealed class ClusterSide(
             ],
             cancellation: cancellation);
         var starts = client.Admin.ListOffsetsAsync(
-            partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest), readCommitted: false, cancellation);
+            partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest),
+            readCommitted: false,
+            cancellation);
         var ends = client.Admin.ListOffsetsAsync(
             partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), stableEnds, cancellation);
         await Task.WhenAll(settings, starts, ends);

@@ -3,7 +3,9 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>Sends requests at a capped API version, for APIs whose newer versions differ in meaning or are broker-only.</summary>
+/// <summary>
+/// Sends requests at a capped API version, for APIs whose newer versions differ in meaning or are broker-only.
+/// </summary>
 internal static class OlderVersions
 {
     /// <summary>

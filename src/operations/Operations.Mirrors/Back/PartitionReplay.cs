@@ -3,7 +3,9 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>Writes local batches to the source at the same offsets, for one time slice (see <see cref="Pace"/>).</summary>
+/// <summary>
+/// Writes local batches to the source at the same offsets, for one time slice (see <see cref="Pace"/>).
+/// </summary>
 /// <remarks>
 /// Requests are deterministic and idempotent: a concurrent supervisor at the same offset sends the same request, and
 /// the source applies it once. After an unexpected result, the replay reads the source's log to find its position.
@@ -56,7 +58,8 @@ internal sealed class PartitionReplay(
                 }
                 else if (batch.Header.IsControl)
                 {
-                    await WriteMarkerAsync(tail.FindWriterToContinue(batch.Header.ProducerId, commits), commits, cancellation);
+                    await WriteMarkerAsync(
+                        tail.FindWriterToContinue(batch.Header.ProducerId, commits), commits, cancellation);
                 }
                 else
                 {
@@ -162,7 +165,9 @@ internal sealed class PartitionReplay(
                 $"{source.Name}: offset {first.BaseOffset} is in a transaction. Set {KeyIndexes.ConditionalOnlySetting}=false at the source.");
         }
 
-        var existingWriter = first.IsTransactional ? tail.FindWriterToContinue(first.ProducerId, commits) : tail.PlainWriter;
+        var existingWriter = first.IsTransactional
+            ? tail.FindWriterToContinue(first.ProducerId, commits)
+            : tail.PlainWriter;
         if ((existingWriter ?? await AcquireFreeWriterAsync(commits, cancellation)) is not { } writer)
         {
             return;

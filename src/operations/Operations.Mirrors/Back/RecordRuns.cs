@@ -57,7 +57,8 @@ internal static class RecordRuns
                 };
             }
 
-            AppendRecord(section.Span[recordStart..reader.Position], timestamp - run.BaseTimestamp, run.RecordCount, records);
+            AppendRecord(
+                section.Span[recordStart..reader.Position], timestamp - run.BaseTimestamp, run.RecordCount, records);
             run = run with
             {
                 LastOffsetDelta = run.RecordCount,

@@ -32,11 +32,12 @@ internal sealed class SourceTail(long settled)
     public bool HasOpenTransaction => _openTransactions.Count > 0;
 
     /// <summary>
-    /// The producer of a batch without a transaction at <see cref="NextOffset"/>. Its id and sequence follow from the offset,
-    /// so the source stores the batch once, however many supervisors send it.
+    /// The producer of a batch without a transaction at <see cref="NextOffset"/>. Its id and sequence follow from the
+    /// offset, so the source stores the batch once, however many supervisors send it.
     /// </summary>
     public Writer PlainWriter =>
-        new(Slot: null, FirstPlainProducer + (_runStart ?? NextOffset), Epoch: 0, ComputeSequence(NextOffset, _runStart ?? NextOffset));
+        new(Slot: null, FirstPlainProducer + (_runStart ?? NextOffset), Epoch: 0, ComputeSequence(
+            NextOffset, _runStart ?? NextOffset));
 
     /// <summary>
     /// Whether a source batch is a replayed non-transactional batch that was stored at its intended offset.
@@ -77,7 +78,8 @@ internal sealed class SourceTail(long settled)
     }
 
     /// <summary>The transaction that a producer on the source has open; null if none.</summary>
-    public OpenTransaction? FindOpenTransaction(long sourceProducer) => _openTransactions.GetValueOrDefault(sourceProducer);
+    public OpenTransaction? FindOpenTransaction(long sourceProducer) =>
+        _openTransactions.GetValueOrDefault(sourceProducer);
 
     /// <summary>An open transaction that is not one of the replay, or whose outcome is not known.</summary>
     public OpenTransaction? FindStray() =>
@@ -85,7 +87,8 @@ internal sealed class SourceTail(long settled)
             open => open is { Writer.Slot: null } or { Writer.Slot.Commits: null, OwnProducer: null });
 
     /// <summary>
-    /// Resumes after the source batch that ends at <see cref="NextOffset"/>, which an earlier supervisor may have written.
+    /// Resumes after the source batch that ends at <see cref="NextOffset"/>, which an earlier supervisor may have
+    /// written.
     /// </summary>
     public void BeginAfter(in RecordBatchHeader batch) =>
         _runStart = IsPlainReplay(batch) ? batch.ProducerId - FirstPlainProducer : null;
@@ -109,7 +112,8 @@ internal sealed class SourceTail(long settled)
     }
 
     /// <summary>
-    /// Like <see cref="Add"/>, but leaves the batch unverified. Only later batches show whether another writer wrote it.
+    /// Like <see cref="Add"/>, but leaves the batch unverified. Only later batches show whether another writer wrote
+    /// it.
     /// </summary>
     public void AddUnverified(in RecordBatchHeader batch, Slot? slot = null, long? ownProducer = null)
     {

@@ -64,7 +64,9 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         return $"{Prefix}{source.Name}-{outcome}{slot.Number}";
     }
 
-    /// <summary>Finds the slot that currently uses a producer id; null if the id does not belong to the replay.</summary>
+    /// <summary>
+    /// Finds the slot that currently uses a producer id; null if the id does not belong to the replay.
+    /// </summary>
     public async Task<Slot?> SlotOfAsync(long producerId, CancellationToken cancellation)
     {
         // The lowest free slot is always used, so the first unknown id ends the search.
@@ -165,7 +167,8 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         for (var timeout = MaxTimeout; ; timeout /= 2)
         {
             // With a producer id set, InitProducerId creates a missing transactional id (KIP-360), but fails if the id
-            // exists with another producer. The dummy producer id thus keeps a second supervisor from fencing the first.
+            // exists with another producer. The dummy producer id thus keeps a second supervisor from fencing the
+            // first.
             var request = new InitProducerIdRequest
             {
                 TransactionalId = IdOf(slot),

@@ -148,7 +148,8 @@ internal sealed class TailCheck(
         {
             // The marker ends no open transaction, so it only fills an offset. That is valid unless the local log has
             // a record at this offset, or a marker that ends an open transaction.
-            if (localBatch is { Header: var header } && (!header.IsControl || tail.FindOpenWriter(header.ProducerId) is not null))
+            if (localBatch is { Header: var header }
+                && (!header.IsControl || tail.FindOpenWriter(header.ProducerId) is not null))
             {
                 throw CreateDivergenceError(
                     tail,

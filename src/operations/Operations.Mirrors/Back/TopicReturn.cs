@@ -278,7 +278,9 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
     }
 
-    /// <summary>Stores the progress, so that the next supervisor need not verify everything since the cutover.</summary>
+    /// <summary>
+    /// Stores the progress, so that the next supervisor need not verify everything since the cutover.
+    /// </summary>
     private async Task SaveCheckpointAsync(MirrorTopic topic, MirrorContext context, CancellationToken cancellation)
     {
         if (_checkpointAt is { } last && time.GetElapsedTime(last) < CheckpointInterval)

@@ -41,7 +41,9 @@ internal sealed class GroupPositions
         foreach (var group in groups)
         {
             var offsets = source.GetValueOrDefault(group.Id) ?? [];
-            var mayWrite = outputs is null ? GroupOutputs.CreateOutputFilter(context.Settings, group, offsets) : _ => true;
+            var mayWrite = outputs is null
+                ? GroupOutputs.CreateOutputFilter(context.Settings, group, offsets)
+                : _ => true;
             if (mayWrite is null || offsets.Count == 0)
             {
                 continue;
@@ -87,7 +89,8 @@ internal sealed class GroupPositions
     /// </remarks>
     public async Task WriteReleasedAsync(MirrorContext context, OffsetTransfer transfer, CancellationToken cancellation)
     {
-        var groups = _groups.Where(group => group.Value.Positions.IsPending || transfer.SealedEndOffsets.Count > 0).ToList();
+        var groups = _groups.Where(group => group.Value.Positions.IsPending || transfer.SealedEndOffsets.Count > 0)
+            .ToList();
         await ReleaseArrivedOffsetsAsync(context, groups.ConvertAll(group => group.Value), cancellation);
         foreach (var kind in groups.GroupBy(group => group.Value.IsShare, group => group.Key))
         {

@@ -15,7 +15,8 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
     {
         var localGroups = await context.Own.Admin.ListConfigResourcesAsync([ConfigResourceType.Group], cancellation)
             .ConfigureAwait(false);
-        var groups = (await ListSourceGroupsAsync(context.Source.Admin, cancellation).ConfigureAwait(false)).Union(localGroups)
+        var groups = (await ListSourceGroupsAsync(context.Source.Admin, cancellation).ConfigureAwait(false))
+            .Union(localGroups)
             .Where(group => context.Settings.TakesGroup(group.Name));
         var source = new Dictionary<(string Group, string Name), string>();
         var local = new Dictionary<(string Group, string Name), string>();

@@ -4,7 +4,9 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Groups;
 
-/// <summary>Periodically copies the offsets of the selected groups, so that they survive a loss of the source.</summary>
+/// <summary>
+/// Periodically copies the offsets of the selected groups, so that they survive a loss of the source.
+/// </summary>
 internal sealed class OffsetCopier : IMirrorCopier
 {
     /// <summary>
@@ -33,14 +35,16 @@ internal sealed class OffsetCopier : IMirrorCopier
         }
 
         var failbackNotes =
-            await OffsetReturn.RunAsync(context, topics.FindAll(topic => topic.IsFailingBack()), _failbackPositions, cancellation);
+            await OffsetReturn.RunAsync(
+                context, topics.FindAll(topic => topic.IsFailingBack()), _failbackPositions, cancellation);
         var transfer = new OffsetTransfer(context, topics);
         var readOnBothSides = new HashSet<(string Group, string Topic)>();
         var pending = new List<MirrorNote>();
         var listed = await context.Source.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
         foreach (var (chunk, areShare) in SelectMirroredGroups(context, listed))
         {
-            var localGroups = await transfer.ReadLocalGroupsAsync(chunk.Select(group => group.Id), areShare, cancellation)
+            var localGroups = await transfer.ReadLocalGroupsAsync(
+                chunk.Select(group => group.Id), areShare, cancellation)
                 .ConfigureAwait(false);
             var source = await transfer.ReadSourceAsync(localGroups.Select(group => group.Id), areShare, cancellation)
                 .ConfigureAwait(false);
@@ -109,9 +113,9 @@ internal sealed class OffsetCopier : IMirrorCopier
                     group => ReadStableOffsetsAsync(context, group.Key, group.Value, partitions, ids, cancellation));
             await Task.WhenAll(stableReads).ConfigureAwait(false);
 
-            // In a planned cutover the source is alive, so output in other topics will still arrive. Release the offsets
-            // of groups that read a cut-over topic now, because there may be no later round. Other groups remain held
-            // back: they stay in the source, which could be lost before their output arrives.
+            // In a planned cutover the source is alive, so output in other topics will still arrive. Release the
+            // offsets of groups that read a cut-over topic now, because there may be no later round. Other groups
+            // remain held back: they stay in the source, which could be lost before their output arrives.
             var planned = topics.Where(topic => !topic.IsForced).Select(topic => topic.Name).ToHashSet();
             var groupsToRetry = new List<string>();
             foreach (var part in localGroups.GroupBy(
@@ -218,7 +222,9 @@ internal sealed class OffsetCopier : IMirrorCopier
             topic => Enumerable.Range(0, topic.PartitionCount)
                 .Select(partition => new TopicPartition(topic.Name, partition)));
 
-    /// <summary>Finds topics that a group consumes in both clusters. Consuming different topics in each is fine.</summary>
+    /// <summary>
+    /// Finds topics that a group consumes in both clusters. Consuming different topics in each is fine.
+    /// </summary>
     private static async Task<IEnumerable<(string Group, string Topic)>> FindReadOnBothSidesAsync(
         MirrorContext context, GroupListing[] listed, List<LocalGroup> localGroups, CancellationToken cancellation)
     {
@@ -240,7 +246,8 @@ internal sealed class OffsetCopier : IMirrorCopier
 
     private void TrackCommitsOnBothSides(HashSet<(string Group, string Topic)> onBothSides, TimeProvider time)
     {
-        foreach (var (entry, _) in _commitTimesOnBothSides.Where(side => time.GetElapsedTime(side.Value) > WarningRetention)
+        foreach (var (entry, _) in _commitTimesOnBothSides.Where(
+            side => time.GetElapsedTime(side.Value) > WarningRetention)
             .ToList())
         {
             _commitTimesOnBothSides.Remove(entry);

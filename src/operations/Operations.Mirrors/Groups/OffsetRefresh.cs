@@ -19,7 +19,9 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
     /// <summary>After this time the consumer is told to retry, because the refresh blocks its other requests.</summary>
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(4);
 
-    /// <summary>After this time without a failure, a group's earlier failures no longer count toward its wait.</summary>
+    /// <summary>
+    /// After this time without a failure, a group's earlier failures no longer count toward its wait.
+    /// </summary>
     private static readonly TimeSpan FailureRetention = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();

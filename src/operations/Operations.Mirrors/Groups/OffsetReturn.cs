@@ -35,7 +35,8 @@ internal static class OffsetReturn
         var pending = new List<MirrorNote>();
         foreach (var (chunk, areShare) in chunks)
         {
-            var localGroups = (await transfer.ReadLocalGroupsAsync(chunk.Select(group => group.Id), areShare, cancellation)
+            var localGroups = (await transfer.ReadLocalGroupsAsync(
+                chunk.Select(group => group.Id), areShare, cancellation)
                 .ConfigureAwait(false))
                 .FindAll(group => FindMovedPartitions(group).Any());
             var heldBack = positions is null
@@ -76,7 +77,8 @@ internal static class OffsetReturn
                     {
                         transfer.Errors[group.Id] = error;
                     }
-                    else if (OffsetChoice.ChooseFailbackOffset(safeOffset, committed, GetMaxOffset(partition)) is { } offset)
+                    else if (OffsetChoice.ChooseFailbackOffset(safeOffset, committed, GetMaxOffset(partition))
+                        is { } offset)
                     {
                         offsets[partition] = new CommittedOffset(offset, safeOffset.Metadata);
                     }
@@ -89,7 +91,8 @@ internal static class OffsetReturn
                 }
             }
 
-            // Cap offsets at the source's end offset. Beyond it, a consumer would be out of range and reset its position.
+            // Cap offsets at the source's end offset. Beyond it, a consumer would be out of range and reset its
+            // position.
             long GetMaxOffset(TopicPartition partition) =>
                 Math.Min(ends[partition].Offset!.Value, transfer.FindCommonEndOffset(partition) ?? 0);
         }

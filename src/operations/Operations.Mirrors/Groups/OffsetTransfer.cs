@@ -40,7 +40,9 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
 
     public static string SubjectOf(string group) => $"group {group}";
 
-    /// <summary>Creates a transfer for all topics, except those in a forced cutover without final end offsets.</summary>
+    /// <summary>
+    /// Creates a transfer for all topics, except those in a forced cutover without final end offsets.
+    /// </summary>
     /// <param name="sealedTopics">The topics of a cutover, with their final ends.</param>
     public static OffsetTransfer OfAllTopics(MirrorContext context, IReadOnlyList<MirrorTopic> sealedTopics)
     {
@@ -49,7 +51,10 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             from topic in sealedTopics
             from partition in topic.Partitions
             select (new TopicPartition(topic.Name, partition.Partition), partition.EndOffset);
-        return new(context, sealedTopics.UnionBy(unforcedTopics, topic => topic.Name)) { SealedEndOffsets = ends.ToDictionary() };
+        return new(context, sealedTopics.UnionBy(unforcedTopics, topic => topic.Name))
+        {
+            SealedEndOffsets = ends.ToDictionary(),
+        };
     }
 
     /// <summary>Splits groups into chunks that contain only share groups or only consumer groups.</summary>
@@ -171,12 +176,15 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         var ids = await SourceIdsAsync(cancellation).ConfigureAwait(false);
         return found.ToDictionary(
             group => group.Key,
-            group => group.Value.Where(pair => ids.ContainsKey(pair.Key.Topic) && FindCommonEndOffset(pair.Key) is not null)
+            group => group.Value.Where(
+                pair => ids.ContainsKey(pair.Key.Topic) && FindCommonEndOffset(pair.Key) is not null)
                 .ToDictionary());
     }
 
     /// <param name="source">The source offsets by group, only for partitions that come from the source.</param>
-    /// <param name="held">For each group whose newest offsets are delayed, the offsets whose output is mirrored.</param>
+    /// <param name="held">
+    /// For each group whose newest offsets are delayed, the offsets whose output is mirrored.
+    /// </param>
     /// <returns>The groups that need another pass, because they changed here meanwhile.</returns>
     public async Task<List<string>> WriteAsync(
         IEnumerable<LocalGroup> groups, Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> source,
@@ -288,7 +296,8 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             // For a share group, the stored entry always tracks the source's offset. The group's actual start offset
             // is kept by the share coordinator.
             CommittedOffset? noted = group.IsShare ? new(Math.Min(sourceOffset.Offset, limit)) : null;
-            changes.Add(CreateChange(group, partition, decision == OffsetDecision.Take ? next : noted, sourceOffset.Offset));
+            changes.Add(
+                CreateChange(group, partition, decision == OffsetDecision.Take ? next : noted, sourceOffset.Offset));
             if (decision == OffsetDecision.Take && next.Offset != localOffset?.Offset)
             {
                 movedOffsets[partition] = next.Offset;
@@ -355,7 +364,8 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         var written = await context.Own.Admin.CopyGroupOffsetsAsync(
             changes.Keys, areShare, group => changes[group], cancellation)
             .ConfigureAwait(false);
-        // Retry only if a skipped change may have set an offset. Merely recording the source offset is not worth a retry.
+        // Retry only if a skipped change may have set an offset. Merely recording the source offset is not worth a
+        // retry.
         return [.. CollectErrorsAndGetValues(written)
             .Where(pair => pair.Value.Skipped > 0 && changes[pair.Key].Exists(change => change.Next is not null))
             .Select(pair => pair.Key)];

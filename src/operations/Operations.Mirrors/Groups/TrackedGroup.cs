@@ -90,7 +90,8 @@ internal sealed class TrackedGroup(string id, bool isShare)
 
         if (_rewindPoints.SafePosition is not { } safe)
         {
-            // Do not rewind to the start of the inputs: the application would add their whole history to its state again.
+            // Do not rewind to the start of the inputs: the application would add their whole history to its state
+            // again.
             PurgedTopic = purged[0].Topic;
             return;
         }

@@ -93,7 +93,8 @@ internal static class Backlog
 
             var states = producers.GetValueOrDefault(partition);
             var mayBeCommitting = states is null
-                || states.Any(producer => producer.TransactionStart is not null && !ongoing.Contains(producer.ProducerId));
+                || states.Any(
+                    producer => producer.TransactionStart is not null && !ongoing.Contains(producer.ProducerId));
             return new LogEnds(end, Stable: mayBeCommitting ? end : 0);
         }
     }

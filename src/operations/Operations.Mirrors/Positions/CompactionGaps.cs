@@ -12,7 +12,9 @@ internal static class CompactionGaps
     /// <returns>
     /// For each such partition, an end offset that it must reach before its records count as arrived.
     /// </returns>
-    /// <param name="arrived">The local end offsets, read before this call so that the leaders' reports are newer.</param>
+    /// <param name="arrived">
+    /// The local end offsets, read before this call so that the leaders' reports are newer.
+    /// </param>
     public static async Task<Dictionary<TopicPartition, long>> FindAsync(
         MirrorContext context, IReadOnlyDictionary<TopicPartition, LogEnds> arrived, CancellationToken cancellation)
     {

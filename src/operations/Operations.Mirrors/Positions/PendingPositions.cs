@@ -38,7 +38,8 @@ internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
         IsPending ? _pending[^1].Results : new Dictionary<TopicPartition, LogEnds>();
 
     /// <summary>The partitions that any position waits for.</summary>
-    public IEnumerable<TopicPartition> AwaitedPartitions => _pending.SelectMany(pending => pending.Results.Keys).Distinct();
+    public IEnumerable<TopicPartition> AwaitedPartitions =>
+        _pending.SelectMany(pending => pending.Results.Keys).Distinct();
 
     /// <summary>Whether this is the released position, and no other waits.</summary>
     public bool IsReleased(T position) => !IsPending && Released is not null && areEqual(Released, position);

@@ -259,7 +259,11 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     }
 
     private async Task WriteSettingsAsync(
-        MirrorContext context, ListedConnector original, bool isNew, JsonService localWorker, CancellationToken cancellation)
+        MirrorContext context,
+        ListedConnector original,
+        bool isNew,
+        JsonService localWorker,
+        CancellationToken cancellation)
     {
         if (original.Settings.Values.Contains("[hidden]"))
         {
@@ -306,7 +310,9 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
     }
 
-    /// <summary>Builds the status message for an error. Hides secrets, because workers quote settings in errors.</summary>
+    /// <summary>
+    /// Builds the status message for an error. Hides secrets, because workers quote settings in errors.
+    /// </summary>
     private static string DescribeError(ServiceException error, ListedConnector original, ListedConnector? copy)
     {
         // The HTTP status does not identify a missing class, so match the message. The second wording is used by Kafka

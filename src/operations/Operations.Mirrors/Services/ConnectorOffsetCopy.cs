@@ -207,7 +207,10 @@ internal sealed class ConnectorOffsetCopy
     }
 
     private static async Task WriteOffsetsAsync(
-        ListedConnector original, JsonService localWorker, Dictionary<string, string> wanted, CancellationToken cancellation)
+        ListedConnector original,
+        JsonService localWorker,
+        Dictionary<string, string> wanted,
+        CancellationToken cancellation)
     {
         var current = await original.ReadOffsetsAsync(localWorker, cancellation);
         JsonArray changes =

@@ -14,7 +14,9 @@ internal static class ForkCopy
     public static IEnumerable<KeyValuePair<string, string>> SettingsOf(TopicForks forks) =>
         forks.All.IsEmpty ? [] : [KeyValuePair.Create(TopicForks.Setting, forks.ToString())];
 
-    /// <summary>Adds the source's new forks. Never removes one, because local sinks may have offsets based on it.</summary>
+    /// <summary>
+    /// Adds the source's new forks. Never removes one, because local sinks may have offsets based on it.
+    /// </summary>
     public static async Task<List<MirrorNote>> CopyFromSourceAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {

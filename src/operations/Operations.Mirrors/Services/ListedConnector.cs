@@ -9,7 +9,8 @@ namespace Milena.Operations.Mirrors.Services;
 /// <param name="Settings">The connector's settings, excluding <see cref="MarkSetting"/>.</param>
 /// <param name="Mark">The value of <see cref="MarkSetting"/>, if set.</param>
 /// <param name="IsStopped">
-/// Whether the connector and all its tasks are stopped. A paused connector does not count: it has not stored its offsets.
+/// Whether the connector and all its tasks are stopped. A paused connector does not count: it has not stored its
+/// offsets.
 /// </param>
 internal sealed record ListedConnector(
     string Name, bool IsSink, IReadOnlyDictionary<string, string?> Settings, string? Mark, bool IsStopped)

@@ -7,8 +7,8 @@ namespace Milena.Operations.Mirrors.Services;
 /// </summary>
 /// <remarks>
 /// The original connector advances the slot once the source cluster has the changes, so the slot may be past records
-/// that were never mirrored. The connector normally accepts a slot that is ahead of a Debezium offset. If the offset has
-/// the <c>leads_slot</c> flag, the connector instead fails or reads all rows again.
+/// that were never mirrored. The connector normally accepts a slot that is ahead of a Debezium offset. If the offset
+/// has the <c>leads_slot</c> flag, the connector instead fails or reads all rows again.
 /// </remarks>
 internal static class SlotOffsets
 {

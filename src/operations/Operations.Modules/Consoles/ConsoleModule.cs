@@ -3,7 +3,9 @@ using Milena.Host.Modules;
 
 namespace Milena.Operations.Modules.Consoles;
 
-/// <summary>The <c>console</c> role. The console shows the services of the modules registered before this one.</summary>
+/// <summary>
+/// The <c>console</c> role. The console shows the services of the modules registered before this one.
+/// </summary>
 public sealed class ConsoleModule : NodeModule
 {
     public static ServicePort Port { get; } =

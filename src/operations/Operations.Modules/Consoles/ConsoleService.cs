@@ -119,9 +119,12 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
             Producer = new ProducerOptions { UnknownPartitionTimeout = TimeSpan.Zero },
         });
 
-    /// <summary>Routes by address, so that local tokens go only to this node and remote credentials only to others.</summary>
+    /// <summary>
+    /// Routes by address, so that local tokens go only to this node and remote credentials only to others.
+    /// </summary>
     private sealed class RoutingHandler(
-        IReadOnlyList<Uri> localAddresses, HttpMessageHandler localHandler, HttpMessageHandler remoteHandler) : HttpMessageHandler
+        IReadOnlyList<Uri> localAddresses, HttpMessageHandler localHandler, HttpMessageHandler remoteHandler)
+        : HttpMessageHandler
     {
         private readonly HttpMessageInvoker _localInvoker = new(localHandler);
         private readonly HttpMessageInvoker _remoteInvoker = new(remoteHandler);

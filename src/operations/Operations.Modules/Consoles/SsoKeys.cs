@@ -53,7 +53,8 @@ internal static class SsoKeys
             MaxSession = maxSession,
         };
 
-        string? ReadOptional(string key) => settings.GetValueOrDefault(key)?.Trim() is { Length: > 0 } value ? value : null;
+        string? ReadOptional(string key) =>
+            settings.GetValueOrDefault(key)?.Trim() is { Length: > 0 } value ? value : null;
 
         string ReadRequired(string key) =>
             ReadOptional(key) ?? throw new StartupException($"Single sign-on needs {key}.");

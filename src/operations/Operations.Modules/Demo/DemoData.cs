@@ -31,10 +31,12 @@ internal static class DemoData
     public static IReadOnlyDictionary<string, Dictionary<string, string>> Sources { get; } = new Dictionary<string, Dictionary<string, string>>
     {
         ["widget-factory"] = CreateSourceConfig(
-            "widgets", "widget_id", pauseMs: 80, Json, ("schema.string", Widgets), ("value.converter.schemas.enable", "false"),
+            "widgets", "widget_id", pauseMs: 80, Json, ("schema.string", Widgets),
+            ("value.converter.schemas.enable", "false"),
             ("value.converter.decimal.format", "NUMERIC")),
         ["shop"] = CreateSourceConfig("orders", "customer", pauseMs: 150, Avro, ("schema.string", Orders)),
-        ["weather-station"] = CreateSourceConfig("sensors", "sensorid", pauseMs: 200, Protobuf, ("quickstart", "sensors")),
+        ["weather-station"] = CreateSourceConfig(
+            "sensors", "sensorid", pauseMs: 200, Protobuf, ("quickstart", "sensors")),
     };
 
     /// <summary>The subjects whose schemas SQL takes its columns from.</summary>

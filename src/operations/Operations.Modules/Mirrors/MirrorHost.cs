@@ -18,7 +18,9 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
     private volatile MirrorCache _cache = new(MetadataImage.Empty, new());
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Caches converted mirrors, which may have thousands of topics and are read many times a second.</summary>
+    /// <summary>
+    /// Caches converted mirrors, which may have thousands of topics and are read many times a second.
+    /// </summary>
     private sealed record MirrorCache(MetadataImage Image, ConcurrentDictionary<string, StoredMirror> Mirrors);
 
     public Task Changed => Volatile.Read(ref _changed).Task;

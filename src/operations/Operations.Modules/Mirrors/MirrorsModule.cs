@@ -25,7 +25,9 @@ public sealed class MirrorsModule : NodeModule
         node.Add(new Lazy<IRegistryMirrors>(() => new SourceRegistries(broker.Metadata, node.Get<SchemasService>())));
     }
 
-    /// <summary>Creates the copiers that depend on this node's other services. Each supervisor gets a new set.</summary>
+    /// <summary>
+    /// Creates the copiers that depend on this node's other services. Each supervisor gets a new set.
+    /// </summary>
     internal static IEnumerable<IMirrorCopier> CreateCopiers(NodeContext node) =>
     [
         new SchemaCopier((SourceRegistries)node.Get<Lazy<IRegistryMirrors>>().Value),

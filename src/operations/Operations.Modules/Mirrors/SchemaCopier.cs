@@ -60,7 +60,8 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     {
         var names = context.Topics.Select(topic => topic.Name).ToHashSet();
         var notes =
-            await registries.GetRegistryMirror(context.Name).CopyAsync(CreateFollowedSubjectFilter(context), null, cancellation);
+            await registries.GetRegistryMirror(context.Name)
+                .CopyAsync(CreateFollowedSubjectFilter(context), null, cancellation);
         if (notes.FirstOrDefault(note => note.IsConflict && AffectsCutover(note.Subject)) is { } conflict)
         {
             throw new MirrorRejectedException(

@@ -7,8 +7,8 @@ using Milena.Wire;
 namespace Milena.Operations.Modules.Mirrors;
 
 /// <summary>
-/// Keeps a connection to each mirror's source schema registry, in sync with the metadata. Every node's registry uses them.
-/// Thread-safe.
+/// Keeps a connection to each mirror's source schema registry, in sync with the metadata. Every node's registry uses
+/// them. Thread-safe.
 /// </summary>
 internal sealed class SourceRegistries(MetadataStore metadata, SchemasService schemas) : IRegistryMirrors
 {

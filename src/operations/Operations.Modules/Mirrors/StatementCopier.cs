@@ -9,8 +9,8 @@ using Milena.Wire;
 namespace Milena.Operations.Modules.Mirrors;
 
 /// <summary>
-/// Mirrors SQL statements by passing the topics' cutover states to <see cref="StatementMirror"/>. Does not require a SQL
-/// server on this node.
+/// Mirrors SQL statements by passing the topics' cutover states to <see cref="StatementMirror"/>. Does not require a
+/// SQL server on this node.
 /// </summary>
 /// <param name="settings">This node's settings for SQL, by ksqlDB's names.</param>
 internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settings, Func<ISchemaRegistry> schemas)

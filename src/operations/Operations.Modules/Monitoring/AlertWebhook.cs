@@ -4,7 +4,9 @@ using Milena.Platform;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>Posts alerts to a webhook as JSON, with a text field for chat tools and structured fields for programs.</summary>
+/// <summary>
+/// Posts alerts to a webhook as JSON, with a text field for chat tools and structured fields for programs.
+/// </summary>
 /// <param name="timeout">The timeout for a response; null for ten seconds.</param>
 internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, TimeSpan? timeout = null) : IDisposable
 {

@@ -70,7 +70,9 @@ public sealed class AlertsService(
         return report with { Alerts = Present };
     }
 
-    /// <summary>Reports alerts as warnings only. Failing readiness would take all nodes out of service at once.</summary>
+    /// <summary>
+    /// Reports alerts as warnings only. Failing readiness would take all nodes out of service at once.
+    /// </summary>
     public async Task<IReadOnlyList<string>> FindWarningsAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         var (alerts, isCurrent, _) = await GetHealthAsync(timeout, cancellation);
@@ -130,7 +132,9 @@ public sealed class AlertsService(
         _stopping.Dispose();
     }
 
-    /// <summary>Kept separate, so that stopping a node that never used these clients does not load their assemblies.</summary>
+    /// <summary>
+    /// Kept separate, so that stopping a node that never used these clients does not load their assemblies.
+    /// </summary>
     private async Task DisposeClientsAsync()
     {
         if (_client is not null)

@@ -27,7 +27,9 @@ public sealed class AccessExplainer
         _client = new Requester(ParsePrincipal(query), query.Host ?? "");
     }
 
-    /// <summary>Whether the broker has a user directory configured, but cannot read the user's groups from it.</summary>
+    /// <summary>
+    /// Whether the broker has a user directory configured, but cannot read the user's groups from it.
+    /// </summary>
     private bool IsDirectoryUnreachable => _policy.Directory is GroupsReport { Groups: null };
 
     /// <summary>The user's groups as principals.</summary>
@@ -182,7 +184,9 @@ public sealed class AccessExplainer
 
     private static Resource ToResource(AclRule need) => new((ResourceType)need.ResourceType, need.ResourceName);
 
-    /// <summary>Matches all ACLs that cover the resource: any principal and host (null), operation and permission (1).</summary>
+    /// <summary>
+    /// Matches all ACLs that cover the resource: any principal and host (null), operation and permission (1).
+    /// </summary>
     private static RuleFilter CreateMatchFilter(AclRule need) =>
         new((sbyte)need.ResourceType, need.ResourceName, (sbyte)AclPattern.Match, null, null, 1, 1);
 
@@ -234,7 +238,9 @@ public sealed class AccessExplainer
         _ => string.Join(' ', DescribeNearMisses(need).Prepend("No ACL allows it.")),
     };
 
-    /// <summary>Describes ACLs that would grant the permission but for a likely mistake in host, case or wildcard.</summary>
+    /// <summary>
+    /// Describes ACLs that would grant the permission but for a likely mistake in host, case or wildcard.
+    /// </summary>
     private IEnumerable<string> DescribeNearMisses(AclRule need)
     {
         foreach (var rule in _rules.Where(
@@ -355,7 +361,8 @@ public sealed class AccessExplainer
         }
 
         // The groups in the client's token are not known here, so list the groups that would change the result.
-        var decisiveGroups = _rules.Where(rule => _query.Needs.Any(need => CreateMatchFilter(need).Takes(ToBrokerRule(rule))))
+        var decisiveGroups = _rules.Where(
+            rule => _query.Needs.Any(need => CreateMatchFilter(need).Takes(ToBrokerRule(rule))))
             .Select(rule => rule.Principal)
             .Union(_policy.SuperUsers)
             .Where(IsForGroup)

@@ -82,7 +82,9 @@ public static class RuleText
         }
     }
 
-    /// <summary>Whether the host is an IP address. Rejects short forms like <c>10.1</c>: brokers compare text.</summary>
+    /// <summary>
+    /// Whether the host is an IP address. Rejects short forms like <c>10.1</c>: brokers compare text.
+    /// </summary>
     internal static bool IsAddress(string host) =>
         IPAddress.TryParse(host, out var address) && (host.Contains(':') || address.ToString() == host);
 

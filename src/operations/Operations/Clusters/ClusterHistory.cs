@@ -18,7 +18,9 @@ public sealed class ClusterHistory : IAsyncDisposable
     /// <summary>Rates over a shorter interval depend too much on the moment of the survey.</summary>
     private static readonly TimeSpan MinRateInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>The smallest wall clock adjustment to act on. Smaller differences between the clocks are noise.</summary>
+    /// <summary>
+    /// The smallest wall clock adjustment to act on. Smaller differences between the clocks are noise.
+    /// </summary>
     private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan MinSurveyDuration = TimeSpan.FromMilliseconds(50);

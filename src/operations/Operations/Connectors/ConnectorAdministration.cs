@@ -177,7 +177,8 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     }
 
     /// <summary>
-    /// Runs a source connector to get sample records, without storing anything. Apache Kafka workers do not support this.
+    /// Runs a source connector to get sample records, without storing anything. Apache Kafka workers do not support
+    /// this.
     /// </summary>
     public async Task<SourcePreview> PreviewAsync(
         string plugin,

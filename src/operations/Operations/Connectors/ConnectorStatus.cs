@@ -48,7 +48,9 @@ public sealed record JobState(
     /// </summary>
     public double? RecordsPerSecond { get; init; }
 
-    /// <summary>Why the worker cannot confirm the state; null if it can. Always null for Apache Kafka workers.</summary>
+    /// <summary>
+    /// Why the worker cannot confirm the state; null if it can. Always null for Apache Kafka workers.
+    /// </summary>
     public string? Unconfirmed { get; init; }
 
     public bool IsFailed => Name == Failed;
@@ -150,7 +152,9 @@ public sealed record ConnectorStatus(
     private JobState Worst => Tasks.Prepend(State).MinBy(job => (job.Condition, job.Retrying?.Since))!;
 
     /// <param name="status">A worker's response to <c>GET /connectors/{name}/status</c>.</param>
-    /// <param name="settings">The connector's settings. If null, the class is empty and the default group is assumed.</param>
+    /// <param name="settings">
+    /// The connector's settings. If null, the class is empty and the default group is assumed.
+    /// </param>
     public static ConnectorStatus Of(JsonNode status, IReadOnlyDictionary<string, string?>? settings = null)
     {
         var name = (string)status["name"]!;

@@ -137,7 +137,8 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
             header => !header.Name.StartsWith(ContextHeaderPrefix, StringComparison.Ordinal));
         var ownHeaderCount = contextStart > lastOrdinaryHeader ? contextStart : headers.Count;
         var context = headers.Skip(ownHeaderCount).DistinctBy(header => header.Name);
-        return (ownHeaderCount, context.ToDictionary(header => header.Name[ContextHeaderPrefix.Length..], header => header.Value));
+        return (ownHeaderCount,
+            context.ToDictionary(header => header.Name[ContextHeaderPrefix.Length..], header => header.Value));
     }
 
     private DeadLetter ToDeadLetter(ShownRecord record, Redactor redactor)

@@ -144,7 +144,9 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
     [GeneratedRegex(@"(?<![$/{])\{(?!\{)")]
     private static partial Regex ObjectStart();
 
-    /// <summary>Matches a JSON string (to keep it), or a non-breaking space, zero-width space or byte order mark.</summary>
+    /// <summary>
+    /// Matches a JSON string (to keep it), or a non-breaking space, zero-width space or byte order mark.
+    /// </summary>
     [GeneratedRegex("""("([^"\\\n]|\\.)*")|[\u00a0\u200b\ufeff]""", RegexOptions.NonBacktracking)]
     private static partial Regex StringOrOddSpace();
 

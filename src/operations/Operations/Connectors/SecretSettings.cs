@@ -30,7 +30,9 @@ public sealed class SecretSettings(Func<string, CancellationToken, Task<JsonNode
     /// <summary>
     /// The settings that the connector, its converters, transforms and predicates define as passwords.
     /// </summary>
-    /// <returns>Null if the worker cannot describe the connector, in which case any setting may be a password.</returns>
+    /// <returns>
+    /// Null if the worker cannot describe the connector, in which case any setting may be a password.
+    /// </returns>
     public async Task<HashSet<string>?> FindDeclaredAsync(
         IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {

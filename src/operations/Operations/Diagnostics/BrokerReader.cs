@@ -16,7 +16,8 @@ internal sealed class BrokerReader(AdminClient admin)
 
     private static readonly TimeSpan ElectionPause = TimeSpan.FromMilliseconds(500);
 
-    private static readonly string[] MilenaSpecificSettings = [DiskReserve.Setting, LeftTierStore.Setting, NodeReports.Node];
+    private static readonly string[] MilenaSpecificSettings =
+        [DiskReserve.Setting, LeftTierStore.Setting, NodeReports.Node];
 
     /// <summary>
     /// The sentinel for a denied request. It is compared by reference, to distinguish it from the empty response of an

@@ -28,7 +28,9 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// <summary>How long a service, or the coordinators, may take to respond.</summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(10);
 
-    /// <summary>The maximum number of groups whose time lag is measured per check, which requires reading records.</summary>
+    /// <summary>
+    /// The maximum number of groups whose time lag is measured per check, which requires reading records.
+    /// </summary>
     private const int MaxGroupsWithTimeLag = 200;
 
     private readonly AdminClient _admin = client.Admin;

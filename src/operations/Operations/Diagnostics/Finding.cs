@@ -68,7 +68,8 @@ public interface ICheck
 public static class Checks
 {
     /// <summary>
-    /// The subset of <see cref="Health"/> whose findings carry symptoms, from which <see cref="ClusterHealth"/> is built.
+    /// The subset of <see cref="Health"/> whose findings carry symptoms, from which <see cref="ClusterHealth"/> is
+    /// built.
     /// </summary>
     internal static IReadOnlyList<ICheck> States { get; } =
     [

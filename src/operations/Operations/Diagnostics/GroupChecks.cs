@@ -33,7 +33,9 @@ internal sealed class LateGroups : ICheck
         }
     }
 
-    /// <summary>Whether a group is named like that of a connector or query, but no node can confirm its owner.</summary>
+    /// <summary>
+    /// Whether a group is named like that of a connector or query, but no node can confirm its owner.
+    /// </summary>
     internal static bool SeemsOwned(Facts facts, string group)
     {
         if (group.StartsWith("connect-", StringComparison.Ordinal))

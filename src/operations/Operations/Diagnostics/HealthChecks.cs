@@ -23,7 +23,9 @@ internal sealed class LeaderlessPartitions : ICheck
         return [finding];
     }
 
-    /// <summary>Creates a finding that lists partitions. Sorts them, because brokers return topics in any order.</summary>
+    /// <summary>
+    /// Creates a finding that lists partitions. Sorts them, because brokers return topics in any order.
+    /// </summary>
     internal static Finding CreatePartitionFinding(
         Danger danger, string problem, IReadOnlyList<Symptom> symptoms, string remedy)
     {

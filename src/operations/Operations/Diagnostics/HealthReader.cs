@@ -5,8 +5,8 @@ using Milena.Model;
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>
-/// Reads the facts for <see cref="ClusterHealth"/>. Takes the metadata from one broker, then verifies it by querying the
-/// brokers and the quorum.
+/// Reads the facts for <see cref="ClusterHealth"/>. Takes the metadata from one broker, then verifies it by querying
+/// the brokers and the quorum.
 /// </summary>
 /// <param name="whenUnreachable">
 /// Returns a task that completes when a connection to the broker fails; null if the transport does not report this.

@@ -11,7 +11,8 @@ public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem = null)
     /// <summary>
     /// Keeps the earlier items while the service does not respond, so that their problems do not seem resolved.
     /// </summary>
-    internal Listing<T> WithFallbackTo(Listing<T> before) => Problem is null ? this : this with { Items = before.Items };
+    internal Listing<T> WithFallbackTo(Listing<T> before) =>
+        Problem is null ? this : this with { Items = before.Items };
 
     public Listing<TOther> Select<TOther>(Func<T, TOther> change) => new([.. Items.Select(change)], Problem);
 }
@@ -50,8 +51,8 @@ public sealed record ConnectorFacts(
 }
 
 /// <summary>
-/// The state of a persistent query, for the checks. The failure reason is omitted, because it may quote records that the
-/// reader is not authorized to see.
+/// The state of a persistent query, for the checks. The failure reason is omitted, because it may quote records that
+/// the reader is not authorized to see.
 /// </summary>
 public sealed record QueryFacts(string Id, Condition Condition, string? Group = null)
 {

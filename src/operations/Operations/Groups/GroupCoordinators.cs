@@ -42,7 +42,9 @@ internal sealed class GroupCoordinators(IReadOnlyList<PartitionDescription> part
         return new([.. described.Values.Values.SelectMany(topic => topic.Partitions)], isCutOff);
     }
 
-    /// <summary>Returns "Unknown" without a quorum, since the reporting broker may no longer be the coordinator.</summary>
+    /// <summary>
+    /// Returns "Unknown" without a quorum, since the reporting broker may no longer be the coordinator.
+    /// </summary>
     public string StateOf(string reported) => lacksQuorum ? "Unknown" : reported;
 
     /// <summary>

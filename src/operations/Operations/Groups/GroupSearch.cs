@@ -109,7 +109,8 @@ public static class GroupSearch
                 group, descriptions.GetValueOrDefault(group.Id)?.Members.Count, pageLags.GetValueOrDefault(group.Id)));
             return new GroupPage(summaries, found.Count)
             {
-                All = candidates.ConvertAll(group => new GroupSummary(group, Members: null, lags?.GetValueOrDefault(group.Id))),
+                All = candidates.ConvertAll(
+                    group => new GroupSummary(group, Members: null, lags?.GetValueOrDefault(group.Id))),
                 Problem = coordinators.Problem,
             };
         }

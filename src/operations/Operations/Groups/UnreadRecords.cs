@@ -30,7 +30,9 @@ internal static class UnreadRecords
     /// <summary>
     /// Fetches about one batch of usual size per partition. Larger batches still arrive whole, one per response.
     /// </summary>
-    /// <remarks>Reads committed records only. Otherwise a group that skips aborted ones would always seem late.</remarks>
+    /// <remarks>
+    /// Reads committed records only. Otherwise a group that skips aborted ones would always seem late.
+    /// </remarks>
     private static readonly ConsumerOptions SmallFetchOptions = new()
     {
         MaxPartitionBytes = 32 << 10,

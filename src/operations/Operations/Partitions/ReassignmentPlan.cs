@@ -36,7 +36,8 @@ public static class ReassignmentPlan
         {
             retainedReplicas[partition] =
             [
-                .. current.Where(broker => replicaCounts.TryGetValue(broker, out var count) && count < maxReplicasPerBroker)
+                .. current.Where(
+                    broker => replicaCounts.TryGetValue(broker, out var count) && count < maxReplicasPerBroker)
                     .Take(GetReplicationFactor(current)),
             ];
             retainedReplicas[partition].ForEach(broker => replicaCounts[broker]++);

@@ -19,7 +19,8 @@ internal static class InternalRecords
     private delegate void Writing(Utf8JsonWriter json);
 
     /// <summary>
-    /// Whether the topic uses Kafka's binary internal format, in which keys begin with a type and values with a version.
+    /// Whether the topic uses Kafka's binary internal format, in which keys begin with a type and values with a
+    /// version.
     /// </summary>
     public static bool IsBinary(string topic) => topic is OffsetsTopic or TransactionsTopic;
 

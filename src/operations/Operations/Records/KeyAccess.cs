@@ -11,8 +11,8 @@ public sealed record ShownKeyPage(IReadOnlyList<ShownRecord> Records, long Versi
 /// Reads and appends the records of single keys, in topics with a key index. Safe for several threads.
 /// </summary>
 /// <remarks>
-/// Looking up a masked key throws a <see cref="ClientException"/>. Otherwise a user could guess a masked key and confirm
-/// the guess from its version.
+/// Looking up a masked key throws a <see cref="ClientException"/>. Otherwise a user could guess a masked key and
+/// confirm the guess from its version.
 /// </remarks>
 public sealed class KeyAccess
 {

@@ -29,7 +29,9 @@ internal sealed class RecordSearch(
 
     private const int ReportEveryMs = 250;
 
-    /// <summary>Estimated memory per input byte: binary data expands when decoded to JSON, and again as UTF-16.</summary>
+    /// <summary>
+    /// Estimated memory per input byte: binary data expands when decoded to JSON, and again as UTF-16.
+    /// </summary>
     private const long DecodingBytesPerByte = 8;
 
     private readonly Dictionary<int, PartitionSearch> _partitions =
@@ -79,7 +81,8 @@ internal sealed class RecordSearch(
             }
         }
 
-        var nextOffsets = _partitions.ToDictionary(partition => partition.Key, partition => partition.Value.ResumeOffset);
+        var nextOffsets = _partitions.ToDictionary(
+            partition => partition.Key, partition => partition.Value.ResumeOffset);
         return new RecordPage(CreateProgress(_found), GetEndReason(), nextOffsets, bounds.Unavailable, bounds.Guess);
     }
 

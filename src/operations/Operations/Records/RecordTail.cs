@@ -79,7 +79,8 @@ public sealed class RecordTail : IAsyncDisposable
         var searched = 0L;
         var bytes = 0L;
         await _windows.ReadAsync(
-            ends.ToDictionary(end => end.Key, end => (Math.Max(_positions[end.Key], end.Value - recordsPerPartition), end.Value)),
+            ends.ToDictionary(
+                end => end.Key, end => (Math.Max(_positions[end.Key], end.Value - recordsPerPartition), end.Value)),
             async raw =>
             {
                 var record = await _decoder.DecodeAsync(raw, _query.KeyFormat, _query.ValueFormat, cancellation)

@@ -98,7 +98,9 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
     }
 
     /// <summary>Encodes a form's input as a key or value.</summary>
-    /// <returns>Null if the input is invalid. <see cref="FormValue.Problem"/> is then set on the invalid values.</returns>
+    /// <returns>
+    /// Null if the input is invalid. <see cref="FormValue.Problem"/> is then set on the invalid values.
+    /// </returns>
     public static byte[]? Encode(FormValue form, RegisteredSchema schema)
     {
         var buffer = new ArrayBufferWriter<byte>();

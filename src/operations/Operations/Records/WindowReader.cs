@@ -168,7 +168,9 @@ public sealed class WindowReader(
         }
     }
 
-    /// <summary>Resumes at the truncation point if the log was truncated, or else at the new log start offset.</summary>
+    /// <summary>
+    /// Resumes at the truncation point if the log was truncated, or else at the new log start offset.
+    /// </summary>
     private async Task<IReadOnlyList<RawRecord>> ResumeAfterLostOffsetAsync(
         OffsetLostException lost, CancellationToken cancellation)
     {

@@ -40,7 +40,8 @@ public static class LineComparison
         lines.AddRange(
             Enumerable.Range(0, suffixLength)
                 .Select(
-                    line => new ComparedLine(old.Count - suffixLength + line, now.Count - suffixLength + line, IsSame: true)));
+                    line => new ComparedLine(
+                        old.Count - suffixLength + line, now.Count - suffixLength + line, IsSame: true)));
         return lines;
     }
 
@@ -109,7 +110,10 @@ public static class LineComparison
 
     /// <returns>At [i, j], the length of the longest common subsequence of the lines from i and from j.</returns>
     private static int[,] MeasureCommonSubsequences(
-        IReadOnlyList<string> oldLines, IReadOnlyList<string> newLines, (int From, int To) left, (int From, int To) right)
+        IReadOnlyList<string> oldLines,
+        IReadOnlyList<string> newLines,
+        (int From, int To) left,
+        (int From, int To) right)
     {
         var height = left.To - left.From;
         var width = right.To - right.From;

@@ -28,8 +28,8 @@ public sealed record SubjectVersion(
 /// <summary>A reason why a registry rejects a schema.</summary>
 /// <param name="Reason">The registry's message.</param>
 /// <param name="Path">
-/// The location in the registry's notation, such as <c>/fields/1</c>, <c>#/properties/id</c> or <c>#/User/2</c>; null if
-/// the registry gives none.
+/// The location in the registry's notation, such as <c>/fields/1</c>, <c>#/properties/id</c> or <c>#/User/2</c>; null
+/// if the registry gives none.
 /// </param>
 /// <param name="IsInNew">True if the path refers to the new schema; false for the registered schema.</param>
 public sealed record SchemaProblem(string Reason, string? Path, bool IsInNew);

@@ -112,7 +112,8 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
             {
                 return
                 [
-                    new SchemaProblem("The schema is not compatible, and the registry does not say why.", Path: null, IsInNew: true),
+                    new SchemaProblem(
+                        "The schema is not compatible, and the registry does not say why.", Path: null, IsInNew: true),
                 ];
             }
 

@@ -8,7 +8,8 @@ namespace Milena.Operations.Sql;
 /// thread-safe.
 /// </summary>
 /// <remarks>
-/// Committed offsets cover all nodes and also work with ksqlDB. Transaction markers and compacted records count as read.
+/// Committed offsets cover all nodes and also work with ksqlDB. Transaction markers and compacted records count as
+/// read.
 /// </remarks>
 public sealed class QueryRates(TimeProvider time)
 {
@@ -55,7 +56,9 @@ public sealed class QueryRates(TimeProvider time)
         return rates;
     }
 
-    /// <summary>Sums the offset increases. A partition's first commit counts as 0, because its start is unknown.</summary>
+    /// <summary>
+    /// Sums the offset increases. A partition's first commit counts as 0, because its start is unknown.
+    /// </summary>
     private static long CountRecordsBetween(Sample older, Sample newer) =>
         newer.Offsets.Sum(
             offset => Math.Max(0, offset.Value - older.Offsets.GetValueOrDefault(offset.Key, offset.Value)));

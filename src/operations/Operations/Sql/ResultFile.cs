@@ -18,7 +18,9 @@ public enum ResultFormat
 /// <summary>Writes the rows of a statement as a file of bounded size.</summary>
 public sealed partial class ResultFile
 {
-    /// <summary>No more rows are added at this size, because the node and the browser hold the file in memory.</summary>
+    /// <summary>
+    /// No more rows are added at this size, because the node and the browser hold the file in memory.
+    /// </summary>
     public const int MaxBytes = 16_000_000;
 
     private readonly Stream _output;

@@ -160,7 +160,9 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
         return settings.EnumerateObject().ToDictionary(setting => setting.Name, setting => setting.Value.ToString());
     }
 
-    /// <summary>Checks the per-node states, because the overall state of a paused query is RUNNING, as in ksqlDB.</summary>
+    /// <summary>
+    /// Checks the per-node states, because the overall state of a paused query is RUNNING, as in ksqlDB.
+    /// </summary>
     private static bool IsPaused(JsonElement query) =>
         ResponseParser.GetPropertyOrDefault(query, "ksqlHostQueryStatus") is { ValueKind: JsonValueKind.Object } nodes
             && nodes.EnumerateObject().Any(node => node.Value.ValueEquals("PAUSED"));

@@ -94,7 +94,9 @@ internal static class SqlResponses
         return (ResponseParser.GetText(health, "state"), ResponseParser.GetText(health, "reason"));
     }
 
-    /// <summary>Returns a property for display. The state from <see cref="HealthOf"/> overrides the ksqlDB state.</summary>
+    /// <summary>
+    /// Returns a property for display. The state from <see cref="HealthOf"/> overrides the ksqlDB state.
+    /// </summary>
     public static JsonElement GetDisplayValue(JsonElement item, string name)
     {
         if (name is "state" or "statusCount" && HealthOf(item) is not null)

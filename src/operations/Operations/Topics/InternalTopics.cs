@@ -7,7 +7,9 @@ namespace Milena.Operations.Topics;
 /// </summary>
 internal static partial class InternalTopics
 {
-    /// <summary>Whether the name starts with an underscore, or looks like Connect's config, offset or status topic.</summary>
+    /// <summary>
+    /// Whether the name starts with an underscore, or looks like Connect's config, offset or status topic.
+    /// </summary>
     public static bool Contains(string name) => name.StartsWith('_') || OfWorkers().IsMatch(name);
 
     [GeneratedRegex("(^|[._-])connect([._-]cluster)?[._-](configs?|offsets?|status(es)?)$")]

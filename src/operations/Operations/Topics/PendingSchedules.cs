@@ -116,6 +116,8 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
         return (candidates, dropped);
     }
 
-    /// <summary>Estimates the overhead of two collection entries, plus the key as bytes and as a Base64 string.</summary>
+    /// <summary>
+    /// Estimates the overhead of two collection entries, plus the key as bytes and as a Base64 string.
+    /// </summary>
     private static int EstimateMemory(PendingSchedule schedule) => 200 + (4 * schedule.Key.Length);
 }

@@ -9,7 +9,8 @@ public static class TopicChanges
     extension(AdminClient admin)
     {
         /// <summary>
-        /// Creates an empty topic with the same partition count, replication factor and topic-level settings as another.
+        /// Creates an empty topic with the same partition count, replication factor and topic-level settings as
+        /// another.
         /// </summary>
         /// <exception cref="ClientException">There is no such topic, or the new one cannot be created.</exception>
         public async Task<CreatedTopic> CopyTopicAsync(

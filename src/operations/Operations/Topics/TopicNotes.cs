@@ -3,8 +3,9 @@ using Milena.Client;
 namespace Milena.Operations.Topics;
 
 /// <summary>
-/// Reads and writes users' notes on topics. A note is stored as a topic setting, so it shares the topic's permissions and
-/// lifetime. Brokers return it only when it is requested by name, so tools that copy or compare settings do not see it.
+/// Reads and writes users' notes on topics. A note is stored as a topic setting, so it shares the topic's permissions
+/// and lifetime. Brokers return it only when it is requested by name, so tools that copy or compare settings do not see
+/// it.
 /// </summary>
 public static class TopicNotes
 {

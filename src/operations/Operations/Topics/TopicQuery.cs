@@ -84,7 +84,9 @@ public sealed record TopicQuery(
                 .OrderBy(setting => setting.Name, StringComparer.Ordinal),
         ];
 
-    /// <summary>Counts the most frequent name prefixes. Each ends at the first separator after the common prefix.</summary>
+    /// <summary>
+    /// Counts the most frequent name prefixes. Each ends at the first separator after the common prefix.
+    /// </summary>
     private static List<KeyValuePair<string, int>> CountFrequentPrefixes(List<TopicState> topics)
     {
         var commonLength = topics.Min(topic => topic.Name.AsSpan().CommonPrefixLength(topics[0].Name));

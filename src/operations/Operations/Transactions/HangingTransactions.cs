@@ -14,7 +14,9 @@ public static class HangingTransactions
 {
     extension(AdminClient admin)
     {
-        /// <param name="before">Transactions that wrote after this time are ignored, as they may be about to end.</param>
+        /// <param name="before">
+        /// Transactions that wrote after this time are ignored, as they may be about to end.
+        /// </param>
         /// <exception cref="ClientException">
         /// A broker does not list its transactions, so none can be judged to hang.
         /// </exception>

@@ -18,7 +18,8 @@ public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, Us
     public ResourceUsage? Current => ResourceUsage.Sum(Brokers.Values.Select(history => history?.Current));
 
     /// <summary>
-    /// Reads the histories. Skips brokers whose node report was unavailable, to avoid denied requests, which are logged.
+    /// Reads the histories. Skips brokers whose node report was unavailable, to avoid denied requests, which are
+    /// logged.
     /// </summary>
     public static async Task<ClusterUsage> ReadAsync(
         AdminClient admin, IEnumerable<BrokerFacts> brokers, CancellationToken cancellation)
@@ -40,7 +41,9 @@ public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, Us
         }
     }
 
-    /// <summary>Divides the most recent time range into equal steps, and returns the total usage in each, oldest first.</summary>
+    /// <summary>
+    /// Divides the most recent time range into equal steps, and returns the total usage in each, oldest first.
+    /// </summary>
     /// <param name="range">The length of the range. It must be positive and at most <see cref="Length"/>.</param>
     public IReadOnlyList<ResourceUsage> Steps(TimeSpan range)
     {

@@ -10,7 +10,8 @@ internal sealed partial class PgCompiler
 {
     /// <summary>Compiles the call of a function that returns rows.</summary>
     /// <returns>
-    /// An expression whose SQL type is that of a single row's value. It evaluates to an <c>IEnumerable&lt;object?&gt;</c>, or to null for no rows.
+    /// An expression whose SQL type is that of a single row's value. It evaluates to an
+    /// <c>IEnumerable&lt;object?&gt;</c>, or to null for no rows.
     /// </returns>
     public Compiled CompileTableFunction(Call call)
     {
@@ -134,7 +135,8 @@ internal sealed partial class PgCompiler
     }
 
     /// <summary>
-    /// Compiles a call to a ksqlDB or user-defined function. Such functions use ksqlDB's semantics and types, so the arguments are converted.
+    /// Compiles a call to a ksqlDB or user-defined function. Such functions use ksqlDB's semantics and types, so the
+    /// arguments are converted.
     /// </summary>
     private Compiled CompileKsqlCall(string name, Compiled[] arguments)
     {
@@ -262,7 +264,8 @@ internal sealed partial class PgCompiler
 
             try
             {
-                // Check the result's size, because nested calls that escape or encode can double a string's length each time.
+                // Check the result's size, because nested calls that escape or encode can double a string's length each
+                // time.
                 var value = body(call, argumentValues);
                 PgText.CheckLimit(value switch { string text => text.Length, byte[] data => data.Length, _ => 0 });
                 return value;

@@ -13,7 +13,8 @@ internal sealed partial class PgCompiler
     /// <exception cref="SqlException">The types have no such operator.</exception>
     public Compiled CompileOperator(string sign, Compiled left, Compiled right)
     {
-        // Charge the budget per operator: a row comparison compiles one operator for every field, including nested fields.
+        // Charge the budget per operator: a row comparison compiles one operator for every field, including nested
+        // fields.
         StatementBudget.Step(Sizes.PlanNode);
         if (sign is "=" or "<>" or "<" or "<=" or ">" or ">=" or NotDistinct)
         {
@@ -30,7 +31,9 @@ internal sealed partial class PgCompiler
         return TryCompileOverload(sign, [left, right]) ?? throw CreateUndefinedOperatorError(sign, left, right);
     }
 
-    /// <summary>Finds the type to which both operands of a comparison or calculation are converted, or null if there is none.</summary>
+    /// <summary>
+    /// Finds the type to which both operands of a comparison or calculation are converted, or null if there is none.
+    /// </summary>
     public static SqlType? FindCommonType(Compiled left, Compiled right)
     {
         var first = left.IsUntyped ? null : left.Type;
@@ -62,7 +65,10 @@ internal sealed partial class PgCompiler
 
     private static string GetDisplayType(Compiled value) => PgTypes.Display(value.IsUntyped ? null : value.Type);
 
-    /// <summary>Creates a slot: a placeholder that reads an already evaluated operand. The caller passes the array of operands in place of a row.</summary>
+    /// <summary>
+    /// Creates a slot: a placeholder that reads an already evaluated operand. The caller passes the array of operands
+    /// in place of a row.
+    /// </summary>
     private static Compiled CreateSlot(SqlType? type, int index) => new(type, row => row[index]);
 
     /// <summary>A constant needs no slot, and a literal must remain a literal so that its type is inferred.</summary>
@@ -202,7 +208,9 @@ internal sealed partial class PgCompiler
     private Compiled CastForComparison(Compiled value, SqlType type) =>
         type == PgTypes.Bpchar ? CastTo(CastTo(value, type), SqlType.String) : CastTo(value, type);
 
-    /// <summary>PostgreSQL sorts NaN above all numbers, whereas .NET sorts it below, so the comparison is reversed for NaN.</summary>
+    /// <summary>
+    /// PostgreSQL sorts NaN above all numbers, whereas .NET sorts it below, so the comparison is reversed for NaN.
+    /// </summary>
     private static int CompareDoubles(double left, double right) =>
         double.IsNaN(left) || double.IsNaN(right) ? right.CompareTo(left) : left.CompareTo(right);
 
@@ -267,7 +275,8 @@ internal sealed partial class PgCompiler
     }
 
     /// <summary>
-    /// Compiles a comparison whose left operand the caller evaluates once and reuses. The returned function takes that operand's value and the row.
+    /// Compiles a comparison whose left operand the caller evaluates once and reuses. The returned function takes that
+    /// operand's value and the row.
     /// </summary>
     private Func<object?, object?[], object?> CompileOperandTest(string sign, Compiled value, Compiled other)
     {

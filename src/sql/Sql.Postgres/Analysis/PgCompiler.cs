@@ -74,7 +74,9 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     }
 
     /// <summary>Applies an explicit cast, like the <c>::</c> operator.</summary>
-    /// <exception cref="SqlException">The cast does not exist, or a literal is not a valid value of the type.</exception>
+    /// <exception cref="SqlException">
+    /// The cast does not exist, or a literal is not a valid value of the type.
+    /// </exception>
     public Compiled CastTo(Compiled value, SqlType type)
     {
         value = value.Typed?.Invoke(PgTypes.WithoutLimits(type)) ?? value;
@@ -328,7 +330,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         Compiled value;
         if (cast is { Value: ArrayOf items, Type: ArrayType array } && !items.Items.Any(item => item is ArrayOf))
         {
-            // Apply the cast's element type to the ARRAY[...] constructor directly, so that an empty array also gets a type.
+            // Apply the cast's element type to the ARRAY[...] constructor directly, so that an empty array also gets a
+            // type.
             value = CompileArray([.. items.Items.Select(item => CastTo(Compile(item), array.Item))], array.Item);
         }
         else
@@ -515,7 +518,9 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         });
 
         object CopyRange(IList items, (int Low, int High) range) =>
-            items.Cast<object?>().Where((_, at) => at + lowerBound >= range.Low && at + lowerBound <= range.High).ToList();
+            items.Cast<object?>()
+                .Where((_, at) => at + lowerBound >= range.Low && at + lowerBound <= range.High)
+                .ToList();
     }
 
     private static SqlType GetItemType(Compiled array) => PgTypes.ItemOf(array.Type)

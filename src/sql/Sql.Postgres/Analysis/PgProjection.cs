@@ -11,7 +11,9 @@ namespace Milena.Sql.Postgres.Analysis;
 /// </summary>
 internal static class PgProjection
 {
-    /// <summary>A limit is needed because <c>SELECT *, *</c> doubles the number of columns with each nested query.</summary>
+    /// <summary>
+    /// A limit is needed because <c>SELECT *, *</c> doubles the number of columns with each nested query.
+    /// </summary>
     private const int MaxColumns = 4096;
 
     /// <param name="all">The columns to which an unqualified <c>*</c> expands.</param>

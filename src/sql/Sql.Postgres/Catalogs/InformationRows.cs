@@ -68,21 +68,23 @@ internal static class InformationRows
             ("is_updatable", "NO"),
         ]));
 
-    public static IEnumerable<Cells> Constraints(PgCatalog catalog) => catalog.TablesWithPrimaryKey.Select(Cells (table) =>
-        [
-            .. CreatePrimaryKeyCells(catalog, table),
-            ("constraint_type", "PRIMARY KEY"),
-            ("is_deferrable", "NO"),
-            ("initially_deferred", "NO"),
-            ("enforced", "YES"),
-        ]);
+    public static IEnumerable<Cells> Constraints(PgCatalog catalog) =>
+        catalog.TablesWithPrimaryKey.Select(Cells (table) =>
+            [
+                .. CreatePrimaryKeyCells(catalog, table),
+                ("constraint_type", "PRIMARY KEY"),
+                ("is_deferrable", "NO"),
+                ("initially_deferred", "NO"),
+                ("enforced", "YES"),
+            ]);
 
     public static IEnumerable<Cells> KeyColumns(PgCatalog catalog, bool withPosition) =>
-        catalog.TablesWithPrimaryKey.SelectMany(table => table.Columns.Take(table.KeyCount).Select(Cells (column, index) =>
-        {
-            Cells cells = [.. CreatePrimaryKeyCells(catalog, table), ("column_name", column.Name)];
-            return withPosition ? [.. cells, ("ordinal_position", index + 1)] : cells;
-        }));
+        catalog.TablesWithPrimaryKey.SelectMany(
+            table => table.Columns.Take(table.KeyCount).Select(Cells (column, index) =>
+            {
+                Cells cells = [.. CreatePrimaryKeyCells(catalog, table), ("column_name", column.Name)];
+                return withPosition ? [.. cells, ("ordinal_position", index + 1)] : cells;
+            }));
 
     public static IEnumerable<Cells> Privileges(PgCatalog catalog, IEnumerable<CatalogRelation> relations)
     {

@@ -12,7 +12,8 @@ internal static class Privileges
     {
         // Defines all overloads of one function: with and without a leading role argument, and with the role and the
         // object given by name or by OID.
-        void AddPrivilegeFunction(string name, string columnParameter, Func<PgCatalog, object, string, bool?> hasPrivilege)
+        void AddPrivilegeFunction(
+            string name, string columnParameter, Func<PgCatalog, object, string, bool?> hasPrivilege)
         {
             foreach (var objectType in new[] { "text", "oid" })
             {

@@ -70,7 +70,8 @@ internal static class PgArrayFunctions
             (_, values) =>
                 EnumerateItems(values[0])?.Select(item => Values.AreEqual(item, values[1]) ? values[2] : item).ToList(),
             takesNull: true);
-        functions.Define("num_nulls(any, any...) int4", (_, values) => values.Count(value => value is null), takesNull: true);
+        functions.Define(
+            "num_nulls(any, any...) int4", (_, values) => values.Count(value => value is null), takesNull: true);
         functions.Define(
             "num_nonnulls(any, any...) int4", (_, values) => values.Count(value => value is not null), takesNull: true);
     }

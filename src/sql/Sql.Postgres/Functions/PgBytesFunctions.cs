@@ -21,7 +21,8 @@ internal static class PgBytesFunctions
             "substring|substr(bytea, int4) bytea", (byte[] bytes, int from) => SliceBytes(bytes, from, long.MaxValue));
         functions.Add("substring|substr(bytea, int4, int4) bytea", (byte[] bytes, int from, int count) =>
             SliceBytes(bytes, from, PgTextFunctions.GetSubstringEnd(from, count)));
-        functions.Add("position(bytea, bytea) int4", (byte[] bytes, byte[] wanted) => bytes.AsSpan().IndexOf(wanted) + 1);
+        functions.Add(
+            "position(bytea, bytea) int4", (byte[] bytes, byte[] wanted) => bytes.AsSpan().IndexOf(wanted) + 1);
         functions.Add("get_byte(bytea, int4) int4", (byte[] bytes, int index) => GetByte(bytes, index));
         functions.Add(
             "md5(text) text", (string text) => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(text))));

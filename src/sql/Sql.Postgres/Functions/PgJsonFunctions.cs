@@ -24,7 +24,8 @@ internal static class PgJsonFunctions
             (string part, string whole) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
         functions.Add("?(jsonb, text) bool", (string json, string key) => ParseKeys(json).Contains(key));
         functions.Add("jsonb_exists(jsonb, text) bool", (string json, string key) => ParseKeys(json).Contains(key));
-        functions.Add("?|(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).Overlaps(keys.OfType<string>()));
+        functions.Add(
+            "?|(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).Overlaps(keys.OfType<string>()));
         functions.Add(
             "?&(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).IsSupersetOf(keys.OfType<string>()));
         functions.Add("||(jsonb, jsonb) jsonb", (string left, string right) =>
@@ -255,7 +256,8 @@ internal static class PgJsonFunctions
         {
             (JsonValueKind.Object, JsonValueKind.Object) =>
                 PgJson.GetFields(part)
-                    .TrueForAll(field => FindField(whole, field.Name) is { } wholeField && Contains(wholeField, field.Value)),
+                    .TrueForAll(
+                        field => FindField(whole, field.Name) is { } wholeField && Contains(wholeField, field.Value)),
             (JsonValueKind.Array, not JsonValueKind.Object) when isTop || part.ValueKind == JsonValueKind.Array =>
                 AsItems(part).All(wanted => whole.EnumerateArray().Any(item => Contains(item, wanted))),
             _ => JsonElement.DeepEquals(whole, part),

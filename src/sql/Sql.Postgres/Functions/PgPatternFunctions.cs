@@ -26,7 +26,8 @@ internal static class PgPatternFunctions
         }
 
         functions.Add<string, string>("like_escape(text, text) text", PgPatterns.NormalizeLikeEscapes);
-        functions.Add("similar_to_escape(text) text", (string pattern) => PgPatterns.ConvertSimilarToRegex(pattern, @"\"));
+        functions.Add(
+            "similar_to_escape(text) text", (string pattern) => PgPatterns.ConvertSimilarToRegex(pattern, @"\"));
         functions.Add<string, string>("similar_to_escape(text, text) text", PgPatterns.ConvertSimilarToRegex);
         functions.Define(
             "regexp_substr(text, text) text",
@@ -39,7 +40,8 @@ internal static class PgPatternFunctions
             "regexp_count(text, text) int4", (_, values) => FindMatches(values, flagsIndex: 2, findAll: true).Count());
         foreach (var flags in new[] { "", ", text" })
         {
-            functions.Define($"regexp_like(text, text{flags}) bool", (_, values) => FindMatches(values, flagsIndex: 2).Any());
+            functions.Define(
+                $"regexp_like(text, text{flags}) bool", (_, values) => FindMatches(values, flagsIndex: 2).Any());
             functions.Define(
                 $"regexp_match(text, text{flags}) text[]",
                 (_, values) => FindMatches(values, flagsIndex: 2).Select(GetCapturedGroups).FirstOrDefault());
@@ -48,7 +50,8 @@ internal static class PgPatternFunctions
                 (_, values) => FindMatches(values, flagsIndex: 2).Select(GetCapturedGroups).ToList<object?>());
             functions.Define($"regexp_replace(text, text, text{flags}) text", (_, values) => ReplaceMatches(values));
             functions.Define($"regexp_split_to_array(text, text{flags}) text[]", (_, values) => SplitAtMatches(values));
-            functions.Define($"regexp_split_to_table(text, text{flags}) setof text", (_, values) => SplitAtMatches(values));
+            functions.Define(
+                $"regexp_split_to_table(text, text{flags}) setof text", (_, values) => SplitAtMatches(values));
         }
     }
 

@@ -35,17 +35,20 @@ internal static class PgSessionFunctions
         functions.Define(
             "current_timestamp(int4) timestamptz",
             (call, values) => PgTimes.BoxTimestamp(RoundToPrecision(GetTransactionStart(call), values)));
-        functions.Define("localtimestamp() timestamp", (call, _) => PgTimes.BoxTimestamp(GetLocalTransactionStart(call)));
+        functions.Define(
+            "localtimestamp() timestamp", (call, _) => PgTimes.BoxTimestamp(GetLocalTransactionStart(call)));
         functions.Define(
             "localtimestamp(int4) timestamp",
             (call, values) => PgTimes.BoxTimestamp(RoundToPrecision(GetLocalTransactionStart(call), values)));
-        functions.Define("localtime() time", (call, _) => PgTimes.BoxTime(PgTimes.TimeOf(GetLocalTransactionStart(call))));
+        functions.Define(
+            "localtime() time", (call, _) => PgTimes.BoxTime(PgTimes.TimeOf(GetLocalTransactionStart(call))));
         functions.Define(
             "localtime(int4) time",
             (call, values) =>
                 PgTimes.BoxTime(RoundToPrecision(PgTimes.TimeOf(GetLocalTransactionStart(call)), values)));
         functions.Define("current_date() date", (call, _) => PgTimes.DateOf(GetLocalTransactionStart(call)));
-        functions.Define("statement_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(call.Context.StatementStart));
+        functions.Define(
+            "statement_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(call.Context.StatementStart));
         functions.Define(
             "clock_timestamp() timestamptz",
             (_, _) => PgTimes.Timestamp(TimeProvider.System.GetUtcNow()),

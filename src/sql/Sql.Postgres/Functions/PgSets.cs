@@ -25,7 +25,8 @@ internal static class PgSets
         functions.Define(
             "generate_series(timestamp, timestamp, interval) setof timestamp",
             (_, values) => GenerateTimeSeries(values, zone: null));
-        functions.Define("generate_subscripts(any, int4) setof int4", (call, values) => GenerateSubscripts(call, values));
+        functions.Define(
+            "generate_subscripts(any, int4) setof int4", (call, values) => GenerateSubscripts(call, values));
         functions.Define(
             "generate_subscripts(any, int4, bool) setof int4", (call, values) => GenerateSubscripts(call, values));
         functions.Define(

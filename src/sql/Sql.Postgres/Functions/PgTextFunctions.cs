@@ -106,7 +106,8 @@ internal static partial class PgTextFunctions
 
         foreach (var (name, isLeft) in new[] { ("lpad", true), ("rpad", false) })
         {
-            functions.Add($"{name}(text, int4) text", (string text, int length) => PadToLength(text, length, " ", isLeft));
+            functions.Add(
+                $"{name}(text, int4) text", (string text, int length) => PadToLength(text, length, " ", isLeft));
             functions.Add(
                 $"{name}(text, int4, text) text",
                 (string text, int length, string fill) => PadToLength(text, length, fill, isLeft));
@@ -125,13 +126,15 @@ internal static partial class PgTextFunctions
         foreach (var (name, result) in new[] { ("string_to_array", "text[]"), ("string_to_table", "setof text") })
         {
             functions.Define($"{name}(text, text) {result}", (_, values) => SplitToArray(values), takesNull: true);
-            functions.Define($"{name}(text, text, text) {result}", (_, values) => SplitToArray(values), takesNull: true);
+            functions.Define(
+                $"{name}(text, text, text) {result}", (_, values) => SplitToArray(values), takesNull: true);
         }
 
         functions.Define("array_to_string(anyarray, text) text", JoinItems, takesNull: true);
         functions.Define("array_to_string(anyarray, text, text) text", JoinItems, takesNull: true);
         functions.Add<string>("quote_ident(text) text", PgNames.QuoteIfNeeded);
-        functions.Define("quote_literal(any) text", (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)));
+        functions.Define(
+            "quote_literal(any) text", (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)));
         functions.Define(
             "quote_nullable(any) text",
             (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)),

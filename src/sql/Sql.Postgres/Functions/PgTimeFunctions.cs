@@ -82,7 +82,8 @@ internal static class PgTimeFunctions
         functions.Add(
             "timezone(interval, timestamp) timestamptz",
             (Interval offset, object time) => PgTimes.Add(time, -CheckUtcOffset(offset), zone: null));
-        functions.Add("to_char(interval, text) text", (Interval span, string pattern) => PgTimePattern.Format(span, pattern));
+        functions.Add(
+            "to_char(interval, text) text", (Interval span, string pattern) => PgTimePattern.Format(span, pattern));
         functions.Add<double>("to_timestamp(float8) timestamptz", ConvertEpochSeconds);
         functions.Define("to_timestamp(text, text) timestamptz", (call, values) =>
         {

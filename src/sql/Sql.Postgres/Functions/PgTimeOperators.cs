@@ -16,7 +16,8 @@ internal static class PgTimeOperators
         void DefineIntervalShift(string type, string result, Func<PgCall, object, Interval, object> add)
         {
             DefineAddition(type, "interval", result, (call, time, span) => add(call, time, (Interval)span));
-            functions.Define($"-({type}, interval) {result}", (call, values) => add(call, values[0]!, -(Interval)values[1]!));
+            functions.Define(
+                $"-({type}, interval) {result}", (call, values) => add(call, values[0]!, -(Interval)values[1]!));
         }
 
         DefineIntervalShift("timestamptz", "timestamptz", (call, time, span) => PgTimes.Add(time, span, call.Zone));
@@ -49,7 +50,8 @@ internal static class PgTimeOperators
             JustifyInterval(span with { Months = 0 }, carryIntoMonths: false) with { Months = span.Months });
         functions.Add("justify_days(interval) interval", (Interval span) =>
             JustifyInterval(span with { Micros = 0 }, carryIntoMonths: true) with { Micros = span.Micros });
-        functions.Add("justify_interval(interval) interval", (Interval span) => JustifyInterval(span, carryIntoMonths: true));
+        functions.Add(
+            "justify_interval(interval) interval", (Interval span) => JustifyInterval(span, carryIntoMonths: true));
     }
 
     private static object GetStartOfDay(object date) => PgTimes.BoxTimestamp(PgTimes.MicrosOfDate((int)date));

@@ -136,7 +136,8 @@ internal static partial class PgTimePattern
             if (part.Key.Length > 0)
             {
                 position += Math.Max(0, text.AsSpan(position).IndexOfAnyExcept(' '));
-                position += ReadField(part.Key, text, position, isFixedWidth: nextKey.Length > 0 && part.IsFilled, fields);
+                position += ReadField(
+                    part.Key, text, position, isFixedWidth: nextKey.Length > 0 && part.IsFilled, fields);
                 position += part.Suffix.Length;
                 continue;
             }
@@ -165,7 +166,8 @@ internal static partial class PgTimePattern
     /// standard number of digits.
     /// </param>
     /// <returns>How many characters were read.</returns>
-    private static int ReadField(string key, string text, int position, bool isFixedWidth, Dictionary<string, int> fields)
+    private static int ReadField(
+        string key, string text, int position, bool isFixedWidth, Dictionary<string, int> fields)
     {
         if (key is "MONTH" or "MON" or "DAY" or "DY" or "AM" or "PM")
         {

@@ -71,7 +71,9 @@ internal static class PgPowers
 
     private static int ChooseResultScale(int resultExponent, params object[] operands) =>
         Math.Clamp(
-            Math.Max(PgNumbers.MinSignificantDigits - resultExponent, operands.Max(PgNumbers.ScaleOf)), 0, Decimals.MaxDigits);
+            Math.Max(PgNumbers.MinSignificantDigits - resultExponent, operands.Max(PgNumbers.ScaleOf)),
+            0,
+            Decimals.MaxDigits);
 
     private static int CheckDecimalExponent(double log10)
     {

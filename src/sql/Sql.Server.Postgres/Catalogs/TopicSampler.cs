@@ -37,7 +37,9 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
     /// <summary>The names of all topics but Kafka's internal ones. Guesses for deleted topics are dropped.</summary>
     public async Task<IReadOnlyCollection<string>> ListAsync(CancellationToken cancellation)
     {
-        var names = (await client.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).ToHashSet();
+        var names = (await client.Admin.ListTopicsAsync(cancellation: cancellation))
+            .Select(topic => topic.Name)
+            .ToHashSet();
         foreach (var deleted in _samples.Where(sample => !names.Contains(sample.Key)))
         {
             _samples.TryRemove(deleted);
@@ -92,23 +94,30 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw SqlError.Of("57014", $"The records from which the columns of topics are guessed did not arrive in {Timeout.TotalSeconds} s.");
+            throw SqlError.Of(
+                "57014",
+                $"The records from which the columns of topics are guessed did not arrive in {Timeout.TotalSeconds} s.");
         }
 
         return guesses;
     }
 
-    private static bool IsStale(Sample sample) => sample.SampledEndOffsets.IsEmpty || TimeProvider.System.GetElapsedTime(sample.LastSampledTimestamp) > MaxSampleAge;
+    private static bool IsStale(Sample sample) =>
+        sample.SampledEndOffsets.IsEmpty
+        || TimeProvider.System.GetElapsedTime(sample.LastSampledTimestamp) > MaxSampleAge;
 
     /// <summary>A topic that was deleted and created again has another ID, and starts with a new guess.</summary>
     private Sample GetOrCreateSample(string topic, Guid id) =>
-        _samples.AddOrUpdate(topic, _ => new Sample(id), (_, existing) => existing.Id == id ? existing : new Sample(id));
+        _samples.AddOrUpdate(
+            topic, _ => new Sample(id), (_, existing) => existing.Id == id ? existing : new Sample(id));
 
-    private async Task SampleTopicsAsync(Dictionary<string, (Sample Sample, TopicDescription Topic)> topics, CancellationToken cancellation)
+    private async Task SampleTopicsAsync(
+        Dictionary<string, (Sample Sample, TopicDescription Topic)> topics, CancellationToken cancellation)
     {
         // Skip partitions without a leader, so that one unavailable topic does not prevent sampling the others.
-        var partitions = topics.Values.SelectMany(entry => entry.Topic.Partitions.Where(partition => partition.Leader is not null)
-            .Select(partition => new TopicPartition(entry.Topic.Name, partition.Partition))).ToList();
+        var partitions = topics.Values.SelectMany(
+            entry => entry.Topic.Partitions.Where(partition => partition.Leader is not null)
+                .Select(partition => new TopicPartition(entry.Topic.Name, partition.Partition))).ToList();
         if (partitions.Count == 0)
         {
             return;
@@ -119,7 +128,9 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         var allUnread = partitions.Where(partition => starts.ContainsKey(partition) && ends.ContainsKey(partition))
             .Select(partition => (
                 Partition: partition,
-                Start: Math.Max(starts[partition], topics[partition.Topic].Sample.SampledEndOffsets.GetValueOrDefault(partition.Partition)),
+                Start: Math.Max(
+                    starts[partition],
+                    topics[partition.Topic].Sample.SampledEndOffsets.GetValueOrDefault(partition.Partition)),
                 End: ends[partition]))
             .Where(span => span.Start < span.End);
         var unread = allUnread
@@ -127,7 +138,8 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
             .SelectMany(topic => topic.OrderBy(span => span.Partition.Partition).Take(MaxPartitions))
             .ToList();
         var payloads = new Payloads(schemas);
-        void LearnFromRecord(ConsumedRecord<byte[], byte[]> record) => topics[record.Topic].Sample.Guess.Learn(record.ToStoredRecord(), payloads);
+        void LearnFromRecord(ConsumedRecord<byte[], byte[]> record) =>
+            topics[record.Topic].Sample.Guess.Learn(record.ToStoredRecord(), payloads);
         var heads = unread.Select(span => span with { End = Math.Min(span.End, span.Start + Records) });
         var tails = unread.Select(span => span with { Start = Math.Max(span.Start + Records, span.End - Records) });
         await ReadSpansAsync(heads, LearnFromRecord, cancellation);
@@ -198,7 +210,8 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
                 consumer.Seek(e.Partition, e.NextOffset);
             }
 
-            foreach (var (partition, _) in remaining.Where(span => consumer.Position(span.Key) >= span.Value.End).ToList())
+            foreach (var (partition, _) in remaining.Where(span => consumer.Position(span.Key) >= span.Value.End)
+                .ToList())
             {
                 remaining.Remove(partition);
                 consumer.Unassign(partition);

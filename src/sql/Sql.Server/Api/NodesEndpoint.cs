@@ -19,7 +19,8 @@ internal static class NodesEndpoint
         await ServerEndpoints.RespondAsync(context, writer =>
         {
             writer.WriteStartObject("clusterStatus");
-            foreach (var (address, queries) in node.Peers.PeerAssignments.Prepend(new(node.Address, node.Peers.LocalAssignments)))
+            foreach (var (address, queries) in node.Peers.PeerAssignments.Prepend(
+                new(node.Address, node.Peers.LocalAssignments)))
             {
                 writer.WriteStartObject(address);
                 writer.WriteBoolean("hostAlive", address == node.Address || alive.Contains(address));

@@ -58,7 +58,8 @@ internal static class PropertyResponses
             var value = current[name] ?? known.Default;
             var level = GetLevel(name);
             properties.Add(
-                new PropertyEntity(name, "KSQL", Redactor.GetDisplayValue(name, value), Editable: level == QueryLevel, level));
+                new PropertyEntity(
+                    name, "KSQL", Redactor.GetDisplayValue(name, value), Editable: level == QueryLevel, level));
             if (current[name] != settings[name])
             {
                 overriddenNames.Add(name);

@@ -75,11 +75,11 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
         var groups = (await client.Admin.DescribeGroupsAsync(
             queries.Select(options.GroupOf), cancellation: cancellation)).Values;
         var memberships = from query in queries
-                    where groups.ContainsKey(options.GroupOf(query))
-                    from member in groups[options.GroupOf(query)].Members
-                    let address = StoreSecretAndGetAddress(TaskAssignor.ReadSubscriptionInfo(member.UserData)?.Address)
-                    where address is not null
-                    select (address, query.Id, member.Partitions);
+                          where groups.ContainsKey(options.GroupOf(query))
+                          from member in groups[options.GroupOf(query)].Members
+                          let address = StoreSecretAndGetAddress(TaskAssignor.ReadSubscriptionInfo(member.UserData)?.Address)
+                          where address is not null
+                          select (address, query.Id, member.Partitions);
         // Each thread of a node is a separate group member, so merge the members by node address.
         var nodes = memberships.GroupBy(part => part.address).ToDictionary(
             node => node.Key,
@@ -87,7 +87,9 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
                 .ToDictionary(
                     query => query.Key,
                     query => (IReadOnlyList<TopicPartition>)[.. query.SelectMany(part => part.Partitions)]));
-        LocalAssignments = nodes.Remove(self, out var own) ? own : new Dictionary<string, IReadOnlyList<TopicPartition>>();
+        LocalAssignments = nodes.Remove(self, out var own)
+            ? own
+            : new Dictionary<string, IReadOnlyList<TopicPartition>>();
         PeerAssignments = nodes;
 
         // A node that is missing from the group of a running query may have an error to report.
@@ -130,7 +132,8 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     /// <summary>Sends this node's lag report to all known nodes.</summary>
     public Task ReportAsync(LagReport report, CancellationToken cancellation) =>
         Task.WhenAll(
-            PeerAssignments.Keys.Select(node => PostAsync(node, LagPath, report, ReportJson.Default.LagReport, cancellation)));
+            PeerAssignments.Keys.Select(
+                node => PostAsync(node, LagPath, report, ReportJson.Default.LagReport, cancellation)));
 
     /// <summary>The <see cref="TopicStatistics"/> of the nodes that respond.</summary>
     public async Task<IEnumerable<IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>>> StatisticsAsync(

@@ -213,7 +213,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
     private async ValueTask DropIdleTablesAsync()
     {
-        foreach (var idle in _tables.Where(table => table.Value.IsValueCreated && table.Value.Value.IdleFor > IdleTimeout))
+        foreach (var idle in _tables.Where(
+            table => table.Value.IsValueCreated && table.Value.Value.IdleFor > IdleTimeout))
         {
             if (_tables.TryRemove(idle))
             {

@@ -162,7 +162,8 @@ internal sealed class ReaderQueries(
         {
             return await rows.MoveNextAsync();
         }
-        catch (OperationCanceledException) when (ending.IsCancellationRequested && !requestCancellation.IsCancellationRequested)
+        catch (OperationCanceledException)
+            when (ending.IsCancellationRequested && !requestCancellation.IsCancellationRequested)
         {
             return false;
         }

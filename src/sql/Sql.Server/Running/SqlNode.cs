@@ -485,7 +485,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
     }
 
     private ISchemaRegistry GetSchemaRegistry(UserPermissions rights) =>
-        rights.Caller is { } caller && _getUserSchemaRegistry is not null ? _getUserSchemaRegistry(caller) : _host.Schemas;
+        rights.Caller is { } caller && _getUserSchemaRegistry is not null
+            ? _getUserSchemaRegistry(caller)
+            : _host.Schemas;
 
     private Task WhenAppliedAsync(long number, CancellationToken cancellation) =>
         number < 0 ? Task.CompletedTask : _commandTopic.WaitAsync(partition: 0, number, cancellation);

@@ -38,7 +38,8 @@ internal sealed class BatchAggregator(
     private readonly KeyTable[] _keyTables = Array.ConvertAll(keys, _ => new KeyTable(memory));
     private readonly VectorFunction[] _arguments = Array.ConvertAll(calls, call => call.Argument);
     private readonly Pending[] _pending =
-        Array.ConvertAll(calls, call => new Pending(call.Reduction == Reduction.Distinct ? new KeyTable(memory) : null));
+        Array.ConvertAll(
+            calls, call => new Pending(call.Reduction == Reduction.Distinct ? new KeyTable(memory) : null));
     private readonly List<Accumulator[]> _accumulatorsByGroup = [];
     private readonly object?[] _argumentBuffer = [null];
 
@@ -72,7 +73,11 @@ internal sealed class BatchAggregator(
             {
                 var rowGroups = keys.Length == 0 ? null : groups;
                 pending.Add(
-                    calls[call].Reduction, argument.Codes.AsSpan(0, batch.Count), rowGroups, _accumulatorsByGroup.Count, memory);
+                    calls[call].Reduction,
+                    argument.Codes.AsSpan(0, batch.Count),
+                    rowGroups,
+                    _accumulatorsByGroup.Count,
+                    memory);
             }
             else
             {
@@ -223,7 +228,8 @@ internal sealed class BatchAggregator(
 
         /// <param name="groups">The group id of each row, or null if all rows belong to group 0.</param>
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-        public void Add(Reduction reduction, ReadOnlySpan<long> codes, long[]? groups, int groupCount, Run.Holding memory)
+        public void Add(
+            Reduction reduction, ReadOnlySpan<long> codes, long[]? groups, int groupCount, Run.Holding memory)
         {
             var totals = Totals;
             if (totals.Length < groupCount)

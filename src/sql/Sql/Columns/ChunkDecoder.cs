@@ -269,7 +269,8 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool HasValidRowTime() => _timeColumnBuilder is null || _timeColumnBuilder.Codes[_count] is >= 0 and <= MaxTimeMs;
+    private bool HasValidRowTime() =>
+        _timeColumnBuilder is null || _timeColumnBuilder.Codes[_count] is >= 0 and <= MaxTimeMs;
 
     private bool TryReadColumns(RowFormat format, ReadOnlySpan<byte> bytes, int firstSlot)
     {

@@ -108,11 +108,15 @@ internal sealed class Scratch(MemoryAccount memory) : IDisposable
     }
 
     /// <summary>Returns the most recently rented buffers to the pool.</summary>
-    /// <param name="rentedBefore">An earlier value of <see cref="RentedCount"/>. The buffers rented since then are released.</param>
+    /// <param name="rentedBefore">
+    /// An earlier value of <see cref="RentedCount"/>. The buffers rented since then are released.
+    /// </param>
     /// <param name="bufferToKeep">A buffer that stays rented, or null.</param>
     public void Release(int rentedBefore, long[]? bufferToKeep = null)
     {
-        var index = bufferToKeep is null ? -1 : _buffers.IndexOf(bufferToKeep, rentedBefore, RentedCount - rentedBefore);
+        var index = bufferToKeep is null
+            ? -1
+            : _buffers.IndexOf(bufferToKeep, rentedBefore, RentedCount - rentedBefore);
         RentedCount = rentedBefore;
         if (index >= 0)
         {

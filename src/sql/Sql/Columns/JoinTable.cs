@@ -35,7 +35,10 @@ internal sealed class JoinTable
         _firstRowByKey = new int[_count];
         _nextRowInChain = new int[_count];
         IsIndexed = TryBuildIndex(pieces, keys, scratch, run.Cancellation);
-        _columns = [.. Enumerable.Range(0, columnCount).Select(column => ConcatenateColumn(pieces, column, memory, scratch))];
+        _columns =
+        [
+            .. Enumerable.Range(0, columnCount).Select(column => ConcatenateColumn(pieces, column, memory, scratch)),
+        ];
     }
 
     /// <summary>
@@ -134,7 +137,8 @@ internal sealed class JoinTable
     /// <param name="isLeft">Whether the build side is the left side, whose columns come first.</param>
     /// <param name="keepsUnmatched">Whether a row without a match is joined with nulls.</param>
     /// <param name="scratch">Provides the buffers of the result batches.</param>
-    public IEnumerable<ColumnBatch> Join(ColumnBatch batch, long[] matches, bool isLeft, bool keepsUnmatched, Scratch scratch)
+    public IEnumerable<ColumnBatch> Join(
+        ColumnBatch batch, long[] matches, bool isLeft, bool keepsUnmatched, Scratch scratch)
     {
         var row = 0;
         while (row < batch.Count)
@@ -213,7 +217,8 @@ internal sealed class JoinTable
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private int CollectRowPairs(Span<long> matches, ref int row, bool keepsUnmatched, Span<long> probeRows, long[] buildRows)
+    private int CollectRowPairs(
+        Span<long> matches, ref int row, bool keepsUnmatched, Span<long> probeRows, long[] buildRows)
     {
         var count = 0;
         while (row < matches.Length && count < probeRows.Length)

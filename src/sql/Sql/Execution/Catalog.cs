@@ -119,7 +119,10 @@ internal sealed record Catalog
     public Catalog With(Source source, IEnumerable<Source> inputs)
     {
         var inputNames = MadeOf.GetValueOrDefault(source.Name, []).Union(inputs.Select(input => input.Name));
-        var dependencies = new Dictionary<string, IReadOnlyCollection<string>>(MadeOf) { [source.Name] = [.. inputNames] };
+        var dependencies = new Dictionary<string, IReadOnlyCollection<string>>(MadeOf)
+        {
+            [source.Name] = [.. inputNames],
+        };
         return With(source) with { MadeOf = dependencies };
     }
 

@@ -242,7 +242,8 @@ internal sealed class Engine(
         return startedQuery;
     }
 
-    private AddSource? PrepareCreateSource(CreateSource create, SqlSettings settings, IStreamHost topicCreator, bool isReplayed)
+    private AddSource? PrepareCreateSource(
+        CreateSource create, SqlSettings settings, IStreamHost topicCreator, bool isReplayed)
     {
         if (!Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists, create.IsReadOnly))
         {
@@ -250,7 +251,8 @@ internal sealed class Engine(
         }
 
         var catalog = Catalog;
-        var change = SourceCreation.Prepare(ViewCreation.CheckDoesNotWriteToViewTopic(create, catalog), settings, topicCreator, isReplayed);
+        var change = SourceCreation.Prepare(
+            ViewCreation.CheckDoesNotWriteToViewTopic(create, catalog), settings, topicCreator, isReplayed);
         return Replacement.Check(catalog, change);
     }
 
@@ -333,7 +335,8 @@ internal sealed class Engine(
 
         var topic = Find(drop.Name).Topic;
         var sourcesOnTopic = Sources.Where(source => source.Topic == topic && source.Name != drop.Name);
-        var otherSourceNames = string.Join(", ", sourcesOnTopic.Select(source => source.Name).Order(StringComparer.Ordinal));
+        var otherSourceNames = string.Join(
+            ", ", sourcesOnTopic.Select(source => source.Name).Order(StringComparer.Ordinal));
         if (drop.DeletesTopic && otherSourceNames.Length > 0)
         {
             throw new SqlException(

@@ -28,7 +28,9 @@ internal sealed class JoinedInput : Input
     /// The name prefix of topics and stores. Empty for the last join, whose result the query sees. Only that join can
     /// have a synthetic key column.
     /// </param>
-    /// <param name="movesStreams">Whether a stream-table join repartitions the stream, not the table. See <see cref="JoinPartitioning.Of"/>.</param>
+    /// <param name="movesStreams">
+    /// Whether a stream-table join repartitions the stream, not the table. See <see cref="JoinPartitioning.Of"/>.
+    /// </param>
     /// <exception cref="SqlException">The join is not supported.</exception>
     public JoinedInput(
         Input left, SourceInput right, JoinClause clause, string prefix, FunctionCatalog functions, bool movesStreams)

@@ -53,7 +53,8 @@ internal sealed class NewKey
     }
 
     /// <summary>The expressions that the query must select.</summary>
-    public IReadOnlyList<IReadOnlyList<Expression>> RequiredExpressions => _parts.ConvertAll(part => new[] { part.Value });
+    public IReadOnlyList<IReadOnlyList<Expression>> RequiredExpressions =>
+        _parts.ConvertAll(part => new[] { part.Value });
 
     /// <summary>
     /// <c>SELECT *</c> refers to computed key parts by generated column names. Replaces those names with the key

@@ -114,7 +114,8 @@ internal sealed class PlannedView
                 SqlError.DuplicateColumn, $"Two columns of the result have the name {duplicate}. Rename one with AS.");
         }
 
-        List<Column> exactColumns = [.. resultColumns.Zip(columns, (column, stored) => column with { Name = stored.Name })];
+        List<Column> exactColumns =
+            [.. resultColumns.Zip(columns, (column, stored) => column with { Name = stored.Name })];
         var keyCount = Plan.Keys.Count;
         var needsExactTypes = Dialect is not null && !exactColumns.TrueForAll(column => Dialect.IsPlain(column.Type));
         var hasRoundedKey = needsExactTypes && columns[..keyCount].Exists(IsRounded);
@@ -127,7 +128,9 @@ internal sealed class PlannedView
         return new Source(name, Plan.IsTable, topic, columns[..keyCount], columns[keyCount..])
         {
             KeyFormat = keyFormat,
-            Exact = needsExactTypes ? new ExactColumns(exactColumns[..keyCount], exactColumns[keyCount..], Dialect!) : null,
+            Exact = needsExactTypes
+                ? new ExactColumns(exactColumns[..keyCount], exactColumns[keyCount..], Dialect!)
+                : null,
             IsMaintained = true,
         };
 
@@ -156,7 +159,8 @@ internal sealed class PlannedView
         }
         else
         {
-            results.SelectKey<SqlKey?>((_, _) => null).To(sink.Topic, PlannedQuery.NoKey, exactSink.CreateValueFormat());
+            results.SelectKey<SqlKey?>((_, _) => null)
+                .To(sink.Topic, PlannedQuery.NoKey, exactSink.CreateValueFormat());
         }
 
         return builder.Build();

@@ -10,7 +10,9 @@ namespace Milena.Sql.Execution;
 /// <param name="partitionsOf">
 /// Returns a topic's partition count, or null for an unknown topic. If the delegate is null, counts are not checked.
 /// </param>
-/// <param name="movesStreams">Whether a stream-table join repartitions the stream, not the table. See <see cref="JoinPartitioning.Of"/>.</param>
+/// <param name="movesStreams">
+/// Whether a stream-table join repartitions the stream, not the table. See <see cref="JoinPartitioning.Of"/>.
+/// </param>
 internal sealed class Planner(
     Func<string, Source> sourceOf,
     FunctionCatalog functions,

@@ -8,8 +8,8 @@ namespace Milena.Sql.Execution;
 /// topic.
 /// </summary>
 /// <param name="movesStreams">
-/// Whether a stream-table join repartitions the stream, not the table (see <see cref="JoinPartitioning.Of"/>). False for replayed statements, which
-/// also skip the checks that apply only to new statements.
+/// Whether a stream-table join repartitions the stream, not the table (see <see cref="JoinPartitioning.Of"/>). False
+/// for replayed statements, which also skip the checks that apply only to new statements.
 /// </param>
 internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStreamHost host, bool movesStreams = true)
 {
@@ -29,7 +29,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     public AddQuery Prepare(CreateAs create)
     {
         if (movesStreams
-            && ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false) is { } limitation)
+            && ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false)
+                is { } limitation)
         {
             return new ViewCreation(catalog, settings, host).Prepare(ViewRouter.ToViewStatement(create), limitation);
         }

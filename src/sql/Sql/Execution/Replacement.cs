@@ -30,7 +30,8 @@ internal static class Replacement
     public static AddQuery Check(Catalog catalog, AddQuery change, bool isOld = true)
     {
         Check(catalog, change.Sink);
-        var existingPlan = catalog.Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == change.Sink.Name);
+        var existingPlan = catalog.Queries.FirstOrDefault(
+            query => query.CreatesSink && query.Sink.Name == change.Sink.Name);
         if (existingPlan is null)
         {
             return change;
@@ -91,7 +92,8 @@ internal static class Replacement
             "schema",
             before.Schema,
             $"{after.Schema}. (The key cannot change.)");
-        var changedColumns = before.Values.Where((column, index) => after.Values.ElementAtOrDefault(index) != column).ToList();
+        var changedColumns = before.Values.Where((column, index) => after.Values.ElementAtOrDefault(index) != column)
+            .ToList();
         var names = string.Join(", ", changedColumns.Select(column => $"`{column.Name}` {column.Type}"));
         var hint = $"Columns can only be added at the end, and these do not stay as they are: [{names}]";
         RequireUnchanged(changedColumns.Count == 0, "schema", before.Schema, $"{after.Schema}. ({hint})");

@@ -60,7 +60,8 @@ internal static class ResultKeys
             return CreateMissingKeyError([.. alternatives.Select(FormatExpression)], keyRole, "or");
         }
 
-        return CreateMissingKeyError([.. keyCandidates.Select(candidates => FormatExpression(candidates[0]))], keyRole, "and");
+        return CreateMissingKeyError(
+            [.. keyCandidates.Select(candidates => FormatExpression(candidates[0]))], keyRole, "and");
 
         string FormatExpression(Expression expression)
         {

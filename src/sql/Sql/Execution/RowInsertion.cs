@@ -64,7 +64,8 @@ internal static class RowInsertion
     /// <param name="columns">The names of the columns that have a value.</param>
     /// <param name="valueOf">Returns a column's value, in the column's type.</param>
     /// <exception cref="SqlException">A column is unknown, or a key is missing that the table needs.</exception>
-    public static InsertedRecord CreateRecordFromColumns(Source sink, IEnumerable<string> columns, Func<Column, object?> valueOf)
+    public static InsertedRecord CreateRecordFromColumns(
+        Source sink, IEnumerable<string> columns, Func<Column, object?> valueOf)
     {
         CheckWritable(sink);
         if (columns.FirstOrDefault(name => !IsInsertableColumn(sink, name)) is { } unknown)

@@ -32,7 +32,9 @@ internal sealed record Source(
     /// <summary>The pattern of <see cref="TimeColumn"/>, in Java's date-time syntax; null for milliseconds.</summary>
     public string? TimeFormat { get; init; }
 
-    /// <summary>True for <c>CREATE SOURCE</c>: statements cannot write to the source, and DROP keeps its topic.</summary>
+    /// <summary>
+    /// True for <c>CREATE SOURCE</c>: statements cannot write to the source, and DROP keeps its topic.
+    /// </summary>
     public bool IsReadOnly { get; init; }
 
     /// <summary>The schema registry, for formats that have schemas; null if there is none.</summary>
@@ -53,11 +55,14 @@ internal sealed record Source(
     /// <summary>The definition from <c>CREATE MATERIALIZED VIEW</c>; null for other sources.</summary>
     public ViewDefinition? View { get; init; }
 
-    /// <summary>Whether the source is the sink of a view planner query. Only that query may write to the topic.</summary>
+    /// <summary>
+    /// Whether the source is the sink of a view planner query. Only that query may write to the topic.
+    /// </summary>
     public bool IsMaintained { get; init; }
 
     /// <summary>
-    /// The columns as PostgreSQL's dialect reads them; null if their types and values match those of the record columns.
+    /// The columns as PostgreSQL's dialect reads them; null if their types and values match those of the record
+    /// columns.
     /// </summary>
     public ExactColumns? Exact { get; init; }
 

@@ -19,7 +19,9 @@ internal static class SourceCreation
     private static readonly string[] SystemColumns =
         ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
 
-    /// <summary>Validates the statement and builds its source. Creates the topic and registers schemas if needed.</summary>
+    /// <summary>
+    /// Validates the statement and builds its source. Creates the topic and registers schemas if needed.
+    /// </summary>
     /// <param name="isOld">
     /// Whether the statement is replayed from ksqlDB. Its schemas are then already registered, and an unavailable
     /// registry must not prevent creating the source.

@@ -25,7 +25,8 @@ internal sealed partial class ViewProperties
     {
         _create = create;
         var allowedNames = create.IsMaterializedView ? MaterializedViewProperties : StreamAndTableProperties;
-        if (create.Properties.Keys.FirstOrDefault(name => !allowedNames.Contains(name, StringComparer.OrdinalIgnoreCase))
+        if (create.Properties.Keys.FirstOrDefault(
+            name => !allowedNames.Contains(name, StringComparer.OrdinalIgnoreCase))
             is { } unknown)
         {
             throw SqlError.Of(

@@ -11,8 +11,8 @@ internal static class ViewRouting
 {
     /// <param name="isPush">Whether it is a push query.</param>
     /// <returns>
-    /// The limitation of <see cref="Planner"/> that requires the view planner. Null if <see cref="Planner"/> can run the
-    /// query, or will report an ordinary user error.
+    /// The limitation of <see cref="Planner"/> that requires the view planner. Null if <see cref="Planner"/> can run
+    /// the query, or will report an ordinary user error.
     /// </returns>
     public static SqlException? FindPlannerLimitation(
         Query query, Catalog catalog, FunctionCatalog functions, bool isPush)

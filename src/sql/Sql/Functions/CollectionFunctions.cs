@@ -17,7 +17,8 @@ internal static class CollectionFunctions
                 arguments => arguments[0] is not null && AsList(arguments[0]).Contains(arguments[1], SqlValueComparer),
                 takesNull: true);
         catalog.Define("ARRAY_DISTINCT", "The different items of an array, in the order in which they come first.")
-            .AddOverload("items ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Distinct(SqlValueComparer).ToList());
+            .AddOverload(
+                "items ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Distinct(SqlValueComparer).ToList());
         catalog.Define("ARRAY_EXCEPT", "The different items of one array that another does not have.")
             .AddOverload(
                 "items ARRAY<T>, without ARRAY<T> -> ARRAY<T>",
@@ -62,7 +63,8 @@ internal static class CollectionFunctions
                 arguments => SortItems(AsList(arguments[0]), (string)arguments[1]!));
         catalog.Define(
             "ARRAY_JOIN", "The items of an array as one text with a delimiter between them, a comma unless given.")
-            .AddOverloadFactory("items ARRAY<T> -> STRING", types => arguments => JoinItems(arguments[0], types[0], ","))
+            .AddOverloadFactory(
+                "items ARRAY<T> -> STRING", types => arguments => JoinItems(arguments[0], types[0], ","))
             .AddOverloadFactory(
                 "items ARRAY<T>, delimiter STRING -> STRING",
                 types => arguments => JoinItems(arguments[0], types[0], (string?)arguments[1] ?? ""),

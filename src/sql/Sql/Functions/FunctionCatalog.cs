@@ -207,7 +207,8 @@ internal sealed class FunctionCatalog
 
         if (best is null)
         {
-            throw CreateNoOverloadError(definition.Name, arguments, definition.Overloads.Select(form => form.Signature));
+            throw CreateNoOverloadError(
+                definition.Name, arguments, definition.Overloads.Select(form => form.Signature));
         }
 
         return (best, bestBindings!);

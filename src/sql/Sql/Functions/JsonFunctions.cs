@@ -16,7 +16,8 @@ internal static class JsonFunctions
                 "json STRING, path STRING -> STRING",
                 arguments => ExtractField(JsonTexts.Parse((string)arguments[0]!), Paths.Get((string)arguments[1]!)));
         catalog.Define("IS_JSON_STRING", "Whether a text is JSON.")
-            .AddOverload("text STRING -> BOOLEAN", arguments => arguments[0] is string text && IsJson(text), takesNull: true);
+            .AddOverload(
+                "text STRING -> BOOLEAN", arguments => arguments[0] is string text && IsJson(text), takesNull: true);
         catalog.Define("JSON_ARRAY_CONTAINS", "Whether the array of a JSON text has a value of the same type.")
             .AddOverload(
                 "json STRING, value T -> BOOLEAN",
@@ -41,7 +42,8 @@ internal static class JsonFunctions
             .AddOverload("json STRING -> MAP<STRING, STRING>", arguments => GetRecords((string)arguments[0]!));
         catalog.Define(
             "TO_JSON_STRING", "Any value as JSON. Names are sorted; dates and times are texts, and bytes base64.")
-            .AddOverloadFactory("value T -> STRING", types => arguments => ToJson(arguments[0], types[0]), takesNull: true);
+            .AddOverloadFactory(
+                "value T -> STRING", types => arguments => ToJson(arguments[0], types[0]), takesNull: true);
     }
 
     private static int? GetArrayLength(string text)

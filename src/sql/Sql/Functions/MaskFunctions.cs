@@ -16,7 +16,8 @@ internal static class MaskFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("MASK", "Hides a text." + MaskingNote)
-            .AddOverload("text STRING -> STRING", arguments => MaskRange((string)arguments[0]!, 0, int.MaxValue, DefaultMasks))
+            .AddOverload(
+                "text STRING -> STRING", arguments => MaskRange((string)arguments[0]!, 0, int.MaxValue, DefaultMasks))
             .AddOverload(
                 "text STRING, upper STRING, lower STRING, digit STRING, other STRING -> STRING",
                 arguments => arguments[0] is string text ? MaskRange(text, 0, int.MaxValue, arguments[1..]) : null,

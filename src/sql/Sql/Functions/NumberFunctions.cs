@@ -30,7 +30,8 @@ internal static class NumberFunctions
     {
         foreach (var (name, description, call) in UnaryDoubleFunctions)
         {
-            catalog.Define(name, description).AddOverload("value DOUBLE -> DOUBLE", arguments => call((double)arguments[0]!));
+            catalog.Define(name, description)
+                .AddOverload("value DOUBLE -> DOUBLE", arguments => call((double)arguments[0]!));
         }
 
         catalog.Define("ABS", "A number without its sign.")
@@ -129,7 +130,8 @@ internal static class NumberFunctions
         logBase is <= 0 or 1 ? double.NaN : Math.Log(value) / Math.Log(logBase);
 
     /// <summary>
-    /// Returns the cube root. An integer root is returned exactly, although the system library may be off in the last digit.
+    /// Returns the cube root. An integer root is returned exactly, although the system library may be off in the last
+    /// digit.
     /// </summary>
     private static double CubeRoot(double value)
     {

@@ -20,13 +20,15 @@ internal static class PatternFunctions
                     ReserveSearchMemory(arguments[0], arguments[1]), GetPattern(arguments[1]), (string)arguments[2]!));
         catalog.Define(
             "REGEXP_EXTRACT", "The first part of a text that matches a regular expression, or a group of it.")
-            .AddOverload("pattern STRING, text STRING -> STRING", arguments => ExtractMatches(arguments, 0).FirstOrDefault())
+            .AddOverload(
+                "pattern STRING, text STRING -> STRING", arguments => ExtractMatches(arguments, 0).FirstOrDefault())
             .AddOverload(
                 "pattern STRING, text STRING, group INTEGER -> STRING",
                 arguments =>
                     HasGroup(arguments) ? ExtractMatches(arguments, (int)arguments[2]!).FirstOrDefault() : null);
         catalog.Define("REGEXP_EXTRACT_ALL", "All parts of a text that match a regular expression, or a group of each.")
-            .AddOverload("pattern STRING, text STRING -> ARRAY<STRING>", arguments => ExtractMatches(arguments, 0).ToList())
+            .AddOverload(
+                "pattern STRING, text STRING -> ARRAY<STRING>", arguments => ExtractMatches(arguments, 0).ToList())
             .AddOverload(
                 "pattern STRING, text STRING, group INTEGER -> ARRAY<STRING>",
                 arguments => HasGroup(arguments) ? ExtractMatches(arguments, (int)arguments[2]!).ToList() : null);

@@ -95,7 +95,9 @@ internal sealed record Signature(
         _ => type,
     };
 
-    /// <summary>Formats the signature for users: <c>SLICE(items ARRAY&lt;T&gt;, from INTEGER, to INTEGER)</c>.</summary>
+    /// <summary>
+    /// Formats the signature for users: <c>SLICE(items ARRAY&lt;T&gt;, from INTEGER, to INTEGER)</c>.
+    /// </summary>
     public string Format(string function)
     {
         var parameters = Parameters.Select(FormatParameter);

@@ -12,7 +12,8 @@ internal static partial class UrlFunctions
         catalog.Define("URL_ENCODE_PARAM", "A text as it can stand in the parameters of a URL.")
             .AddOverload("text STRING -> STRING", arguments => PercentEncode((string)arguments[0]!));
         catalog.Define("URL_DECODE_PARAM", "The text that a parameter of a URL stands for.")
-            .AddOverload("text STRING -> STRING", arguments => PercentDecode(((string)arguments[0]!).Replace('+', ' ')));
+            .AddOverload(
+                "text STRING -> STRING", arguments => PercentDecode(((string)arguments[0]!).Replace('+', ' ')));
         DefineExtractor(catalog, "URL_EXTRACT_PROTOCOL", "The protocol of a URL, such as https.", ExtractScheme);
         DefineExtractor(catalog, "URL_EXTRACT_HOST", "The host of a URL.", ExtractHost);
         DefineExtractor(
@@ -35,7 +36,8 @@ internal static partial class UrlFunctions
 
     private static void DefineExtractor(
         FunctionCatalog catalog, string name, string description, Func<Match, string?> extract) =>
-        catalog.Define(name, description).AddOverload("url STRING -> STRING", arguments => extract(ParseUrl(arguments[0])));
+        catalog.Define(name, description)
+            .AddOverload("url STRING -> STRING", arguments => extract(ParseUrl(arguments[0])));
 
     /// <exception cref="FormatException">The string is not a valid URL.</exception>
     private static Match ParseUrl(object? text)
@@ -184,7 +186,9 @@ internal static partial class UrlFunctions
         RegexOptions.CultureInvariant | RegexOptions.NonBacktracking)]
     private static partial Regex Url();
 
-    /// <summary>Matches <c>[user@]host[:port]</c>, where the host is an IPv6 address, an IPv4 address or a name.</summary>
+    /// <summary>
+    /// Matches <c>[user@]host[:port]</c>, where the host is an IPv6 address, an IPv4 address or a name.
+    /// </summary>
     [GeneratedRegex(
         """^(?:[^@]*@)?(?<host>\[[0-9A-Fa-f:.]+\]|[0-9]{1,3}(?:\.[0-9]{1,3}){3}|(?:[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?\.)*[A-Za-z](?:[A-Za-z0-9-]*[A-Za-z0-9])?\.?)(?::(?<port>[0-9]{0,9}))?$""",
         RegexOptions.CultureInvariant | RegexOptions.NonBacktracking)]

@@ -9,8 +9,8 @@ namespace Milena.Sql.Limits;
 internal sealed class CallGuard(Growth growth)
 {
     /// <summary>
-    /// Calls that allocate less than this are not charged to the budget. That is safe, because each thread runs only one
-    /// call at a time.
+    /// Calls that allocate less than this are not charged to the budget. That is safe, because each thread runs only
+    /// one call at a time.
     /// </summary>
     private const int SmallCallBytes = 64 << 10;
 

@@ -1,6 +1,8 @@
 namespace Milena.Sql.Limits;
 
-/// <summary>Keeps enough memory reserved for the largest item so far, for a reader that handles one item at a time.</summary>
+/// <summary>
+/// Keeps enough memory reserved for the largest item so far, for a reader that handles one item at a time.
+/// </summary>
 internal sealed class PeakMemory(MemoryAccount account) : IDisposable
 {
     private long _bytes;

@@ -44,7 +44,8 @@ internal static class Sizes
         if (bytes > MaxComputedBytes)
         {
             throw SqlError.Of(
-                SqlError.ProgramLimitExceeded, $"values that are computed together may take {MaxComputedBytes >> 20} MiB");
+                SqlError.ProgramLimitExceeded,
+                $"values that are computed together may take {MaxComputedBytes >> 20} MiB");
         }
 
         return value;

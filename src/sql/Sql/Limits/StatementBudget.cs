@@ -88,7 +88,8 @@ internal sealed class StatementBudget : IDisposable
     /// Keeps the statement's memory reserved for a prepared statement or cursor, until the returned handle is disposed.
     /// </summary>
     /// <param name="countsAll">
-    /// Whether to also reserve the <see cref="FreeBytes"/> allowance, which adds up if a session retains many statements.
+    /// Whether to also reserve the <see cref="FreeBytes"/> allowance, which adds up if a session retains many
+    /// statements.
     /// </param>
     public IDisposable Retain(bool countsAll = false)
     {

@@ -34,10 +34,14 @@ internal enum SetOperator
     /// <summary>The distinct rows that only the first query has.</summary>
     Except,
 
-    /// <summary>A row that occurs m times in the first query and n times in the second occurs min(m, n) times.</summary>
+    /// <summary>
+    /// A row that occurs m times in the first query and n times in the second occurs min(m, n) times.
+    /// </summary>
     IntersectAll,
 
-    /// <summary>A row that occurs m times in the first query and n times in the second occurs max(m - n, 0) times.</summary>
+    /// <summary>
+    /// A row that occurs m times in the first query and n times in the second occurs max(m - n, 0) times.
+    /// </summary>
     ExceptAll,
 }
 

@@ -3,7 +3,9 @@ namespace Milena.Sql.Parsing;
 /// <summary>The syntax that only pull queries have: ORDER BY, UNION, WITH and subqueries.</summary>
 internal partial class QueryReader
 {
-    /// <summary>Limits the sources per statement. Their readers are chained, and more would overflow the stack.</summary>
+    /// <summary>
+    /// Limits the sources per statement. Their readers are chained, and more would overflow the stack.
+    /// </summary>
     private const int MaxSources = 1000;
 
     private bool _allowsPullSyntax;

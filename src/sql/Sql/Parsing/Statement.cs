@@ -73,10 +73,14 @@ internal sealed record Select(Query Query) : Statement
     /// </summary>
     public ViewQuery? View { get; init; }
 
-    /// <summary>Whether the client accepts the dialect's own types, rather than only the column types of records.</summary>
+    /// <summary>
+    /// Whether the client accepts the dialect's own types, rather than only the column types of records.
+    /// </summary>
     public bool HasExactTypes { get; init; }
 
-    /// <summary>In PostgreSQL's dialect: every relation that the statement names, including those in subqueries.</summary>
+    /// <summary>
+    /// In PostgreSQL's dialect: every relation that the statement names, including those in subqueries.
+    /// </summary>
     public IReadOnlyList<SourceReference> Relations { get; init; } = [];
 }
 

@@ -11,8 +11,8 @@ namespace Milena.Sql.Parsing;
 /// the view planner supports.
 /// </summary>
 /// <remarks>
-/// The query of a CREATE TABLE, CREATE STREAM or EMIT CHANGES statement is treated as ksqlDB's dialect if it parses as a
-/// pull query, and as PostgreSQL's dialect otherwise. Statements that <see cref="Parser"/> accepts never reach the
+/// The query of a CREATE TABLE, CREATE STREAM or EMIT CHANGES statement is treated as ksqlDB's dialect if it parses as
+/// a pull query, and as PostgreSQL's dialect otherwise. Statements that <see cref="Parser"/> accepts never reach the
 /// fallback, so their meaning is unaffected. The "head" of a CREATE statement is its text up to and including AS.
 /// </remarks>
 /// <param name="postgres">Null if only ksqlDB's dialect is available.</param>

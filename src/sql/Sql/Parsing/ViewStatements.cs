@@ -16,7 +16,9 @@ internal sealed record ViewQuery(string Text, bool IsPostgres)
 /// <summary>
 /// CREATE MATERIALIZED VIEW, or CREATE TABLE or STREAM with a query that ksqlDB's planner does not take.
 /// </summary>
-/// <param name="IsTable">Null for a materialized view, whose query determines whether it is a table or a stream.</param>
+/// <param name="IsTable">
+/// Null for a materialized view, whose query determines whether it is a table or a stream.
+/// </param>
 internal sealed record CreateView(
     string Name, bool? IsTable, bool IfNotExists, IReadOnlyDictionary<string, object?> Properties, ViewQuery Query)
     : Statement

@@ -82,7 +82,9 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     {
         private readonly Dictionary<int, OpenBlock> _openBlocks = [];
 
-        /// <param name="isDecoded">False if the record's value was not decoded, so that its columns are missing.</param>
+        /// <param name="isDecoded">
+        /// False if the record's value was not decoded, so that its columns are missing.
+        /// </param>
         public void ObserveRow(in StoredRecord record, object?[] row, bool isDecoded)
         {
             if (!_openBlocks.TryGetValue(record.Partition, out var openBlock) || record.Offset >= openBlock.EndOffset)
@@ -112,7 +114,8 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
                 if (row[columns[i].Index] is { } value)
                 {
                     var number = value is int integer ? integer : (long)value;
-                    openBlock.Values[i] = (Math.Min(openBlock.Values[i].Min, number), Math.Max(openBlock.Values[i].Max, number));
+                    openBlock.Values[i] = (Math.Min(openBlock.Values[i].Min, number),
+                        Math.Max(openBlock.Values[i].Max, number));
                 }
             }
         }

@@ -35,7 +35,9 @@ internal abstract class FromNode(Scope scope, IReadOnlyList<ScopeColumn> selecta
 internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run)
     : FromNode(rows.Scope, rows.Selectable)
 {
-    /// <summary>The stream or table to push conditions down to; null for other items, or if columns are renamed.</summary>
+    /// <summary>
+    /// The stream or table to push conditions down to; null for other items, or if columns are renamed.
+    /// </summary>
     public SourceRows? Source { get; init; }
 
     /// <summary>Set if the rows are read repeatedly.</summary>

@@ -43,13 +43,19 @@ internal sealed partial class HashJoin
         var splitBuildSide = buildSide.Batches
             ?? (async (byPartition, token) => RowBatch.Of(await buildSide.SplitAsync(byPartition, token)));
         var pieces =
-            await Parts.ReduceAsync(splitBuildSide, part => JoinTable.CollectAsync(part, memoryOwner.Reservation, _run), _run);
+            await Parts.ReduceAsync(
+                splitBuildSide, part => JoinTable.CollectAsync(part, memoryOwner.Reservation, _run), _run);
         var table = new JoinTable(
-            [.. pieces.SelectMany(part => part)], buildSide.Scope.Columns.Count, buildKeys, memoryOwner.Reservation, _run);
+            [.. pieces.SelectMany(part => part)],
+            buildSide.Scope.Columns.Count,
+            buildKeys,
+            memoryOwner.Reservation,
+            _run);
         var buildRows = new Lazy<HeldSide>(() => ConvertToRows(table, memoryOwner));
         if (!table.IsIndexed)
         {
-            // Convert eagerly, because errors in evaluating build keys must be reported even if the probe side is empty.
+            // Convert eagerly, because errors in evaluating build keys must be reported even if the probe side is
+            // empty.
             _ = buildRows.Value;
         }
 
@@ -70,7 +76,8 @@ internal sealed partial class HashJoin
                     continue;
                 }
 
-                foreach (var joined in table.Join(columns, matches, isLeftBuildSide, KeepsUnmatchedRows(!isLeftBuildSide), scratch))
+                foreach (var joined in table.Join(
+                    columns, matches, isLeftBuildSide, KeepsUnmatchedRows(!isLeftBuildSide), scratch))
                 {
                     partCancellation.ThrowIfCancellationRequested();
                     if (BatchSteps.Filter(joined, residualVectors, _residualConditions, _run) is { } result)
@@ -122,8 +129,8 @@ internal sealed partial class HashJoin
     }
 
     /// <returns>
-    /// A build side whose reader count is zero. Disposing it does nothing, so only <paramref name="owner"/> releases the
-    /// shared memory reservation.
+    /// A build side whose reader count is zero. Disposing it does nothing, so only <paramref name="owner"/> releases
+    /// the shared memory reservation.
     /// </returns>
     private HeldSide ConvertToRows(JoinTable table, HeldSide owner)
     {

@@ -36,8 +36,8 @@ internal interface ITopicReader
     Task<bool> HasKeyIndexAsync(string topic, byte[] key, CancellationToken cancellation) => Task.FromResult(false);
 
     /// <summary>
-    /// Like <see cref="ReadAsync"/>, but reads only the given keys, through the topic's key index. A table's records are
-    /// returned in the order of the keys.
+    /// Like <see cref="ReadAsync"/>, but reads only the given keys, through the topic's key index. A table's records
+    /// are returned in the order of the keys.
     /// </summary>
     /// <param name="keys">One or more distinct keys.</param>
     /// <param name="range">As in <see cref="SplitAsync"/>.</param>
@@ -69,7 +69,9 @@ internal sealed record RecordRange(Func<int, bool> HasPartition, long FromOffset
 {
     public static RecordRange All { get; } = new(_ => true, 0, long.MaxValue, 0);
 
-    /// <summary>The min/max index for skipping blocks of offsets; null if no condition of the query can use it.</summary>
+    /// <summary>
+    /// The min/max index for skipping blocks of offsets; null if no condition of the query can use it.
+    /// </summary>
     public BlockSummaries? Summaries { get; init; }
 }
 

@@ -5,8 +5,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// A join of two sides that is not reordered with other joins: an outer join, a join with USING, or any join in ksqlDB's
-/// dialect.
+/// A join of two sides that is not reordered with other joins: an outer join, a join with USING, or any join in
+/// ksqlDB's dialect.
 /// </summary>
 /// <param name="on">The parts of the join condition, with their names resolved.</param>
 internal sealed class JoinedPair(
@@ -74,7 +74,8 @@ internal sealed class JoinedPair(
         Relation joined;
         if (right.Lateral is { } outer)
         {
-            joined = HashJoin.JoinLateral(leftRows, rightRows, outer, keepsUnmatchedLeft, joinConditions, functions, run);
+            joined = HashJoin.JoinLateral(
+                leftRows, rightRows, outer, keepsUnmatchedLeft, joinConditions, functions, run);
         }
         else
         {

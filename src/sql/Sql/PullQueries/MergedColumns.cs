@@ -5,7 +5,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// A join with USING or NATURAL. Each pair of join columns is merged into one column, which <c>SELECT *</c> lists first.
+/// A join with USING or NATURAL. Each pair of join columns is merged into one column, which <c>SELECT *</c> lists
+/// first.
 /// </summary>
 internal sealed class MergedColumns : FromNode
 {

@@ -57,7 +57,9 @@ internal static class Names
         });
 
     /// <summary>Replaces certain calls with references to columns. Equivalent calls get the same column.</summary>
-    /// <param name="calls">Receives the distinct calls. A call's column is named prefix + its index in this list.</param>
+    /// <param name="calls">
+    /// Receives the distinct calls. A call's column is named prefix + its index in this list.
+    /// </param>
     public static void ExtractCalls(
         List<Expression> values, Scope scope, Func<Call, bool> isWanted, List<Call> calls, string prefix)
     {

@@ -7,7 +7,8 @@ using Milena.Sql.Execution;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// Divides rows into parts that can be read concurrently. Concatenating the parts gives the rows in their original order.
+/// Divides rows into parts that can be read concurrently. Concatenating the parts gives the rows in their original
+/// order.
 /// </summary>
 /// <param name="keepsPartitions">
 /// Whether a partition must not be split across parts. A caller that interleaves the parts needs this to preserve the

@@ -52,7 +52,8 @@ internal static class Recursion
         var arguments = outer.Arguments.Select(functions.CreateCompiler(new Scope([])).Compile).ToArray();
         var isSelfReferencing = workingTable.ReaderCount > 0;
         var typedAnchor = isSelfReferencing ? anchor with { Untyped = null } : anchor;
-        var (anchorRows, recursiveRows) = SetOperation.CastToCommonTypes(typedAnchor, step, recursiveTerm.Operator, functions);
+        var (anchorRows, recursiveRows) = SetOperation.CastToCommonTypes(
+            typedAnchor, step, recursiveTerm.Operator, functions);
         var keepsAnchorTypes = anchorRows.Selectable.Zip(anchor.Selectable)
             .All(pair => HaveCompatibleTypes(pair.First, pair.Second));
         if (isSelfReferencing && !keepsAnchorTypes)

@@ -125,7 +125,12 @@ internal sealed class Results
             .Where(key => key.All(grouped.Contains))
             .Select(key => key.Key)
             .ToList();
-        return [.. AllExpressions.SelectMany(FindUnaggregatedColumns).DistinctBy(_scope.GetCanonicalText).Where(IsDetermined)];
+        return
+        [
+            .. AllExpressions.SelectMany(FindUnaggregatedColumns)
+                .DistinctBy(_scope.GetCanonicalText)
+                .Where(IsDetermined),
+        ];
 
         bool IsDetermined(ColumnReference reference) => _scope.TryFind(reference) is { } column
             && tablesGroupedByKey.Contains(column.Source)
@@ -164,7 +169,10 @@ internal sealed class Results
     {
         var value = _resolve(ReplaceAliases(expression, isGrouped: IsGrouped));
         var text = _scope.GetCanonicalText(value);
-        var columnTexts = Items.Select(item => item.Value).Concat(ExtraSortExpressions).Select(_scope.GetCanonicalText).ToList();
+        var columnTexts = Items.Select(item => item.Value)
+            .Concat(ExtraSortExpressions)
+            .Select(_scope.GetCanonicalText)
+            .ToList();
         var existing = columnTexts.IndexOf(text);
         if (existing >= 0)
         {

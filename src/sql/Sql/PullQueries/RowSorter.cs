@@ -100,7 +100,9 @@ internal static class RowSorter
         }
     }
 
-    /// <summary>DISTINCT ON: among rows with equal values in the given columns, keeps the row that sorts first.</summary>
+    /// <summary>
+    /// DISTINCT ON: among rows with equal values in the given columns, keeps the row that sorts first.
+    /// </summary>
     public static async IAsyncEnumerable<object?[]> FirstOfEachAsync(
         Relation rows, int[] columns, RowOrder order, Run run)
     {

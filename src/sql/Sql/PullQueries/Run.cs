@@ -25,8 +25,8 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     public ITopicReader Topics => topics;
 
     /// <summary>
-    /// The query's memory account. Buffered rows are charged through <see cref="OpenReservation"/>. Other buffers and caches are
-    /// charged directly, because the limits on held rows do not apply to them.
+    /// The query's memory account. Buffered rows are charged through <see cref="OpenReservation"/>. Other buffers and
+    /// caches are charged directly, because the limits on held rows do not apply to them.
     /// </summary>
     public MemoryAccount Memory { get; } = StatementBudget.OpenAccount(memory, "The query");
 

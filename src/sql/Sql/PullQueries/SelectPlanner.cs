@@ -138,7 +138,10 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
             results.Items = calls.Items;
         }
 
-        var values = results.Items.Select(item => item.Value).Concat(results.ExtraSortExpressions).Select(rewrite).ToList();
+        var values = results.Items.Select(item => item.Value)
+            .Concat(results.ExtraSortExpressions)
+            .Select(rewrite)
+            .ToList();
         return (functions.Dialect.ComputeColumns(rows, values, functions, run), values);
     }
 }

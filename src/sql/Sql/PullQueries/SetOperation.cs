@@ -7,7 +7,9 @@ namespace Milena.Sql.PullQueries;
 /// <summary>UNION, INTERSECT and EXCEPT of two queries. The result has the column names of the first.</summary>
 internal static class SetOperation
 {
-    /// <exception cref="SqlException">The queries differ in column count, or have incompatible column types.</exception>
+    /// <exception cref="SqlException">
+    /// The queries differ in column count, or have incompatible column types.
+    /// </exception>
     public static Relation Of(Relation first, Relation next, SetOperator operation, FunctionCatalog functions, Run run)
     {
         var (left, right) = CastToCommonTypes(first, next, operation, functions);
@@ -22,7 +24,9 @@ internal static class SetOperation
     }
 
     /// <summary>Casts the columns of both queries to their common types.</summary>
-    /// <exception cref="SqlException">The queries differ in column count, or have incompatible column types.</exception>
+    /// <exception cref="SqlException">
+    /// The queries differ in column count, or have incompatible column types.
+    /// </exception>
     public static (Relation First, Relation Next) CastToCommonTypes(
         Relation first, Relation next, SetOperator operation, FunctionCatalog functions)
     {

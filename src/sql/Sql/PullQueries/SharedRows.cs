@@ -132,5 +132,6 @@ internal sealed class SharedRows
     }
 
     /// <remarks>The reservation is not disposed, because the rows are kept until the query ends.</remarks>
-    private async Task LoadCacheAsync() => _cachedRows ??= await Parts.LoadAllRowsAsync(_rows, _run.OpenReservation(), _run);
+    private async Task LoadCacheAsync() =>
+        _cachedRows ??= await Parts.LoadAllRowsAsync(_rows, _run.OpenReservation(), _run);
 }

@@ -11,7 +11,9 @@ internal sealed class TableRecords
     /// <summary>The current entries, without the deleted ones.</summary>
     public IEnumerable<StoredRecord> All => _entries.Values;
 
-    /// <summary>Finds the entries with this key prefix, which for a windowed table includes all windows of the key.</summary>
+    /// <summary>
+    /// Finds the entries with this key prefix, which for a windowed table includes all windows of the key.
+    /// </summary>
     public IEnumerable<StoredRecord> Find(byte[] key) =>
         _entries.Where(entry => entry.Key.AsSpan().StartsWith(key)).Select(entry => entry.Value);
 

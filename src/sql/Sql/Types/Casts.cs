@@ -183,7 +183,9 @@ internal static class Casts
     /// <exception cref="ArithmeticException">The number has more digits before the point than the type.</exception>
     public static object ParseDecimal(string text, DecimalType type) => Decimals.Fit(Decimals.Parse(text), type);
 
-    /// <summary>Formats an array, map or struct, after reserving memory for the text and its repeated field names.</summary>
+    /// <summary>
+    /// Formats an array, map or struct, after reserving memory for the text and its repeated field names.
+    /// </summary>
     public static string FormatCollection(object value, SqlType type)
     {
         Allocations.ReserveEncoding(value, type);

@@ -223,7 +223,8 @@ internal static class Decimals
     /// Whether two <see cref="decimal"/> operands give a result that is rounded to 28 digits.
     /// </param>
     /// <exception cref="ArithmeticException">The result does not fit the type, or the divisor is zero.</exception>
-    public static object Calculate(string operation, object left, object right, DecimalType type, bool isRounded = false)
+    public static object Calculate(
+        string operation, object left, object right, DecimalType type, bool isRounded = false)
     {
         if (left is decimal x && right is decimal y && (isRounded || CanCalculateAsDecimal(operation, x, y, type)))
         {

@@ -19,7 +19,8 @@ internal static class Nesting
     {
         ArrayType array => 1 + GetDepth(array.Item),
         MapType map => 1 + Math.Max(GetDepth(map.Key), GetDepth(map.Value)),
-        StructType fields => fields.Fields.Select(field => LevelsPerStruct + GetDepth(field.Type)).DefaultIfEmpty(1).Max(),
+        StructType fields =>
+            fields.Fields.Select(field => LevelsPerStruct + GetDepth(field.Type)).DefaultIfEmpty(1).Max(),
         DecimalType => 1,
         _ => 0,
     };

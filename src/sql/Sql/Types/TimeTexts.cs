@@ -4,7 +4,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Sql.Types;
 
 /// <summary>
-/// Parses and formats dates and times. Input may be partial (2026, 2026-05, 2026-05-01T12:30) and may have a UTC offset.
+/// Parses and formats dates and times. Input may be partial (2026, 2026-05, 2026-05-01T12:30) and may have a UTC
+/// offset.
 /// </summary>
 internal static partial class TimeTexts
 {

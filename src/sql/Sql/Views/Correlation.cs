@@ -130,7 +130,8 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     private ColumnReference AddCarriedColumn(Expression value, Scope inner)
     {
         var type = context.Functions.CreateCompiler(inner).Compile(value).Type ?? SqlType.String;
-        CarriedColumns.Add((inner.QualifyColumns(value), context.NewColumn(type) with { Label = ExpressionText.Of(value) }));
+        CarriedColumns.Add(
+            (inner.QualifyColumns(value), context.NewColumn(type) with { Label = ExpressionText.Of(value) }));
         return RowSteps.ToReference(CarriedColumns[^1].Column);
     }
 }

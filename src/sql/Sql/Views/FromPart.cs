@@ -12,7 +12,9 @@ internal sealed record FromPart(
     /// <summary>Set if the part has its own join implementation, because it is lateral or constant.</summary>
     public Lateral? Lateral { get; init; }
 
-    /// <summary>Whether the rows are constant. <see cref="Plan"/> is then usable even if <see cref="Lateral"/> is set.</summary>
+    /// <summary>
+    /// Whether the rows are constant. <see cref="Plan"/> is then usable even if <see cref="Lateral"/> is set.
+    /// </summary>
     public bool IsConstant { get; init; }
 
     /// <summary>Set for inner joins, whose members may be joined in any order.</summary>
@@ -26,7 +28,9 @@ internal sealed record FromPart(
         Names.GetColumnReferences(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.HasColumn);
 }
 
-/// <summary>The join implementation for a FROM item that depends on the items to its left, or is small and constant.</summary>
+/// <summary>
+/// The join implementation for a FROM item that depends on the items to its left, or is small and constant.
+/// </summary>
 /// <param name="Arguments">The columns of the left side that the item reads.</param>
 /// <param name="Join">Takes the left side, the join conditions, and whether unmatched left rows are kept.</param>
 internal sealed record Lateral(

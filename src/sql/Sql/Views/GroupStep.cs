@@ -287,7 +287,9 @@ internal sealed class GroupStep
     /// An aggregation without grouping expressions must produce a result even for empty input. This adds a constant
     /// placeholder row that keeps each such group alive, and that the aggregate functions ignore.
     /// </summary>
-    /// <returns>The rows, and the index of a marker column that is null in placeholder rows; -1 if none are added.</returns>
+    /// <returns>
+    /// The rows, and the index of a marker column that is null in placeholder rows; -1 if none are added.
+    /// </returns>
     private (ViewNode, int) AddRowsForEmptyGroups(ViewNode input, List<long?> sets, int[] key)
     {
         if (sets.Count == 0)

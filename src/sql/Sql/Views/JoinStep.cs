@@ -126,7 +126,8 @@ internal sealed class JoinStep
         var leftPadding = new object?[left.Width];
         rightPadding ??= new object?[right.Width];
         var isInnerJoin = !left.IsKept && !right.IsKept;
-        return new ViewNode($"{KindName} join{_explainDetail}", [.. left.Columns, .. right.Columns], left.Node, right.Node)
+        return new ViewNode(
+            $"{KindName} join{_explainDetail}", [.. left.Columns, .. right.Columns], left.Node, right.Node)
         {
             Selectable = selectable,
             Facts = [.. GetColumnFacts(left, isPadded: right.IsKept), .. GetColumnFacts(right, isPadded: left.IsKept)],
@@ -155,7 +156,10 @@ internal sealed class JoinStep
         object?[] AppendMatchFlag(object?[] row, bool isMatched) =>
             [.. row.AsSpan(0, _left.Width), isMatched ? matched : unmatched];
         return new ViewNode(
-            $"Semi join{_explainDetail}", [.. _left.Columns, _context.NewColumn(SqlType.Boolean)], _left.Node, _right.Node)
+            $"Semi join{_explainDetail}",
+            [.. _left.Columns, _context.NewColumn(SqlType.Boolean)],
+            _left.Node,
+            _right.Node)
         {
             Selectable = selectable,
             Facts = [.. GetColumnFacts(_left, isPadded: false), default],

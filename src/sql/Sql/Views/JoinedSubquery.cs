@@ -5,8 +5,8 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Views;
 
 /// <summary>
-/// A subquery in an expression of a view. The expression holds a placeholder until a join has added the subquery's value
-/// to the rows as a column.
+/// A subquery in an expression of a view. The expression holds a placeholder until a join has added the subquery's
+/// value to the rows as a column.
 /// </summary>
 /// <param name="rows">The planned subquery: its result column, followed by the hidden correlation columns.</param>
 internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlation correlation, ViewContext context)
@@ -157,7 +157,9 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         return new Binary("OR", isValueNull, isItemNull);
     }
 
-    /// <summary>Replaces each item with an is-null flag and removes duplicates, leaving at most two rows per key.</summary>
+    /// <summary>
+    /// Replaces each item with an is-null flag and removes duplicates, leaving at most two rows per key.
+    /// </summary>
     /// <remarks>The flags change far less often than the items, so they are cheaper to join.</remarks>
     private ViewNode ReduceToNullFlags(ViewNode inner)
     {

@@ -83,7 +83,9 @@ internal sealed class OrderSteps(ViewContext context)
     }
 
     /// <summary>Adds a column for each function with OVER.</summary>
-    /// <param name="values">Modified in place: each window function call is replaced by a reference to its column.</param>
+    /// <param name="values">
+    /// Modified in place: each window function call is replaced by a reference to its column.
+    /// </param>
     /// <param name="correlated">In a subquery, the correlation keys, which are added to each PARTITION BY.</param>
     public ViewNode PlanWindowFunctions(ViewNode input, List<Expression> values, IReadOnlyList<Expression> correlated)
     {

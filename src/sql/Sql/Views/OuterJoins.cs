@@ -69,7 +69,8 @@ internal static class OuterJoins
         var names = clause.IsNatural ? GetColumnNames(left).Intersect(GetColumnNames(right)) : clause.Using;
         var pairs = names.Select(name => (Left: FindColumn(left, name), Right: FindColumn(right, name))).ToList();
         var merged = pairs.ConvertAll(
-            pair => new ScopeColumn(generatedSourceName, pair.Left.Name, GetCommonType(pair.Left, pair.Right, context)));
+            pair => new ScopeColumn(
+                generatedSourceName, pair.Left.Name, GetCommonType(pair.Left, pair.Right, context)));
         var on = pairs.ConvertAll<Expression>(
             pair => new Binary("=", RowSteps.ToReference(pair.Left), RowSteps.ToReference(pair.Right)));
         var join = Of(left, right, clause.Kind, on, context);

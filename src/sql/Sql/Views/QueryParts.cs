@@ -21,7 +21,8 @@ internal static class QueryParts
     }
 
     /// <summary>
-    /// Whether a query or FROM item reads a stream, table or named query. If not, its rows depend only on the outer row.
+    /// Whether a query or FROM item reads a stream, table or named query. If not, its rows depend only on the outer
+    /// row.
     /// </summary>
     public static bool ReadsSources(object root) =>
         Of(root)

@@ -15,7 +15,9 @@ internal sealed class NamedView(Func<ViewNode> plan)
     public int ReaderCount { get; set; }
 }
 
-/// <summary>Finds rankings that an outer WHERE limits to their first rows, as in <c>WHERE row_num &lt;= 3</c>.</summary>
+/// <summary>
+/// Finds rankings that an outer WHERE limits to their first rows, as in <c>WHERE row_num &lt;= 3</c>.
+/// </summary>
 /// <remarks>
 /// A query is planned twice: the first pass collects the conditions, and the second plans these rankings as top-N
 /// steps.
@@ -68,7 +70,8 @@ internal sealed class RankLimits
         {
             Binary { Operator: "<=", Left: ColumnReference column } test when AsInteger(test.Right) is { } high =>
                 (column, 1, high),
-            Binary { Operator: "<", Left: ColumnReference column } test when AsInteger(test.Right) is { } exclusiveHigh =>
+            Binary { Operator: "<", Left: ColumnReference column } test
+                when AsInteger(test.Right) is { } exclusiveHigh =>
                 (column, 1, exclusiveHigh - 1),
             Binary { Operator: "=", Left: ColumnReference column } test when AsInteger(test.Right) is { } only =>
                 (column, only, only),

@@ -14,8 +14,8 @@ internal sealed record GroupCells(object?[] Key, AggregateCell[] Cells);
 
 /// <summary>Aggregates rows into their key columns, followed by the results of the calls.</summary>
 /// <param name="marker">
-/// The index of a column that is null in placeholder rows, or -1 if there are none. A placeholder row is not aggregated;
-/// it only keeps an empty group in the result.
+/// The index of a column that is null in placeholder rows, or -1 if there are none. A placeholder row is not
+/// aggregated; it only keeps an empty group in the result.
 /// </param>
 internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, ValueCodec codec)
     : RelationAggregator<object?[], GroupCells, object?[]>, ISerde<GroupCells>

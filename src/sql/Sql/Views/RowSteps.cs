@@ -129,7 +129,9 @@ internal static class RowSteps
         };
     }
 
-    /// <summary>UNION ALL of two steps with the same column types. The result has the first step's column names.</summary>
+    /// <summary>
+    /// UNION ALL of two steps with the same column types. The result has the first step's column names.
+    /// </summary>
     public static ViewNode Concat(this ViewNode first, ViewNode next) =>
         new("Union all", first.Scope.Columns, first, next)
         {

@@ -195,7 +195,9 @@ internal sealed class RunningSingle(AggregateSlot slot) : RunningAggregate
     }
 }
 
-/// <summary>Adapts a ksqlDB or user-defined aggregate function, using the same state as in persistent queries.</summary>
+/// <summary>
+/// Adapts a ksqlDB or user-defined aggregate function, using the same state as in persistent queries.
+/// </summary>
 internal sealed class RunningFunction(Aggregate function, ValueCodec codec) : RunningAggregate
 {
     public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)

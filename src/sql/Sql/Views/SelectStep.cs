@@ -15,7 +15,9 @@ internal sealed record Ending(IReadOnlyList<Ordering> OrderBy, int? Limit, int? 
     public bool PicksRows => Limit is not null || Offset > 0;
 }
 
-/// <summary>Plans the clauses of one SELECT that follow FROM and WHERE: grouping, projection, DISTINCT and LIMIT.</summary>
+/// <summary>
+/// Plans the clauses of one SELECT that follow FROM and WHERE: grouping, projection, DISTINCT and LIMIT.
+/// </summary>
 /// <param name="correlation">Null outside of a subquery.</param>
 internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewContext context)
 {
@@ -43,7 +45,11 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         }
 
         List<Expression> values =
-            [.. results.Items.Select(item => item.Value), .. results.ExtraSortExpressions, .. correlationColumns.Select(value => value.Value)];
+            [
+                .. results.Items.Select(item => item.Value),
+                .. results.ExtraSortExpressions,
+                .. correlationColumns.Select(value => value.Value),
+            ];
         var rows = results.IsGrouped ? PlanGrouping(input, query, results, values, ending) : input;
         rows = _orderSteps.PlanWindowFunctions(rows, values, values[^correlationColumns.Count..]);
         rows = ExpandSetFunctions(rows, values);
@@ -55,7 +61,9 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         List<ScopeColumn> visible =
             [.. results.Items.Select((item, index) => new ScopeColumn(null, item.Name, compiled[index].Type))];
         List<ScopeColumn> hidden = [.. correlationColumns.Select(value => value.Column)];
-        var extraSortColumns = compiled.Skip(resultCount).Take(results.ExtraSortExpressions.Count).Select(value => context.NewColumn(value.Type));
+        var extraSortColumns = compiled.Skip(resultCount)
+            .Take(results.ExtraSortExpressions.Count)
+            .Select(value => context.NewColumn(value.Type));
         rows = rows.Select([.. visible.Concat(extraSortColumns).Concat(hidden).Zip(compiled)], visible);
 
         int[] correlationKey = [.. Enumerable.Range(values.Count - hidden.Count, hidden.Count)];
@@ -95,7 +103,8 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
             return true;
         }
 
-        return results.AllExpressions.SelectMany(expression => expression.All).Any(part => part is Call { Over: not null });
+        return results.AllExpressions.SelectMany(expression => expression.All)
+            .Any(part => part is Call { Over: not null });
     }
 
     /// <param name="values">Modified in place: each expression is rewritten to refer to the grouped rows.</param>
@@ -117,7 +126,12 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var allowsDeterminedColumns = context.Functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null;
         var keyDependentColumns = allowsDeterminedColumns ? results.FindColumnsDeterminedByKeys() : [];
         var step =
-            new GroupStep(input, [.. results.Groups, .. keyDependentColumns, .. correlationValues], [.. results.AllExpressions], query, context);
+            new GroupStep(
+                input,
+                [.. results.Groups, .. keyDependentColumns, .. correlationValues],
+                [.. results.AllExpressions],
+                query,
+                context);
         for (var i = 0; i < values.Count; i++)
         {
             values[i] = step.Rewrite(values[i]);

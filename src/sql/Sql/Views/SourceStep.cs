@@ -50,7 +50,9 @@ internal static class SourceStep
         }
     }
 
-    /// <summary>The index of the first value column, which follows the key columns and the two window bounds, if any.</summary>
+    /// <summary>
+    /// The index of the first value column, which follows the key columns and the two window bounds, if any.
+    /// </summary>
     public static int GetFirstValueIndex(Source source) => source.Keys.Count + (source.Window is null ? 0 : 2);
 
     private static UniqueKey[] GetUniqueKeys(Source source)

@@ -38,8 +38,8 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
     public int IndexOf(Source source) => _sources.FindIndex(known => known.Name == source.Name);
 
     /// <summary>
-    /// Returns the event time that results inherit. An invalid time is replaced by the partition time, so that the record
-    /// is not dropped here: a view must see the same records as a pull query.
+    /// Returns the event time that results inherit. An invalid time is replaced by the partition time, so that the
+    /// record is not dropped here: a view must see the same records as a pull query.
     /// </summary>
     public DateTimeOffset ExtractTimestamp(Record<byte[], DecodedValue[]> record, DateTimeOffset partitionTime)
     {

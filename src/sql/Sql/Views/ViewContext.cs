@@ -14,7 +14,9 @@ internal sealed record RowValue(Compiled Compiled, int[] Uses, int Column = -1, 
     public SqlType Type => Compiled.Type ?? SqlType.String;
 
     /// <summary>Evaluates an expression. If the row's data causes an error, reports it and returns null.</summary>
-    /// <remarks>A bad row must not stop a view, neither when it is added nor when it is evaluated again for removal.</remarks>
+    /// <remarks>
+    /// A bad row must not stop a view, neither when it is added nor when it is evaluated again for removal.
+    /// </remarks>
     public static object? Evaluate(Compiled value, object?[] row)
     {
         try
@@ -36,10 +38,14 @@ internal sealed record RowValue(Compiled Compiled, int[] Uses, int Column = -1, 
 }
 
 /// <summary>Defines when a group closes: once the watermark has passed that time, its state can be discarded.</summary>
-/// <param name="At">Returns the latest event time at which a record can still change the group with a given key.</param>
+/// <param name="At">
+/// Returns the latest event time at which a record can still change the group with a given key.
+/// </param>
 internal sealed record Closing(Func<RowKey, long> At);
 
-/// <summary>The state shared by all steps that plan one view. See <see cref="ColumnFact"/> for the term "slack".</summary>
+/// <summary>
+/// The state shared by all steps that plan one view. See <see cref="ColumnFact"/> for the term "slack".
+/// </summary>
 internal sealed class ViewContext(
     FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options, Run run, RankLimits ranks)
 {
@@ -67,7 +73,9 @@ internal sealed class ViewContext(
 
     public List<Source> Sources { get; } = [];
 
-    /// <summary>The steps that read <see cref="Sources"/>, each with its source's name. A source may occur repeatedly.</summary>
+    /// <summary>
+    /// The steps that read <see cref="Sources"/>, each with its source's name. A source may occur repeatedly.
+    /// </summary>
     public List<(string Source, ViewNode Node)> SourceSteps { get; } = [];
 
     public bool FailsOnUnreadable =>
@@ -175,7 +183,9 @@ internal sealed class ViewContext(
             return $"{step} keeps all past windows for late records, {UnboundedStateText}. Set grace_period to close them.";
         }
 
-        if (!hasEventTimeKey && node.GrowsOverTime && Array.Exists(key, column => IsTimeType(node.Scope.Columns[column].Type)))
+        if (!hasEventTimeKey
+            && node.GrowsOverTime
+            && Array.Exists(key, column => IsTimeType(node.Scope.Columns[column].Type)))
         {
             return $"{step} goes by a time that is not a stream's event time, {UnboundedStateText}. "
                 + "Name the column in the stream's TIMESTAMP property, and set grace_period.";

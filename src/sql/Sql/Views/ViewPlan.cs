@@ -24,7 +24,9 @@ internal sealed record ViewOptions(Func<string, int> Partitions, TimeSpan? Grace
     public bool MovesKeys { get; init; }
 }
 
-/// <summary>A query translated into <see cref="KRelation{T}"/> operators that maintain its result incrementally.</summary>
+/// <summary>
+/// A query translated into <see cref="KRelation{T}"/> operators that maintain its result incrementally.
+/// </summary>
 /// <remarks>
 /// Stored state depends on the order of the steps and on their columns, so a saved query must always get the same plan.
 /// </remarks>
@@ -73,7 +75,9 @@ internal sealed class ViewPlan
         {
             var warnings = PlanText.CollectWarnings(_root);
             var isGrowingKeylessTable = IsTable && _keyColumns.Length == 0 && _root.GrowsOverTime;
-            if (warnings.Count == 0 && isGrowingKeylessTable && _context.FindClosingForKey(_root, _valueColumns) is null)
+            if (warnings.Count == 0
+                && isGrowingKeylessTable
+                && _context.FindClosingForKey(_root, _valueColumns) is null)
             {
                 warnings.Add(
                     $"The result counts the copies of each of its rows, {ViewContext.UnboundedStateText}. Select its window or event time too.");
@@ -155,8 +159,8 @@ internal sealed class ViewPlan
     }
 
     /// <summary>
-    /// Builds a change stream. Each record has the row's columns, followed by the number of copies that are added, which
-    /// is negative for a removal.
+    /// Builds a change stream. Each record has the row's columns, followed by the number of copies that are added,
+    /// which is negative for a removal.
     /// </summary>
     public KStream<SqlKey, object?[]> BuildChanges(StreamsBuilder builder) =>
         new ViewTopology(builder, _context).GetOrBuild(_root)

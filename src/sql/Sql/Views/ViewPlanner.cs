@@ -8,13 +8,16 @@ namespace Milena.Sql.Views;
 /// <summary>Plans WITH and set operations. The query is valid: the planner of pull queries has accepted it.</summary>
 internal sealed class ViewPlanner(ViewContext context)
 {
-    /// <summary>Wraps a step's columns in a relation without rows, to reuse the name resolution of pull queries.</summary>
+    /// <summary>
+    /// Wraps a step's columns in a relation without rows, to reuse the name resolution of pull queries.
+    /// </summary>
     public static Relation ToEmptyRelation(ViewNode node) =>
         new(node.Scope, node.Selectable, AsyncEnumerable.Empty<object?[]>);
 
     /// <param name="namedQueries">The named queries in scope.</param>
     /// <param name="correlation">Null outside of a subquery.</param>
-    public ViewNode Plan(QueryExpression query, ImmutableDictionary<string, NamedView> namedQueries, Correlation? correlation)
+    public ViewNode Plan(
+        QueryExpression query, ImmutableDictionary<string, NamedView> namedQueries, Correlation? correlation)
     {
         foreach (var (name, definition) in query.With)
         {
@@ -67,7 +70,10 @@ internal sealed class ViewPlanner(ViewContext context)
         node.Untyped?.GetValueOrDefault(index) ?? node.GetColumnValue(index).Compiled;
 
     private ViewNode PlanBranch(
-        QueryBranch branch, ImmutableDictionary<string, NamedView> namedQueries, Correlation? correlation, Ending ending)
+        QueryBranch branch,
+        ImmutableDictionary<string, NamedView> namedQueries,
+        Correlation? correlation,
+        Ending ending)
     {
         if (branch.Select is not { } select)
         {

@@ -79,7 +79,8 @@ internal sealed class OriginHeaders(TimedTopic topic, TaskContext context)
 
     public IReadOnlyList<KeyValuePair<string, byte[]?>> AddTo(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var limitMs = Math.Min(context.Watermarks.GetLowestTimeMs(_upstreamTopics), context.Calls.EarliestPendingTimeMs);
+        var limitMs = Math.Min(
+            context.Watermarks.GetLowestTimeMs(_upstreamTopics), context.Calls.EarliestPendingTimeMs);
         if (_originOnlyHeaders is null || limitMs != _limitMs)
         {
             _originOnlyHeaders = [new Origin(context.Id.Partition, limitMs).CreateHeader(topic)];

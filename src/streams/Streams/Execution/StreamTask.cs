@@ -281,7 +281,12 @@ internal sealed class StreamTask
         {
             var topic = _names.GetChangelogTopic(definition.Name);
             changelog = new Changelog(
-                context.Output, topic, context.Id.Partition, context.MaxWaitingBytes, defersAllChanges, context.CanUndo);
+                context.Output,
+                topic,
+                context.Id.Partition,
+                context.MaxWaitingBytes,
+                defersAllChanges,
+                context.CanUndo);
             _changelogs.Add(changelog);
         }
 
@@ -308,7 +313,9 @@ internal sealed class StreamTask
         }
 
         return new CommittedOffset(
-            queue.ProcessedEndOffset!.Value, TaskTimes.Write(Context, queue.MaxProcessedTimeMs), queue.ProcessedLeaderEpoch);
+            queue.ProcessedEndOffset!.Value,
+            TaskTimes.Write(Context, queue.MaxProcessedTimeMs),
+            queue.ProcessedLeaderEpoch);
     }
 
     /// <returns>Whether any step has forwarded an update.</returns>

@@ -63,7 +63,8 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     }
 
     /// <summary>The writers that are ahead of the watermark, with the highest timestamps of their records.</summary>
-    public IEnumerable<KeyValuePair<int, long>> WritersAhead => _latestRecordMsByWriter.Where(writer => writer.Value > TimeMs);
+    public IEnumerable<KeyValuePair<int, long>> WritersAhead =>
+        _latestRecordMsByWriter.Where(writer => writer.Value > TimeMs);
 
     /// <summary>Restores the committed watermark.</summary>
     public void Restore(long timeMs)

@@ -79,8 +79,10 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
         // task's other records.
         Task.Run(() => CallWithTimeoutAsync(entry.Record, cancellation), CancellationToken.None)
             .ContinueWith(
-                ended => _context.Calls.OnCallEnded(entry.Call, () => HandleCallResult(entry, ended)), CancellationToken.None,
-                TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                ended => _context.Calls.OnCallEnded(entry.Call, () => HandleCallResult(entry, ended)),
+                CancellationToken.None,
+                TaskContinuationOptions.ExecuteSynchronously,
+                TaskScheduler.Default);
     }
 
     private async Task<Record<TNewKey, TNewValue>> CallWithTimeoutAsync(

@@ -148,7 +148,8 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     private void EmitExpiredUnmatched(
         long nowMs, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        if (_unmatchedStore!.NextSearchMs == long.MaxValue || _unmatchedStore.NextSearchMs + _afterMs + windows.GraceMs >= nowMs)
+        if (_unmatchedStore!.NextSearchMs == long.MaxValue
+            || _unmatchedStore.NextSearchMs + _afterMs + windows.GraceMs >= nowMs)
         {
             return;
         }

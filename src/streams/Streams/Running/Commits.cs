@@ -43,7 +43,8 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
     /// <summary>Writes all output of the tasks first, and then commits their offsets.</summary>
     /// <param name="allTasks">The tasks of the thread.</param>
     /// <param name="ending">The tasks that are being revoked; null for none.</param>
-    public async Task CommitAsync(IReadOnlyCollection<RunningTask> allTasks, IReadOnlyCollection<RunningTask>? ending = null)
+    public async Task CommitAsync(
+        IReadOnlyCollection<RunningTask> allTasks, IReadOnlyCollection<RunningTask>? ending = null)
     {
         await CommitNowAsync(allTasks, ending);
         // Start the interval after the commit. Otherwise, if a commit took longer than the interval, the next commit

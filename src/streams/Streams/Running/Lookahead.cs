@@ -17,7 +17,9 @@ internal sealed class Lookahead : IAsyncDisposable
     /// <summary>If the lookahead has more records to read, the task pauses until it is done.</summary>
     private const int MaxRecordsWithoutPause = 200_000;
 
-    /// <summary>Reading gives up after this many empty polls in a row, since an open transaction may block it.</summary>
+    /// <summary>
+    /// Reading gives up after this many empty polls in a row, since an open transaction may block it.
+    /// </summary>
     private const int MaxEmptyPolls = 20;
 
     private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(100);

@@ -14,8 +14,8 @@ internal sealed class MissedTombstonesException(TopicPartition partition)
         $"Compaction has removed tombstones of {partition} that may be unread. The table is compared with its topic.");
 
 /// <summary>
-/// Deletes stale rows from the <see cref="StreamsOptions.Tables"/> of one task. A row is stale if compaction removed its
-/// tombstone before the task read it.
+/// Deletes stale rows from the <see cref="StreamsOptions.Tables"/> of one task. A row is stale if compaction removed
+/// its tombstone before the task read it.
 /// </summary>
 /// <remarks>
 /// The "purged offset" of a partition is the offset below which compaction may have removed tombstones.

@@ -42,7 +42,8 @@ internal sealed partial class PlainCommits(
         _mayAwaitCalls = _mayAwaitCalls && all.Any(running => running.AwaitsCalls);
         if (_mayAwaitCalls)
         {
-            var unblocked = all.Where(running => running.AwaitsCalls && !running.Task.Context.Calls.HasUnrepeatableCalls)
+            var unblocked = all.Where(
+                running => running.AwaitsCalls && !running.Task.Context.Calls.HasUnrepeatableCalls)
                 .ToList();
             if (unblocked.Count > 0)
             {

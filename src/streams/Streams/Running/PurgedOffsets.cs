@@ -54,7 +54,9 @@ internal static class PurgedOffsets
             }
 
             return [.. leaders.GroupBy(leader => leader.Value, leader => leader.Key)
-                .Select(partitionsOfBroker => new BrokerBatch<TopicPartition>(partitionsOfBroker.Key, [.. partitionsOfBroker], ConnectionUse.Calls))];
+                .Select(
+                    partitionsOfBroker => new BrokerBatch<TopicPartition>(
+                        partitionsOfBroker.Key, [.. partitionsOfBroker], ConnectionUse.Calls))];
         }
 
         Task SendAsync(AdminRequest<TopicPartition, long> request) =>

@@ -14,7 +14,8 @@ internal readonly record struct FailedAttempt(long Offset, bool WasRejected)
 
     /// <summary>
     /// Whether to commit after a record, so that the next attempt starts closer to the record whose result is rejected.
-    /// Commits follow every record near the failed offset, and every <see cref="RecordsPerCommit"/> records before that.
+    /// Commits follow every record near the failed offset, and every <see cref="RecordsPerCommit"/> records before
+    /// that.
     /// </summary>
     public bool ShouldCommitAfter(long offset)
     {

@@ -56,7 +56,8 @@ internal static class StandbyPlan
             for (var remaining = Math.Min(copiesPerTask, candidates.Count); remaining > 0; remaining--)
             {
                 // Choose by these criteria, in order:
-                // 1. The most tags (such as zones) that lack the task's state, so that one outage cannot lose all copies.
+                // 1. The most tags (such as zones) that lack the task's state, so that one outage cannot lose all
+                // copies.
                 // 2. An existing copy, which saves a restore, unless the instance already has its fair share.
                 // 3. The fewest planned copies.
                 var chosen = candidates

@@ -6,8 +6,8 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// The options of a streams application. Names in parentheses are the equivalent settings of Kafka Streams. The defaults
-/// are the same as in Kafka Streams, unless stated otherwise.
+/// The options of a streams application. Names in parentheses are the equivalent settings of Kafka Streams. The
+/// defaults are the same as in Kafka Streams, unless stated otherwise.
 /// </summary>
 public sealed record StreamsOptions
 {

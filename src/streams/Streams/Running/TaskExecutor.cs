@@ -93,7 +93,8 @@ internal sealed partial class TaskExecutor(
             running.Task.CopyBorrowed();
             foreach (var queue in running.Task.Queues)
             {
-                if (queue.Count >= setup.Options.MaxWaitingRecords && !running.PausedPartitions.Contains(queue.Partition))
+                if (queue.Count >= setup.Options.MaxWaitingRecords
+                    && !running.PausedPartitions.Contains(queue.Partition))
                 {
                     running.PausedPartitions.Add(queue.Partition);
                     clients.Consumer.Pause(queue.Partition);
@@ -260,7 +261,8 @@ internal sealed partial class TaskExecutor(
     private async ValueTask<bool> ReprocessRecordAsync(RunningTask running)
     {
         var task = running.Task;
-        if (task.FindNext() is not { LastFailedAttempt: { } failedAttempt } next || next.HeadOffset > failedAttempt.Offset)
+        if (task.FindNext() is not { LastFailedAttempt: { } failedAttempt } next
+            || next.HeadOffset > failedAttempt.Offset)
         {
             return task.Process();
         }

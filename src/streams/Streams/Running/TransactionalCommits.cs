@@ -121,7 +121,9 @@ internal sealed class TransactionalCommits(
         OnCommitted(all, positions);
     }
 
-    /// <summary>Writes updates and stores. Their order is irrelevant, as nothing is visible before the commit.</summary>
+    /// <summary>
+    /// Writes updates and stores. Their order is irrelevant, as nothing is visible before the commit.
+    /// </summary>
     protected override async Task WriteAsync(List<RunningTask> tasks)
     {
         tasks.ForEach(running => running.Task.EmitHeldUpdates());

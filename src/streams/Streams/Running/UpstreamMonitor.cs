@@ -5,8 +5,8 @@ namespace Milena.Streams;
 
 /// <summary>Tracks the progress of upstream applications, and reports it to this instance's watermarks.</summary>
 /// <remarks>
-/// Records of other applications have no <see cref="Origin"/> header, so progress is derived from the offsets that those
-/// applications commit. As in <see cref="WriterMonitor"/>, committed offsets are fetched before end offsets, and
+/// Records of other applications have no <see cref="Origin"/> header, so progress is derived from the offsets that
+/// those applications commit. As in <see cref="WriterMonitor"/>, committed offsets are fetched before end offsets, and
 /// requests are sent only while a watermark is behind its task.
 /// </remarks>
 /// <param name="watermarks">
@@ -23,7 +23,8 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
             return;
         }
 
-        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(group: null, setup.SourceConsumerOptions);
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
+            group: null, setup.SourceConsumerOptions);
         await using var lookahead = new Lookahead(setup.Client, setup.SourceConsumerOptions);
         var probesByGroup = new Dictionary<string, UnreadRecords>();
         var times = new UpstreamTimes();

@@ -18,7 +18,9 @@ internal abstract class BufferEntries
     /// <summary>The time of <see cref="First"/>.</summary>
     public virtual long? FirstTimeMs => First?.TimeMs;
 
-    /// <summary>Stores the value without copying it. An existing entry gets the new value, but keeps its time.</summary>
+    /// <summary>
+    /// Stores the value without copying it. An existing entry gets the new value, but keeps its time.
+    /// </summary>
     /// <returns>The time of the entry.</returns>
     public abstract long Put(ReadOnlySpan<byte> key, long timeMs, byte[] value, int sizeBytes);
 

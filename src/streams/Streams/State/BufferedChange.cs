@@ -6,7 +6,8 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// A buffered change of a table, with the metadata of its source record. Uses the format of Kafka Streams 2.4 and later.
+/// A buffered change of a table, with the metadata of its source record. Uses the format of Kafka Streams 2.4 and
+/// later.
 /// </summary>
 /// <remarks>
 /// Numbers are big-endian. A string or byte array is preceded by its length as an int32, -1 for null.

@@ -136,7 +136,8 @@ internal sealed class MemoryMap : ByteMap
         return found;
     }
 
-    public override void Save(StateWriter writer) => Save(writer, _entries.Count, GetUnsortedRange(from: null, to: null));
+    public override void Save(StateWriter writer) =>
+        Save(writer, _entries.Count, GetUnsortedRange(from: null, to: null));
 
     public override void Close()
     {

@@ -9,9 +9,9 @@ internal readonly record struct LoggedChange(
 
 /// <summary>Buffers the last change of each key. Returned bytes are valid until the buffer is modified.</summary>
 /// <remarks>
-/// Each key has a rank: 1 for the first key that was changed, 2 for the second, and so on. The rank is stored as the tag
-/// of the key's packed entry. A small change is stored in that entry, as its timestamp followed by its value. For other
-/// changes, the entry has no value, and the change is in <see cref="_unpacked"/>.
+/// Each key has a rank: 1 for the first key that was changed, 2 for the second, and so on. The rank is stored as the
+/// tag of the key's packed entry. A small change is stored in that entry, as its timestamp followed by its value. For
+/// other changes, the entry has no value, and the change is in <see cref="_unpacked"/>.
 /// </remarks>
 internal sealed class ChangeBuffer
 {

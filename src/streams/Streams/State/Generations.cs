@@ -178,7 +178,8 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     }
 
     /// <summary>
-    /// Takes ownership of the last changes of a restore. The caller must no longer use them or account for their memory.
+    /// Takes ownership of the last changes of a restore. The caller must no longer use them or account for their
+    /// memory.
     /// </summary>
     public void TakeRestored(Generation<T, TFormat> changes)
     {

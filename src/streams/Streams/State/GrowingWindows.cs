@@ -94,8 +94,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             var sliceBytesBefore = slice?.Bytes ?? 0;
             if (slice is null || !slice.TryAdd(key, startMs, value))
             {
-                // Store the record in the segment. Move the key's earlier records out of the slice first, so that records
-                // with equal timestamps stay in arrival order.
+                // Store the record in the segment. Move the key's earlier records out of the slice first, so that
+                // records with equal timestamps stay in arrival order.
                 var segment = GetOrCreateSegment(slice?.LastMs ?? startMs);
                 var sliceRecords = slice is null ? default : slice.GetRecords(key);
                 var page = AppendToPage(segment.Get(key), sliceRecords);

@@ -7,8 +7,8 @@ namespace Milena.Streams;
 /// disk.
 /// </summary>
 /// <remarks>
-/// Each entry holds one key's records in arrival order, in the format of <see cref="WindowPage"/>. The entry's tag is the
-/// number of records.
+/// Each entry holds one key's records in arrival order, in the format of <see cref="WindowPage"/>. The entry's tag is
+/// the number of records.
 /// </remarks>
 /// <param name="lastMs">The inclusive end of the time span.</param>
 internal sealed class JoinSlice(long firstMs, long lastMs)

@@ -17,8 +17,8 @@ internal sealed class PackedEntries
     private readonly EntryArena _arena = new();
 
     /// <summary>
-    /// Uses linear probing, so that looking up a missing key costs only one CPU cache miss. A slot has the key's hash in
-    /// its upper 32 bits, and the entry's position in its lower 32 bits. A free slot is 0.
+    /// Uses linear probing, so that looking up a missing key costs only one CPU cache miss. A slot has the key's hash
+    /// in its upper 32 bits, and the entry's position in its lower 32 bits. A free slot is 0.
     /// </summary>
     private ulong[] _slots = new ulong[MinSlots];
 
@@ -104,7 +104,9 @@ internal sealed class PackedEntries
     public SortedEntries Sort(Func<PackedEntry, bool> isWanted) => new(_arena, Count, isWanted);
 
     /// <summary>Removes all entries, and returns their arrays to the pool.</summary>
-    /// <param name="willRefill">Whether a similar number of entries will follow, so the slots are worth keeping.</param>
+    /// <param name="willRefill">
+    /// Whether a similar number of entries will follow, so the slots are worth keeping.
+    /// </param>
     public void Clear(bool willRefill = false)
     {
         var willReuseSlots = willRefill && Count >= _slots.Length / 8;

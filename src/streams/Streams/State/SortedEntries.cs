@@ -79,8 +79,8 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
     }
 
     /// <summary>
-    /// Packs the first seven bytes of a key into a number. The lowest byte holds the key's length (255 for longer keys),
-    /// so that a key sorts before the longer keys that start with it.
+    /// Packs the first seven bytes of a key into a number. The lowest byte holds the key's length (255 for longer
+    /// keys), so that a key sorts before the longer keys that start with it.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong DigitOf(ReadOnlySpan<byte> key)

@@ -27,7 +27,8 @@ internal abstract class StoreDefinition(string name)
     public bool HasWatermark { get; init; }
 
     /// <summary>Whether its step closes windows or expires entries as stream time advances.</summary>
-    public bool DependsOnStreamTime => Retention is not null || ClosesAfter is not null || AwaitsWindows || HasWatermark;
+    public bool DependsOnStreamTime =>
+        Retention is not null || ClosesAfter is not null || AwaitsWindows || HasWatermark;
 
     /// <summary>Settings of the changelog topic, besides those that follow from the kind of store.</summary>
     public IReadOnlyDictionary<string, string> TopicSettings { get; init; } = new Dictionary<string, string>();

@@ -97,7 +97,9 @@ internal static class Stores
         };
     }
 
-    /// <summary>Delays compaction by the history plus a day, so that it removes no version that is still needed.</summary>
+    /// <summary>
+    /// Delays compaction by the history plus a day, so that it removes no version that is still needed.
+    /// </summary>
     private static Dictionary<string, string> WithCompactionLag(
         IReadOnlyDictionary<string, string> settings, TimeSpan history)
     {

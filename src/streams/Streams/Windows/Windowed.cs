@@ -63,7 +63,8 @@ internal interface IWindowedKeys<in TKey>
 /// Writes a key and the beginning of its window, as Kafka Streams does. The end follows from the size of the windows.
 /// </summary>
 /// <param name="size">
-/// The window size. Pass the time difference for sliding windows, and <see cref="TimeSpan.MaxValue"/> for unlimited ones.
+/// The window size. Pass the time difference for sliding windows, and <see cref="TimeSpan.MaxValue"/> for unlimited
+/// ones.
 /// </param>
 public sealed class TimeWindowedSerde<TKey>(ISerde<TKey> keys, TimeSpan size)
     : ISerde<Windowed<TKey>>, IWindowedKeys<Windowed<TKey>>

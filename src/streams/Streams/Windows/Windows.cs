@@ -27,7 +27,9 @@ public abstract record Windows
 /// <summary>Arithmetic on milliseconds that saturates at the largest value instead of overflowing.</summary>
 internal static class Milliseconds
 {
-    /// <summary>Converts to milliseconds. <see cref="TimeSpan.MaxValue"/> becomes <see cref="long.MaxValue"/>.</summary>
+    /// <summary>
+    /// Converts to milliseconds. <see cref="TimeSpan.MaxValue"/> becomes <see cref="long.MaxValue"/>.
+    /// </summary>
     public static long Of(TimeSpan time) =>
         time == TimeSpan.MaxValue ? long.MaxValue : time.Ticks / TimeSpan.TicksPerMillisecond;
 

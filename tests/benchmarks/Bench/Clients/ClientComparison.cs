@@ -77,7 +77,8 @@ internal sealed class ClientComparison(
                 {
                     await broker.WithTopicAsync(
                         workload.Partitions,
-                        async topic => inTurn.AddRange(await RunMilenaAsync(transport.Name, transport.Connect, workload, topic)));
+                        async topic =>
+                            inTurn.AddRange(await RunMilenaAsync(transport.Name, transport.Connect, workload, topic)));
                 }
 
                 runs.AddRange(turn > 0 ? inTurn : []);

@@ -64,7 +64,8 @@ internal sealed class CompactionRun(BenchOptions options, Broker broker, Workloa
         var start = Stopwatch.GetTimestamp();
         await broker.AlterAsync(topic, "cleanup.policy", "compact");
         var compacted = WhenDoneAsync(files, start, stop);
-        var duringCompaction = producer.Send(new Limit(null, MaxDuration, () => compacted.IsCompleted), stamped: false, stop);
+        var duringCompaction = producer.Send(
+            new Limit(null, MaxDuration, () => compacted.IsCompleted), stamped: false, stop);
         var elapsed = await compacted;
         report(
             new RunResult(

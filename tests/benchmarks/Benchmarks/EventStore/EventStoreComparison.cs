@@ -71,8 +71,10 @@ internal static class EventStoreComparison
         var postgresMedian = PrintMedian(postgres, rounds[0]);
         var milenaMedian = PrintMedian(milena, rounds[1]);
         Console.WriteLine(
-            FormattableString.Invariant($"{"ratio",-12}{milenaMedian.AppendsPerSecond / postgresMedian.AppendsPerSecond,10:F2}")
-            + FormattableString.Invariant($"{milenaMedian.Latencies.MedianMs / postgresMedian.Latencies.MedianMs,11:F2}")
+            FormattableString.Invariant(
+                $"{"ratio",-12}{milenaMedian.AppendsPerSecond / postgresMedian.AppendsPerSecond,10:F2}")
+            + FormattableString.Invariant(
+                $"{milenaMedian.Latencies.MedianMs / postgresMedian.Latencies.MedianMs,11:F2}")
             + FormattableString.Invariant($"{milenaMedian.Latencies.P99Ms / postgresMedian.Latencies.P99Ms,9:F2}"));
         foreach (var load in loads)
         {

@@ -33,7 +33,8 @@ internal static class NexmarkReport
             var (milenaSpeed, milenaMemory) = Means(rows.Select(row => row.Milena));
             var (flinkSpeed, flinkMemory) = Means(rows.Select(row => row.Flink));
             Console.WriteLine(string.Format(
-                CultureInfo.InvariantCulture, Columns, title, milenaSpeed, flinkSpeed, milenaSpeed / flinkSpeed, milenaMemory, flinkMemory,
+                CultureInfo.InvariantCulture, Columns, title, milenaSpeed, flinkSpeed, milenaSpeed / flinkSpeed,
+                milenaMemory, flinkMemory,
                 milenaMemory / flinkMemory, check));
         }
 

@@ -91,7 +91,10 @@ public class SaslLoginTests : SocketTest
         [
             .. RawClient.Frame(ApiKey.SaslHandshake, 1, 1, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
             .. RawClient.Frame(
-                ApiKey.SaslAuthenticate, 2, 2, new SaslAuthenticateRequest { AuthBytes = EncodePlainToken("alice", "guess") }),
+                ApiKey.SaslAuthenticate,
+                2,
+                2,
+                new SaslAuthenticateRequest { AuthBytes = EncodePlainToken("alice", "guess") }),
         ];
         client.Send([.. attempt, .. attempt, .. attempt]);
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
@@ -162,7 +165,10 @@ public class SaslLoginTests : SocketTest
             RawClient.Frame(ApiKey.SaslHandshake, 1, 2, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
             RawClient.Frame(ApiKey.SaslHandshake, 0, 2, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
             RawClient.Frame(
-                ApiKey.SaslAuthenticate, 2, 3, new SaslAuthenticateRequest { AuthBytes = EncodePlainToken("alice", "wrong") }),
+                ApiKey.SaslAuthenticate,
+                2,
+                3,
+                new SaslAuthenticateRequest { AuthBytes = EncodePlainToken("alice", "wrong") }),
         ];
         for (var i = 0; i < Connections; i++)
         {
@@ -191,7 +197,8 @@ public class SaslLoginTests : SocketTest
                 || line.EndsWith("failed; its connection is closed", StringComparison.Ordinal));
     }
 
-    private static byte[] EncodePlainToken(string user, string password) => Encoding.UTF8.GetBytes($"\0{user}\0{password}");
+    private static byte[] EncodePlainToken(string user, string password) =>
+        Encoding.UTF8.GetBytes($"\0{user}\0{password}");
 
     private static async Task<SaslAuthenticateResponse> LogInAsync(
         RawClient client, int id, string user, string password)
@@ -199,7 +206,10 @@ public class SaslLoginTests : SocketTest
         client.Send(ApiKey.SaslHandshake, 1, id, new SaslHandshakeRequest { Mechanism = "PLAIN" });
         Assert.Equal(id, await client.ReadCorrelationIdAsync());
         client.Send(
-            ApiKey.SaslAuthenticate, 2, id + 1, new SaslAuthenticateRequest { AuthBytes = EncodePlainToken(user, password) });
+            ApiKey.SaslAuthenticate,
+            2,
+            id + 1,
+            new SaslAuthenticateRequest { AuthBytes = EncodePlainToken(user, password) });
         return Frames.Decode<SaslAuthenticateResponse>(
             ApiKey.SaslAuthenticate, 2, id + 1, await client.ReadFrameAsync());
     }

@@ -29,7 +29,8 @@ public sealed class ElectionTests
     [InlineData(4, 2, false)]
     [InlineData(9, 1, false)]
     [InlineData(0, 3, true)]
-    public void A_vote_is_granted_only_to_a_candidate_with_an_up_to_date_log(long lastOffset, int lastEpoch, bool granted)
+    public void A_vote_is_granted_only_to_a_candidate_with_an_up_to_date_log(
+        long lastOffset, int lastEpoch, bool granted)
     {
         var replica =
             new MachineFixture(stored: new ElectionState(7, null, null), log: [Batch(0, 1, 2), Batch(2, 2, 3)]);

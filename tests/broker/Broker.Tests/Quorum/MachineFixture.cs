@@ -83,7 +83,8 @@ internal sealed class MachineFixture
         return _lastWritten;
     }
 
-    public void SyncLog() => ApplyInput(machine => machine.Flushed(machine.Log.Generation, machine.Log.EndOffset, NowMs));
+    public void SyncLog() =>
+        ApplyInput(machine => machine.Flushed(machine.Log.Generation, machine.Log.EndOffset, NowMs));
 
     /// <summary>Delivers a request to the machine. Returns the response, or null if it is still pending.</summary>
     public T? Ask<T>(IRequestMessage request) where T : class, IResponseMessage

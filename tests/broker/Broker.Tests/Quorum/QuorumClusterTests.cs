@@ -354,7 +354,8 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     {
         // A small fetch size makes the snapshot transfer take many requests.
         var nodes = Enumerable.Range(4, 3)
-            .Select(id => new QuorumNode(id, _root) { Settings = QuorumNode.LongTimeouts with { FetchMaxBytes = 1000 } })
+            .Select(
+                id => new QuorumNode(id, _root) { Settings = QuorumNode.LongTimeouts with { FetchMaxBytes = 1000 } })
             .ToArray();
         try
         {

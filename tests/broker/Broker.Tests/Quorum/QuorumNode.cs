@@ -108,7 +108,8 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     /// <summary>Completes when the record is committed and applied here.</summary>
     public Task AppendAsync(string topic)
     {
-        var applied = _pendingAppends[topic] = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var applied =
+            _pendingAppends[topic] = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Log!.Append(LeadsInEpoch, [new TopicRecord { Name = topic, TopicId = Guid.NewGuid() }]);
         return applied.Task.InTime($"node {Id} applies the topic {topic}");
     }

@@ -27,7 +27,8 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_damaged_voter_keeps_its_vote_and_rejects_candidates_that_lack_its_acknowledged_records(bool hasSnapshot)
+    public void A_damaged_voter_keeps_its_vote_and_rejects_candidates_that_lack_its_acknowledged_records(
+        bool hasSnapshot)
     {
         var losses = 0;
         foreach (var (disk, damage) in EnumerateDamagedDisks(voters: 3, hasSnapshot))

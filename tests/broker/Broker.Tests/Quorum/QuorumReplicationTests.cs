@@ -134,7 +134,8 @@ public sealed class QuorumReplicationTests
         replica.SyncLog();
         Assert.Equal(3, replica.Machine.HighWatermark);
         var fetch = replica.TakeSends<FetchRequest>()[^1];
-        Assert.Throws<InvalidDataException>(() => replica.Respond(fetch, CreateFetchResponse(2, 1, 3, diverging: (0, 0))));
+        Assert.Throws<InvalidDataException>(
+            () => replica.Respond(fetch, CreateFetchResponse(2, 1, 3, diverging: (0, 0))));
     }
 
     [Fact]

@@ -30,7 +30,8 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         _server.Serve(
             (request, _) =>
                 Task.FromResult<IResponseMessage?>(
-                    MachineFixture.CreateVoteResponse(((VoteRequest)request).Topics[0].Partitions[0].ReplicaEpoch, granted: true)));
+                    MachineFixture.CreateVoteResponse(
+                        ((VoteRequest)request).Topics[0].Partitions[0].ReplicaEpoch, granted: true)));
         for (var epoch = 1; epoch < 20; epoch++)
         {
             var response = await _client.SendAsync(Server, MachineFixture.Vote(2, epoch), Wait.Timeout);
@@ -72,7 +73,8 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     [InlineData(new byte[] { 0x47, 0x45, 0x54, 0x20, 0x2f, 0x20, 0x48, 0x54 })]
     public async Task A_malformed_request_closes_only_its_own_connection(byte[] bytes)
     {
-        _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(1, granted: true)));
+        _server.Serve(
+            (_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(1, granted: true)));
         using var hostile = new TcpClient("127.0.0.1", _server.Port);
         await hostile.GetStream().WriteAsync(bytes);
         Assert.True(await IsClosedAsync(hostile), "the connection is still open");
@@ -119,7 +121,8 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     [InlineData(new byte[] { 0, 0, 0, 10, 0, 1, 0, 12, 0, 0, 0, 1, 0xff, 0xff })]
     public async Task An_unsupported_API_or_version_closes_the_connection(byte[] bytes)
     {
-        _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(1, granted: true)));
+        _server.Serve(
+            (_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(1, granted: true)));
         using var client = new TcpClient("127.0.0.1", _server.Port);
         await client.GetStream().WriteAsync(bytes);
         Assert.True(await IsClosedAsync(client), "the connection is still open");

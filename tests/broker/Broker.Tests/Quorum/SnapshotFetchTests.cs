@@ -16,7 +16,8 @@ public sealed class SnapshotFetchTests
     [InlineData(5, 2)]
     [InlineData(10, 2)]
     [InlineData(12, 2)]
-    public void A_leader_offers_its_latest_snapshot_to_a_follower_that_is_behind_its_log_start(long endOffset, int epoch)
+    public void A_leader_offers_its_latest_snapshot_to_a_follower_that_is_behind_its_log_start(
+        long endOffset, int epoch)
     {
         var replica = new MachineFixture(
             stored: new ElectionState(3, null, null), log: [Batch(0, 3, 10), Batch(10, 3, 5)]).LeadAndCommit();
@@ -49,9 +50,11 @@ public sealed class SnapshotFetchTests
     {
         var replica = new MachineFixture(settings: new QuorumSettings { FetchMaxBytes = 4 }).LeadAndCommit();
         replica.ApplyInput(
-            machine => machine.Receive(77, CreatePieceRequest(1, SnapshotAt10, position: 4, maxBytes: 1000), replica.NowMs));
+            machine =>
+                machine.Receive(77, CreatePieceRequest(1, SnapshotAt10, position: 4, maxBytes: 1000), replica.NowMs));
         var response = replica.Outputs.OfType<QuorumOutput.RespondWithSnapshot>().Single();
-        Assert.Equal((77L, SnapshotAt10, 4L, 4), (response.RequestId, response.Snapshot, response.Position, response.MaxBytes));
+        Assert.Equal(
+            (77L, SnapshotAt10, 4L, 4), (response.RequestId, response.Snapshot, response.Position, response.MaxBytes));
         Assert.Equal(ErrorCode.SnapshotNotFound, response.Fill(null, []).Topics[0].Partitions[0].ErrorCode);
         Assert.Equal(ErrorCode.PositionOutOfRange, response.Fill(4, []).Topics[0].Partitions[0].ErrorCode);
         var piece = response.Fill(10, TenBytes[4..8]).Topics[0].Partitions[0];
@@ -89,7 +92,8 @@ public sealed class SnapshotFetchTests
     {
         var replica = CreateFollowerWithAllPieces();
         Assert.Empty(replica.Outputs.OfType<QuorumOutput.ReplaceLog>());
-        replica.ApplyInput(machine => machine.SnapshotFrozen(SnapshotAt10, VoterSet.Of(VoterOf(1), VoterOf(2)), replica.NowMs));
+        replica.ApplyInput(
+            machine => machine.SnapshotFrozen(SnapshotAt10, VoterSet.Of(VoterOf(1), VoterOf(2)), replica.NowMs));
         Assert.Contains(new QuorumOutput.ReplaceLog(SnapshotAt10), replica.Outputs);
         Assert.Equal(10, replica.Machine.HighWatermark);
         Assert.Equal([1, 2], replica.Machine.Log.Voters.All.Select(voter => voter.Key.Id));

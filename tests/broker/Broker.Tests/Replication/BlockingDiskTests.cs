@@ -6,8 +6,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// Creating and deleting partitions must not block thread pool threads on disk I/O. Otherwise the node stops responding,
-/// and other nodes consider it dead.
+/// Creating and deleting partitions must not block thread pool threads on disk I/O. Otherwise the node stops
+/// responding, and other nodes consider it dead.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class BlockingDiskTests

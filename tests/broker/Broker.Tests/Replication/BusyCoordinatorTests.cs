@@ -184,7 +184,9 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
     private static async Task<TResponse> RequestAsync<TResponse>(
         RequestDispatcher dispatcher, ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage =>
-        (TResponse)(await dispatcher.DispatchAsync(TestNode.CreateRequestContext(key, version), request).AsTask().InTime())!;
+        (TResponse)(await dispatcher.DispatchAsync(TestNode.CreateRequestContext(key, version), request)
+            .AsTask()
+            .InTime())!;
 
     private Task WhenLoadedAsync() => Wait.WhenAsync(
         _directory.NextChange,

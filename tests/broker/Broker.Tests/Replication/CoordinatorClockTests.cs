@@ -142,7 +142,8 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     }
 
     /// <summary>Starts a coordinator on broker 1 and waits for a response, after which its timers are set.</summary>
-    private async Task StartCoordinatorAsync(TestCluster cluster, Func<ICoordinator> create, IRequestMessage request, short version)
+    private async Task StartCoordinatorAsync(
+        TestCluster cluster, Func<ICoordinator> create, IRequestMessage request, short version)
     {
         var node = cluster.Nodes[1];
         await cluster.WhenAsync("broker 1 leads", () => node.Find(Orders)?.Leadership.IsLeader is true);

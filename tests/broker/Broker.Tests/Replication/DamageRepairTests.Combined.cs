@@ -76,8 +76,11 @@ public sealed partial class DamageRepairTests
         var node = cluster.StartNode(1);
         Assert.Equal(30, (await cluster.AppendAsync(Unreplicated, Batches.Plain(valueBytes: 300))).BaseOffset);
         Assert.Equal(
-            (secondSegmentBase - 1L, (long)secondSegmentBase), node.Find(Unreplicated)!.Log.Damage.Select(range => (range.From, range.To)).Single());
-        Assert.Equal(bytes[(secondSegmentBase * BatchBytes)..], TestCluster.ReadLogBytes(node.Find(Unreplicated)!, from: secondSegmentBase)[..^BatchBytes]);
+            (secondSegmentBase - 1L, (long)secondSegmentBase),
+            node.Find(Unreplicated)!.Log.Damage.Select(range => (range.From, range.To)).Single());
+        Assert.Equal(
+            bytes[(secondSegmentBase * BatchBytes)..],
+            TestCluster.ReadLogBytes(node.Find(Unreplicated)!, from: secondSegmentBase)[..^BatchBytes]);
     }
 
     [Fact]
@@ -256,7 +259,8 @@ public sealed partial class DamageRepairTests
         Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
         await WaitForRepairAsync(cluster, Orders, () => cluster.Describe(Orders));
         Assert.All(
-            cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.ReadLogBytes(node.Find(Orders)!)[..bytes.Length]));
+            cluster.Nodes.Values,
+            node => Assert.Equal(bytes, TestCluster.ReadLogBytes(node.Find(Orders)!)[..bytes.Length]));
     }
 
     /// <param name="raised">The broker whose last batch has a raised epoch. Broker 3 leads next.</param>
@@ -268,7 +272,8 @@ public sealed partial class DamageRepairTests
     [InlineData(3, new int[0], "leads alone")]
     [InlineData(3, new int[0], "follows damage")]
     [Trait("Set", "Full")]
-    public async Task A_corrupt_epoch_on_one_replica_does_not_stop_the_leader_from_appending(int raised, int[] shortened, string circumstances)
+    public async Task A_corrupt_epoch_on_one_replica_does_not_stop_the_leader_from_appending(
+        int raised, int[] shortened, string circumstances)
     {
         await using var cluster = Start(Scrubbing);
         var bytes = await FillAsync(cluster, Orders);
@@ -293,7 +298,8 @@ public sealed partial class DamageRepairTests
         TestCluster.Ids.Except(cluster.Nodes.Keys).ToList().ForEach(id => cluster.StartNode(id));
         Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
         await WaitForRepairAsync(cluster, Orders, () => cluster.Describe(Orders));
-        foreach (var read in cluster.Nodes.Values.Select(node => TestCluster.ReadLogBytes(node.Find(Orders)!)[..bytes.Length]))
+        foreach (var read in cluster.Nodes.Values.Select(
+            node => TestCluster.ReadLogBytes(node.Find(Orders)!)[..bytes.Length]))
         {
             RecordBatchHeader.SetLeaderEpoch(read.AsSpan(read.Length - BatchBytes), 0);
             Assert.Equal(bytes, read);

@@ -194,7 +194,8 @@ public sealed partial class DamageRepairTests
 
         var node = cluster.StartNode(1);
         await cluster.WhenAsync(
-            "the damage is reported", () => node.Host.Repairs.Damage.Any() && node.Find(Unreplicated)!.Leadership.IsLeader);
+            "the damage is reported",
+            () => node.Host.Repairs.Damage.Any() && node.Find(Unreplicated)!.Leadership.IsLeader);
         var report = Assert.Single(node.Host.Repairs.Damage);
         Assert.Equal(
             (Unreplicated, 2L, 3L, false, false),
@@ -215,7 +216,8 @@ public sealed partial class DamageRepairTests
         node = cluster.StartNode(1);
         await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         Assert.Equal(
-            [.. bytes[..(2 * BatchBytes)], .. bytes[(3 * BatchBytes)..]], TestCluster.ReadLogBytes(node.Find(Unreplicated)!));
+            [.. bytes[..(2 * BatchBytes)], .. bytes[(3 * BatchBytes)..]],
+            TestCluster.ReadLogBytes(node.Find(Unreplicated)!));
         Assert.Equal(damaged, cluster.DiskOf(1).Content(file + LogFiles.DamagedSuffix));
     }
 
@@ -246,7 +248,8 @@ public sealed partial class DamageRepairTests
         await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         Assert.Equal(lostTo == 0 ? log.NextSegmentBase(0) : lostTo, Assert.Single(node.Host.Repairs.Damage).Range.To);
         Assert.Equal(
-            ErrorCode.None, (await FetchAsync(node, Unreplicated, node.Find(Unreplicated)!.Log.LogStartOffset)).Data.ErrorCode);
+            ErrorCode.None,
+            (await FetchAsync(node, Unreplicated, node.Find(Unreplicated)!.Log.LogStartOffset)).Data.ErrorCode);
     }
 
     [Theory]

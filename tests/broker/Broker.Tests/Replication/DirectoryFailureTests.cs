@@ -23,7 +23,10 @@ public sealed class DirectoryFailureTests
         Assert.All(
             TestCluster.Ids,
             id => Assert.Equal(
-                2, AllPartitions.Select(partition => cluster.Controller.Find(partition).DirectoryOf(id)).Distinct().Count()));
+                2,
+                AllPartitions.Select(partition => cluster.Controller.Find(partition).DirectoryOf(id))
+                    .Distinct()
+                    .Count()));
         await Task.WhenAll(AllPartitions.Select(cluster.WaitUntilInSyncAsync));
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Controller.Fence(1);

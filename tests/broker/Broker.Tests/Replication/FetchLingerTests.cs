@@ -55,7 +55,8 @@ public sealed class FetchLingerTests
         none.OnResponse(BatchBytes);
         Assert.Equal(
             (TimeSpan.Zero, TimeSpan.Zero),
-            (none.GetRemainingDelay(CreateReadResult(BatchBytes), out _), none.GetRemainingDelay(CreateReadResult(0), out _)));
+            (none.GetRemainingDelay(CreateReadResult(BatchBytes), out _),
+                none.GetRemainingDelay(CreateReadResult(0), out _)));
     }
 
     [Fact]
@@ -71,7 +72,8 @@ public sealed class FetchLingerTests
     {
         // One wait in four collects nothing.
         Assert.All(
-            Enumerable.Range(0, 10_000), round => Assert.True(IsNextBatchDelayed(bytesDuringWait: round % 4 == 0 ? 0 : BatchBytes)));
+            Enumerable.Range(0, 10_000),
+            round => Assert.True(IsNextBatchDelayed(bytesDuringWait: round % 4 == 0 ? 0 : BatchBytes)));
     }
 
     [Fact]
@@ -82,7 +84,9 @@ public sealed class FetchLingerTests
             IsNextBatchDelayed(bytesDuringWait: 0);
         }
 
-        var responsesUntilNext = Enumerable.Range(0, 1000).TakeWhile(_ => !IsNextBatchDelayed(bytesDuringWait: BatchBytes)).Count();
+        var responsesUntilNext = Enumerable.Range(0, 1000)
+            .TakeWhile(_ => !IsNextBatchDelayed(bytesDuringWait: BatchBytes))
+            .Count();
         Assert.InRange(responsesUntilNext, 0, 128);
         Assert.True(IsNextBatchDelayed(bytesDuringWait: BatchBytes));
     }

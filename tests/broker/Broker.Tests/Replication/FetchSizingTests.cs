@@ -144,7 +144,8 @@ public sealed class FetchSizingTests
 
     /// <summary>Uses a new connection each time.</summary>
     private static async Task<T> FetchAsync<T>(RequestDispatcher dispatcher, ApiKey key, IRequestMessage request) =>
-        (T)(await dispatcher.DispatchAsync(TestNode.CreateRequestContext(key, key == ApiKey.Fetch ? Version : null), request)
+        (T)(await dispatcher.DispatchAsync(
+            TestNode.CreateRequestContext(key, key == ApiKey.Fetch ? Version : null), request)
             .AsTask()
             .InTime())!;
 

@@ -21,7 +21,8 @@ public sealed class FileSystemRuleTests
 
     [Theory]
     [MemberData(nameof(Systems))]
-    public async Task Topics_with_colliding_or_reserved_names_keep_their_records_across_deletions_and_a_crash(string system)
+    public async Task Topics_with_colliding_or_reserved_names_keep_their_records_across_deletions_and_a_crash(
+        string system)
     {
         await using var cluster = StartCluster(system);
         var written = new Dictionary<TopicPartition, byte[]>();

@@ -48,9 +48,11 @@ public sealed class FollowerSessionTests
         await using var leader = await StartAsync();
         await leader.AppendAsync(First);
         await leader.AppendAsync(Second);
-        var first = Assert.Single((await leader.FetchAsync(maxBytes: 1, PartitionAt(0), PartitionAt(1))).Responses[0].Partitions,
+        var first = Assert.Single(
+            (await leader.FetchAsync(maxBytes: 1, PartitionAt(0), PartitionAt(1))).Responses[0].Partitions,
             partition => !partition.Records.IsEmpty);
-        var second = GetSinglePartition(await leader.FetchAsync(maxBytes: 1, PartitionAt(first.PartitionIndex, offset: 1)));
+        var second = GetSinglePartition(
+            await leader.FetchAsync(maxBytes: 1, PartitionAt(first.PartitionIndex, offset: 1)));
         Assert.Equal([0, 1], new[] { first.PartitionIndex, second.PartitionIndex }.Order());
         Assert.False(second.Records.IsEmpty);
     }
@@ -94,7 +96,8 @@ public sealed class FollowerSessionTests
         var diverging = GetSinglePartition(await leader.FetchAsync(PartitionAt(0, offset: 2)));
         Assert.Equal(1, diverging.DivergingEpoch.EndOffset);
         Assert.Equal(
-            diverging.HighWatermark, GetSinglePartition(await leader.FetchAsync(PartitionAt(0, offset: 1))).HighWatermark);
+            diverging.HighWatermark,
+            GetSinglePartition(await leader.FetchAsync(PartitionAt(0, offset: 1))).HighWatermark);
     }
 
     [Fact]

@@ -26,7 +26,8 @@ public sealed class NewReplicaTests
         cluster.Nodes[1].Find(Single)!.Log.Flush();
         cluster.Controller.BeginReassignment(Single, [2]);
         await cluster.WhenAsync(
-            "the old replica is deleted", () => cluster.Nodes[1].Host.LogDirectories.FindDirectoryWithLog(Single) is null);
+            "the old replica is deleted",
+            () => cluster.Nodes[1].Host.LogDirectories.FindDirectoryWithLog(Single) is null);
         await cluster.CrashAsync(2, losesPower: true);
         cluster.Controller.Fence(2);
         cluster.StartNode(2);

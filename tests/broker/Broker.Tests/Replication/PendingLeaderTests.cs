@@ -34,7 +34,8 @@ public sealed class PendingLeaderTests
         Task<IResponseMessage?>? response = null;
         await using var cluster = Start(
             node => response = new MetadataHandler(node.Context, new TopicAutoCreation(node.Context))
-                .HandleAsync(TestNode.CreateRequestContext(ApiKey.Metadata), new MetadataRequest { Topics = null }).AsTask());
+                .HandleAsync(TestNode.CreateRequestContext(ApiKey.Metadata), new MetadataRequest { Topics = null })
+                .AsTask());
         var partition = ((MetadataResponse)(await response!)!).Topics[0].Partitions[0];
         Assert.Equal((ErrorCode.None, 1), (partition.ErrorCode, partition.LeaderId));
     }

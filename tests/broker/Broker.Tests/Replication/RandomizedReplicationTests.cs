@@ -163,7 +163,8 @@ public sealed class RandomizedReplicationTests
             foreach (var partition in AllPartitions)
             {
                 var id = ++_nextId;
-                _observations.RecordAppend(partition, await Cluster.AppendAsync(partition, Observations.Batch([id])), [id]);
+                _observations.RecordAppend(
+                    partition, await Cluster.AppendAsync(partition, Observations.Batch([id])), [id]);
                 await Cluster.WaitUntilInSyncAsync(partition);
                 FollowerTests.AssertEqualBytes(Cluster, partition: partition.Partition);
                 _observations.CheckAcknowledged(Cluster.Nodes[1].Find(partition)!, "At the end every broker");
@@ -207,7 +208,8 @@ public sealed class RandomizedReplicationTests
         }
 
         private async Task AppendAsync(TestNode node, TopicPartition partition, List<long> ids) =>
-            _observations.RecordAppend(partition, await node.AppendAsync(partition, Observations.Batch(ids), timeoutMs: 500), ids);
+            _observations.RecordAppend(
+                partition, await node.AppendAsync(partition, Observations.Batch(ids), timeoutMs: 500), ids);
 
         private void Elect(TopicPartition partition)
         {

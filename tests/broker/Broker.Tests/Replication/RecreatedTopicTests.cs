@@ -40,7 +40,8 @@ public sealed class RecreatedTopicTests
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Loaded = () => cluster.Controller.DeleteTopic(TestCluster.Topic);
         var node = cluster.StartNode(1);
-        await cluster.WhenAsync("its folder is gone", () => node.Host.LogDirectories.FindDirectoryWithLog(Orders) is null);
+        await cluster.WhenAsync(
+            "its folder is gone", () => node.Host.LogDirectories.FindDirectoryWithLog(Orders) is null);
         Assert.DoesNotContain(cluster.DiskOf(1).AllFiles, file => file.Contains("-stray", StringComparison.Ordinal));
     }
 

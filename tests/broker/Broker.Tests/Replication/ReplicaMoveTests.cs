@@ -35,7 +35,8 @@ public sealed class ReplicaMoveTests
 
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.WaitUntilInSyncAsync(Orders);
-        Assert.Equal(TestCluster.ReadLogBytes(cluster.Nodes[3].Find(Orders)!), TestCluster.ReadLogBytes(node.Find(Orders)!));
+        Assert.Equal(
+            TestCluster.ReadLogBytes(cluster.Nodes[3].Find(Orders)!), TestCluster.ReadLogBytes(node.Find(Orders)!));
         Assert.Equal(to, node.Host.LogDirectories.FindDirectoryWithLog(Orders)!.FullPath);
         Assert.Equal(
             node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId,
@@ -67,7 +68,8 @@ public sealed class ReplicaMoveTests
         var endedTransactionEntry = replica.Log.TransactionOf(7, 0).Entry;
         Assert.Equal(
             ErrorCode.None,
-            await AppendAsync(Batches.Idempotent(7, 0, 0, transactional: true), AppendOrigin.Client, endedTransactionEntry));
+            await AppendAsync(
+                Batches.Idempotent(7, 0, 0, transactional: true), AppendOrigin.Client, endedTransactionEntry));
         Assert.Equal(
             ErrorCode.None,
             await AppendAsync(Batches.Marker(7, 0, commit: true), AppendOrigin.Coordinator, Log.AnyTransaction));
@@ -77,10 +79,12 @@ public sealed class ReplicaMoveTests
         await cluster.WhenAsync("it has moved", () => Path.GetDirectoryName(replica.Log.Folder) == to);
         Assert.Equal(
             ErrorCode.InvalidTxnState,
-            await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, endedTransactionEntry));
+            await AppendAsync(
+                Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, endedTransactionEntry));
         Assert.Equal(
             ErrorCode.None,
-            await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, nextTransactionEntry));
+            await AppendAsync(
+                Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, nextTransactionEntry));
     }
 
     [Fact]
@@ -344,7 +348,8 @@ public sealed class ReplicaMoveTests
             () => node.Find(Orders) is { } replica && Path.GetDirectoryName(replica.Log.Folder) == to,
             () => cluster.Describe(Orders));
         await cluster.WaitUntilInSyncAsync(Orders);
-        Assert.Equal(TestCluster.ReadLogBytes(cluster.Nodes[2].Find(Orders)!), TestCluster.ReadLogBytes(node.Find(Orders)!));
+        Assert.Equal(
+            TestCluster.ReadLogBytes(cluster.Nodes[2].Find(Orders)!), TestCluster.ReadLogBytes(node.Find(Orders)!));
     }
 
     [Fact]

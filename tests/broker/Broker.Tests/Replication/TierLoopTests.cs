@@ -28,7 +28,9 @@ public sealed class TierLoopTests
             () => ["damaged", "whole"],
             (name, _) =>
             {
-                var count = name == "whole" ? Interlocked.Increment(ref healthyAttempts) : Interlocked.Increment(ref damagedAttempts);
+                var count = name == "whole"
+                    ? Interlocked.Increment(ref healthyAttempts)
+                    : Interlocked.Increment(ref damagedAttempts);
                 tried.Notify();
                 if (name != "whole")
                 {

@@ -17,7 +17,8 @@ public sealed class CrashRecoveryTests
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Set", "Full")]
-    public void The_log_is_a_prefix_of_what_was_appended_and_what_was_synced_survives(int seed) => new Run(seed).Execute();
+    public void The_log_is_a_prefix_of_what_was_appended_and_what_was_synced_survives(int seed) =>
+        new Run(seed).Execute();
 
     [Fact]
     public void Recovery_rebuilds_leader_epochs_from_batches_if_the_checkpoint_disagrees()

@@ -92,7 +92,8 @@ public sealed class IdempotenceCrashTests
         }
 
         var end = log.LogEndOffset;
-        var currentEpochBatches = batches.FindAll(batch => batch!.Value.ProducerEpoch == batches[^1]!.Value.ProducerEpoch);
+        var currentEpochBatches = batches.FindAll(
+            batch => batch!.Value.ProducerEpoch == batches[^1]!.Value.ProducerEpoch);
         foreach (var (index, batch) in currentEpochBatches.Index())
         {
             var epoch = batch!.Value.ProducerEpoch;

@@ -72,7 +72,8 @@ public sealed class IndexSearchTests
         for (var timestamp = 0; timestamp <= 10 * count; timestamp++)
         {
             var precedingEntry = Math.Min(count - 1, ((timestamp + 9) / 10) - 1);
-            Assert.Equal(precedingEntry < 0 ? 1000 : 1000 + (3 * precedingEntry), index.Floor(timestamp)?.Offset ?? 1000);
+            Assert.Equal(
+                precedingEntry < 0 ? 1000 : 1000 + (3 * precedingEntry), index.Floor(timestamp)?.Offset ?? 1000);
         }
     }
 

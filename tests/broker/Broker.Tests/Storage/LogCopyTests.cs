@@ -108,7 +108,8 @@ public sealed class LogCopyTests : IDiskErrorSink
             _disk.Crash(new Random(seed));
             using var reopened = Open($"/other{seed}");
             Assert.True(
-                LogCopy.IsPartOf(reopened.Futures[Orders], source), $"seed {seed}: {reopened.Futures[Orders].LogEndOffset}");
+                LogCopy.IsPartOf(reopened.Futures[Orders], source),
+                $"seed {seed}: {reopened.Futures[Orders].LogEndOffset}");
             FinishCopyAndAssertEqual(source, reopened.Futures[Orders]);
         }
     }
@@ -168,7 +169,9 @@ public sealed class LogCopyTests : IDiskErrorSink
             using var directory = Open("/data");
             using var other = Open("/data2");
             var (source, target) = ResolveDuplicateLogs(directory, other, random);
-            var log = source.Logs.TryGetValue(Orders, out var existingLog) ? existingLog : source.OpenLog(Orders, Settings);
+            var log = source.Logs.TryGetValue(Orders, out var existingLog)
+                ? existingLog
+                : source.OpenLog(Orders, Settings);
             var bytes = LogFixture.ReadAll(log);
             Assert.True(
                 log.LogStartOffset >= start, $"the log starts at {log.LogStartOffset}, and was moved to {start}");
@@ -204,7 +207,13 @@ public sealed class LogCopyTests : IDiskErrorSink
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(usual: 150, nightly: 15_000).Union([168, 877])];
 
     private static void RunRandomSteps(
-        Log log, LogDirectory source, LogDirectory target, Random random, ref byte[] flushed, ref long start, ref int epoch)
+        Log log,
+        LogDirectory source,
+        LogDirectory target,
+        Random random,
+        ref byte[] flushed,
+        ref long start,
+        ref int epoch)
     {
         for (var step = 0; step < MaxSteps; step++)
         {
@@ -262,7 +271,8 @@ public sealed class LogCopyTests : IDiskErrorSink
         var isFirst = order > 0 || (order == 0 && random.Next(2) == 0);
         var (winner, loser) = isFirst ? (directory, other) : (other, directory);
         Assert.True(
-            LogCopy.IsPartOf(loser.Logs[Orders], winner.Logs[Orders]), $"{first.LogEndOffset} and {second.LogEndOffset}");
+            LogCopy.IsPartOf(loser.Logs[Orders], winner.Logs[Orders]),
+            $"{first.LogEndOffset} and {second.LogEndOffset}");
         winner.Logs[Orders].AdvanceLogStartOffset(loser.Logs[Orders].LogStartOffset);
         winner.WriteCheckpoints();
         loser.DeleteLog(Orders);

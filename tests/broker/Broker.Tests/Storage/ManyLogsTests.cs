@@ -398,7 +398,8 @@ public sealed class ManyLogsTests : IDiskErrorSink
                 _disk.CapacityBytes = _disk.UsedBytes + freeBytes;
             }
         };
-        Assert.Contains("No space", Assert.Throws<LogIOException>(() => CreateLog(directory, later, ids[later])).Message);
+        Assert.Contains(
+            "No space", Assert.Throws<LogIOException>(() => CreateLog(directory, later, ids[later])).Message);
         Assert.Empty(_failures);
         Assert.Equal([Orders], directory.Logs.Keys);
 
@@ -415,7 +416,8 @@ public sealed class ManyLogsTests : IDiskErrorSink
         Assert.All(ids, id => Assert.Equal(id.Value, last.Logs[id.Key].TopicId));
     }
 
-    private static void AssertRecoveredAndTrimExpected(LogDirectory directory, Dictionary<TopicPartition, Written> expected)
+    private static void AssertRecoveredAndTrimExpected(
+        LogDirectory directory, Dictionary<TopicPartition, Written> expected)
     {
         foreach (var (partition, written) in expected)
         {

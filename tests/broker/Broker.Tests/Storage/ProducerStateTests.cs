@@ -147,7 +147,8 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
-    public void An_unknown_producer_may_start_at_any_sequence() => Assert.Equal(ErrorCode.None, Append(sequence: 77).Error);
+    public void An_unknown_producer_may_start_at_any_sequence() =>
+        Assert.Equal(ErrorCode.None, Append(sequence: 77).Error);
 
     [Fact]
     public void Sequences_wrap_to_zero()

@@ -48,7 +48,8 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
     {
         using var directory = Load();
         using var target = Load("/data2");
-        new LogCopy(OpenLogAndAppend(directory, 5), target.OpenFuture(Orders, Guid.NewGuid(), new LogSettings())).Finish(1000);
+        new LogCopy(OpenLogAndAppend(directory, 5), target.OpenFuture(Orders, Guid.NewGuid(), new LogSettings()))
+            .Finish(1000);
         directory.DeleteLog(Orders);
         var log = directory.OpenLog(Orders, new LogSettings());
         for (var i = 0; i < 8; i++)

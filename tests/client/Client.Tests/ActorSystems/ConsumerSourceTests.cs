@@ -19,7 +19,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await FillAsync("drain", 2, 1000);
         var processed = new ConcurrentQueue<int>();
         var partlyProcessed = new TaskCompletionSource();
-        var control = MilenaConsumer.CommittableSource(CreateConsumerSettings("drainers"), Subscriptions.Topics("drain"))
+        var control = MilenaConsumer.CommittableSource(
+            CreateConsumerSettings("drainers"), Subscriptions.Topics("drain"))
             .SelectAsync(4, async message =>
             {
                 await Task.Yield();
@@ -127,7 +128,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(Sink.Queue<CommittableMessage<string, int>>(), Keep.Both).Run(Materializer);
         var first = (await slow.Item2.PullAsync().WaitAsync(Deadline)).Value;
         // The slow stream signals no more demand, but must still give up one partition to a new member.
-        await using var other = Client.CreateConsumer<string, int>(["still"], "standers", CreateConsumerSettings("standers").Options);
+        await using var other = Client.CreateConsumer<string, int>(
+            ["still"], "standers", CreateConsumerSettings("standers").Options);
         var record = await other.NextAsync(Deadline);
         Assert.Single(other.Assignment);
         Assert.Equal(0, record.Value);
@@ -156,7 +158,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await Client.SendAsync(topic, "key", 1, Deadline);
         await Client.SendAsync(topic, "key", "no number", Deadline);
         await Client.SendAsync(topic, "key", 3, Deadline);
-        var values = MilenaConsumer.PlainSource(CreateConsumerSettings("odds"), Subscriptions.Assignment(new TopicPartition(topic, 0)))
+        var values = MilenaConsumer.PlainSource(
+            CreateConsumerSettings("odds"), Subscriptions.Assignment(new TopicPartition(topic, 0)))
             .WithAttributes(ActorAttributes.CreateSupervisionStrategy(_ => directive))
             .Select(record => record.Value).Take(2).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
         if (directive == Directive.Resume)
@@ -173,7 +176,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     public async Task A_stream_ended_by_Take_commits_exactly_the_taken_records()
     {
         await FillAsync("enough", 1, 100);
-        var (control, done) = MilenaConsumer.CommittableSource(CreateConsumerSettings("modest"), Subscriptions.Topics("enough"))
+        var (control, done) = MilenaConsumer.CommittableSource(
+            CreateConsumerSettings("modest"), Subscriptions.Topics("enough"))
             .Take(30)
             .Select(message => message.CommittableOffset)
             .ToMaterialized(Committer.Sink(), Keep.Both)

@@ -29,7 +29,8 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
     public async Task Pass_through_values_are_emitted_in_order_with_the_record_positions()
     {
         await Client.Admin.CreateTopicAsync("pass", 2, cancellation: Deadline);
-        ProducerRecord<string, int> CreateRecord(int partition, int value) => new("pass", "key", value) { Partition = partition };
+        ProducerRecord<string, int> CreateRecord(int partition, int value) =>
+            new("pass", "key", value) { Partition = partition };
         var results = await Source.From([
                 ProducerMessage.Single(CreateRecord(0, 1), "one"),
                 ProducerMessage.Multi([CreateRecord(0, 2), CreateRecord(1, 3)], "two"),

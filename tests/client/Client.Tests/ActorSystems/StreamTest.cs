@@ -66,7 +66,9 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
     /// </summary>
     protected Task<long> WhenCommittedAsync(string group, long atLeast) =>
         Wait.WhenAsync(
-            node.Broker.NextChangeAsync, async () => (await GetCommittedOffsetsAsync(group)).Sum(), sum => sum >= atLeast);
+            node.Broker.NextChangeAsync,
+            async () => (await GetCommittedOffsetsAsync(group)).Sum(),
+            sum => sum >= atLeast);
 
     protected async Task<int> CountMembersAsync(string group) =>
         (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count;

@@ -129,11 +129,13 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         {
             "reorders" => source.Grouped(2).SelectMany(pair => pair.Reverse()).Select(Copy).Via(flow),
             "restarts" => source.Via(
-                RestartFlow.OnFailuresWithBackoff(() => copying.Via(flow), RestartSettings.Create(backoff, backoff, 0))),
+                RestartFlow.OnFailuresWithBackoff(
+                    () => copying.Via(flow), RestartSettings.Create(backoff, backoff, 0))),
             _ => source.Where(message => message.Record.Value != 25).Select(Copy).Via(flow),
         }).ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create).Run(
             Materializer);
-        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => WhenCopiedAsync(RecordsPerPartition, failing));
+        var error =
+            await Assert.ThrowsAsync<InvalidOperationException>(() => WhenCopiedAsync(RecordsPerPartition, failing));
         await failing.Control.IsShutdown.WaitAsync(Deadline);
 
         var restarted = Run(source);
@@ -159,7 +161,8 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var resume = CreateSignal();
         var subscription = Subscriptions.Topics(_name) with { OnRevoke = _ => Task.FromResult(lost.TrySetResult()) };
         var first = Run(
-            MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name) with { Options = options }, subscription).SelectAsync(
+            MilenaConsumer.TransactionalSource(
+                CreateConsumerSettings(_name) with { Options = options }, subscription).SelectAsync(
                 1, async message =>
                 {
                     read.TrySetResult();
@@ -168,7 +171,8 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
                 }));
         await read.Task.WaitAsync(Deadline);
         Assert.Empty((await Client.Admin.RemoveMembersAsync(_name, ["first"], cancellation: Deadline)).Errors);
-        var second = Run(MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name)));
+        var second = Run(
+            MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name)));
         await (notices ? lost.Task.WaitAsync(Deadline) : WhenCopiedAsync(RecordsPerPartition, second));
         resume.SetResult();
 
@@ -197,7 +201,9 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         }
 
         await SendAsync(_name, 0, 7, 1);
-        var result = await MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name)).Select(Copy)
+        var result = await MilenaConsumer.TransactionalSource(
+            CreateConsumerSettings(_name), Subscriptions.Topics(_name))
+            .Select(Copy)
             .Via(MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client), $"{_name}-copier"))
             .RunWith(Sink.First<ProducerResult<string, int, PartitionOffset>>(), Materializer).WaitAsync(Deadline);
         Assert.Equal((7, new RecordPosition(Output, 0, 0)), (result.Message.Records[0].Value, result.Positions[0]));
@@ -224,7 +230,8 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     public void Settings_that_cannot_guarantee_exactly_once_are_rejected()
     {
         Assert.Throws<ArgumentException>(
-            () => MilenaConsumer.TransactionalSource(CreateConsumerSettings("g") with { Group = null }, Subscriptions.Topics("t")));
+            () => MilenaConsumer.TransactionalSource(
+                CreateConsumerSettings("g") with { Group = null }, Subscriptions.Topics("t")));
         Assert.Throws<ArgumentException>(
             () => MilenaConsumer.TransactionalSource(
                 CreateConsumerSettings("g"), Subscriptions.Assignment(new TopicPartition("t", 0))));

@@ -137,7 +137,8 @@ public sealed class AdminRetryTests
         };
         await cluster.Connect().DeleteGroupAsync("readers");
         Assert.Equal(
-            [1, 2], cluster.Requests.Where(entry => entry.Request is DeleteGroupsRequest).Select(entry => entry.Broker));
+            [1, 2],
+            cluster.Requests.Where(entry => entry.Request is DeleteGroupsRequest).Select(entry => entry.Broker));
 
         static ErrorCode MoveCoordinator(ref int coordinator)
         {

@@ -137,7 +137,8 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
         await Admin.MoveReplicaAsync(new Replica(partition, broker), target);
         // Poll, because brokers send no notification when a log has moved.
         await Wait.UntilAsync(
-            async () => await FindReplicaDirectoriesAsync() is [var home] && home.Path == target, expected: "the replica has moved");
+            async () => await FindReplicaDirectoriesAsync() is [var home] && home.Path == target,
+            expected: "the replica has moved");
 
         var nowhere = await Assert.ThrowsAsync<ClientException>(
             () => Admin.MoveReplicaAsync(new Replica(partition, broker), "/no/such/directory"));

@@ -78,7 +78,8 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
             created.Errors["there-already"].Message,
             StringComparison.Ordinal);
         var combinedError = Assert.Throws<ClientException>(created.ThrowIfFailed);
-        Assert.All(created.Errors.Keys, name => Assert.Contains($"'{name}'", combinedError.Message, StringComparison.Ordinal));
+        Assert.All(
+            created.Errors.Keys, name => Assert.Contains($"'{name}'", combinedError.Message, StringComparison.Ordinal));
 
         var deleted = await Admin.DeleteTopicsAsync(["new-one", "never-there"]);
         Assert.Equal(["new-one"], deleted.Succeeded);

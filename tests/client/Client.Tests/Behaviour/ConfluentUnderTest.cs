@@ -92,7 +92,8 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
 
         public async Task<TestRecord> NextAsync(CancellationToken cancellation)
         {
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _disposeCancellation.Token);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(
+                cancellation, _disposeCancellation.Token);
             // Consume blocks, so run it on the thread pool.
             var reading = Task.Run(() => _consumer.Consume(linked.Token), CancellationToken.None);
             _reading = reading;

@@ -71,7 +71,9 @@ public sealed partial class AssignorTests
                     var ourCost = part.CostOf(ourAssignment);
                     var javaCost = part.CostOf(javaAssignment);
                     Assert.True(
-                        assignor == "range" ? ourCost.RemoteReads <= javaCost.RemoteReads : ourCost.CompareTo(javaCost) <= 0,
+                        assignor == "range"
+                            ? ourCost.RemoteReads <= javaCost.RemoteReads
+                            : ourCost.CompareTo(javaCost) <= 0,
                         $"{ourCost}, Java {javaCost}");
                 }
 

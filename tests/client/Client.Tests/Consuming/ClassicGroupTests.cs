@@ -15,8 +15,12 @@ public sealed class ClassicGroupOnKafkaTests(KafkaFixture kafka) : ClassicGroupT
 
 public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
 {
-    private static readonly ConsumerOptions FastHeartbeats = new() { HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
-    private static readonly ConsumerOptions Cooperative = FastHeartbeats with { Assignors = [Assignor.CooperativeSticky] };
+    private static readonly ConsumerOptions FastHeartbeats = new()
+    {
+        HeartbeatInterval = TimeSpan.FromMilliseconds(100),
+    };
+    private static readonly ConsumerOptions Cooperative =
+        FastHeartbeats with { Assignors = [Assignor.CooperativeSticky] };
 
     private readonly Recorded<string> _events = [];
 
@@ -47,7 +51,8 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         }
 
         var secondMemberRecords = ReadUntilAsync(second, () => second.Assignment.Count == 3, "three partitions");
-        var values = (await ReadUntilAsync(first, () => first.Assignment.Count == 3, "both members", after: secondMemberRecords))
+        var values = (await ReadUntilAsync(
+            first, () => first.Assignment.Count == 3, "both members", after: secondMemberRecords))
             .Select(record => record.Value).ToList();
         values.AddRange((await secondMemberRecords).Select(record => record.Value));
         await first.CommitAsync(Deadline);
@@ -132,7 +137,8 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     {
         CreateTopic("leave", 1);
         await SendAsync("leave", 0, 0, 10);
-        var consumer = Client.CreateConsumer<string, int>("leavers", FastHeartbeats with { AutoCommitInterval = TimeSpan.Zero });
+        var consumer = Client.CreateConsumer<string, int>(
+            "leavers", FastHeartbeats with { AutoCommitInterval = TimeSpan.Zero });
         consumer.Subscribe(["leave"], new RebalanceCallbacks { Revoked = _ => consumer.CommitAsync(Deadline) });
         Assert.Equal([0, 1, 2, 3], await ReadAsync(consumer, 4));
         await consumer.DisposeAsync();
@@ -148,7 +154,11 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         await SendAsync("slow", 0, 0, 3);
         await using var slow = Client.CreateConsumer<string, int>(
             "sloths",
-            FastHeartbeats with { MaxPollInterval = TimeSpan.FromMilliseconds(400), AutoCommitInterval = TimeSpan.Zero });
+            FastHeartbeats with
+            {
+                MaxPollInterval = TimeSpan.FromMilliseconds(400),
+                AutoCommitInterval = TimeSpan.Zero,
+            });
         slow.Subscribe(["slow"], CreateRecordingCallbacks("slow"));
         var record = await slow.NextAsync(Deadline);
         // Ignore earlier events: on a slow machine, the member may already have been removed once.
@@ -325,7 +335,8 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     }
 
     /// <summary>
-    /// Blocks timer disposal, which pauses a closing consumer before it leaves its group and drops its buffered records.
+    /// Blocks timer disposal, which pauses a closing consumer before it leaves its group and drops its buffered
+    /// records.
     /// </summary>
     private sealed class HeldTimers : TimeProvider
     {

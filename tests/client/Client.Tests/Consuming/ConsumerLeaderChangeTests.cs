@@ -395,7 +395,11 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
                         Topic = "t",
                         Partitions =
                         [
-                            new() { EndOffset = EndOffsetForEpoch(ends.Topics[0].Partitions[0].LeaderEpoch), LeaderEpoch = 1 },
+                            new()
+                            {
+                                EndOffset = EndOffsetForEpoch(ends.Topics[0].Partitions[0].LeaderEpoch),
+                                LeaderEpoch = 1,
+                            },
                         ],
                     }
                 ],

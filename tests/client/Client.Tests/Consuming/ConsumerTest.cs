@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
-/// <summary>Base class with a new client for each test, and helpers to create topics and send and read records.</summary>
+/// <summary>
+/// Base class with a new client for each test, and helpers to create topics and send and read records.
+/// </summary>
 public abstract class ConsumerTest(IServer server) : IAsyncLifetime
 {
     private readonly List<MilenaClient> _clients = [];
@@ -78,7 +80,9 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
         AwaitPartitions(topic, count);
     }
 
-    /// <summary>Waits until the broker serves the new partitions, which is later than the controller responds.</summary>
+    /// <summary>
+    /// Waits until the broker serves the new partitions, which is later than the controller responds.
+    /// </summary>
     private void AwaitPartitions(string topic, int count)
     {
         var request = new ListOffsetsRequest

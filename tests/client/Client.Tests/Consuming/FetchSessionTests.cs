@@ -66,7 +66,8 @@ public sealed class FetchSessionTests
 
     [Fact]
     public void Partitions_of_several_topics_keep_their_order() =>
-        Assert.Equal("session 0 epoch 0: t-0@5 u-0@3 t-1@7", DescribeNextRequest([First, PositionAt("u", 0, 3), Second]));
+        Assert.Equal(
+            "session 0 epoch 0: t-0@5 u-0@3 t-1@7", DescribeNextRequest([First, PositionAt("u", 0, 3), Second]));
 
     private static PartitionPosition PositionAt(string topic, int partition, long offset) =>
         PartitionPosition.At(new TopicPartition(topic, partition), new CommittedOffset(offset));

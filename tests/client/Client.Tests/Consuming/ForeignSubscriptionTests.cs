@@ -20,7 +20,8 @@ public sealed class ForeignSubscriptionTests
     public async Task The_group_leader_accepts_an_incomplete_subscription_and_ignores_a_malformed_one()
     {
         using var stopping = new CancellationTokenSource(Wait.Timeout);
-        var syncRequest = new TaskCompletionSource<SyncGroupRequest>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var syncRequest =
+            new TaskCompletionSource<SyncGroupRequest>(TaskCreationOptions.RunContinuationsAsynchronously);
         var joinCount = 0;
         var brokers = new ModelBrokers(partitions: 2)
         {
@@ -66,7 +67,9 @@ public sealed class ForeignSubscriptionTests
         var partitionCounts = (await syncRequest.Task.WaitAsync(stopping.Token)).Assignments.ToDictionary(
             assignment => assignment.MemberId,
             assignment => GroupMessages.DecodeAssignment(assignment.Assignment).Count);
-        Assert.Equal((1, 1, 0), (partitionCounts["leader"], partitionCounts["incomplete"], partitionCounts.GetValueOrDefault("damaged")));
+        Assert.Equal(
+            (1, 1, 0),
+            (partitionCounts["leader"], partitionCounts["incomplete"], partitionCounts.GetValueOrDefault("damaged")));
         Assert.Equal(1, joinCount);
         await stopping.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);

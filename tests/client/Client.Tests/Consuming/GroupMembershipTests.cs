@@ -109,7 +109,11 @@ public sealed class GroupMembershipTests
 
     private MilenaClient Connect(Func<IRequestMessage, Task>? pause = null)
     {
-        var brokers = new ModelBrokers(partitions: 1) { OnNonProduceRequest = Respond, DelayResponse = pause ?? (_ => Task.CompletedTask) };
+        var brokers = new ModelBrokers(partitions: 1)
+        {
+            OnNonProduceRequest = Respond,
+            DelayResponse = pause ?? (_ => Task.CompletedTask),
+        };
         return MilenaClient.Connect(
             brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1) });
     }

@@ -7,7 +7,8 @@ using Milena.Wire;
 namespace Milena.Client.Tests.Consuming;
 
 /// <summary>
-/// A consumer resumes or seeks a partition while its long-polling fetch is pending. The tests answer each fetch manually.
+/// A consumer resumes or seeks a partition while its long-polling fetch is pending. The tests answer each fetch
+/// manually.
 /// </summary>
 public sealed class PauseAndResumeTests : IAsyncLifetime
 {

@@ -40,7 +40,8 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
     {
         await PrepareAsync("answered", 1);
         await SendAsync("answered", 0, 0, 4);
-        await using (var first = Client.CreateShareConsumer<string, int>(["answered"], "answered", ManualAcknowledgement))
+        await using (var first = Client.CreateShareConsumer<string, int>(
+            ["answered"], "answered", ManualAcknowledgement))
         {
             foreach (var record in await ReadAsync(first, 4))
             {
@@ -149,7 +150,9 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
                 .Offset);
     }
 
-    /// <summary>Creates a topic, and configures a share group of the same name to start at the earliest offset.</summary>
+    /// <summary>
+    /// Creates a topic, and configures a share group of the same name to start at the earliest offset.
+    /// </summary>
     protected async Task PrepareAsync(string name, int partitions)
     {
         await Client.Admin.AlterConfigAsync(
@@ -215,7 +218,8 @@ public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumer
             await Client.SendAsync("ordered", number % 2 == 0 ? "even" : "odd", number, cancellation: Deadline);
         }
 
-        await using var consumer = Client.CreateShareConsumer<string, int>(["ordered"], "ordered", ManualAcknowledgement);
+        await using var consumer = Client.CreateShareConsumer<string, int>(
+            ["ordered"], "ordered", ManualAcknowledgement);
         for (var first = 0; first < 6; first += 2)
         {
             var records = await ReadAsync(consumer, 2);

@@ -95,7 +95,10 @@ public sealed class GatewayRequestTests
                 new()
                 {
                     Topic = "t",
-                    Partitions = [new() { Records = new Records(new RecordsOnDisk(300_000) { TruncatedLength = 100_000 }) }],
+                    Partitions =
+                    [
+                        new() { Records = new Records(new RecordsOnDisk(300_000) { TruncatedLength = 100_000 }) },
+                    ],
                 },
             ],
         }));
@@ -218,7 +221,9 @@ public sealed class GatewayRequestTests
     private static Task<Answer<T>> RequestAsync<T>(IBrokerConnection connection, ApiKey key, IRequestMessage request)
         where T : IResponseMessage => connection.AskAsync<T>(key, request, Wait.Timeout, CancellationToken.None);
 
-    /// <summary>Holds a fetch until the test releases it or the client disconnects. Answers other requests at once.</summary>
+    /// <summary>
+    /// Holds a fetch until the test releases it or the client disconnects. Answers other requests at once.
+    /// </summary>
     private async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, IRequestMessage request)
     {
         if (request is not FetchRequest)

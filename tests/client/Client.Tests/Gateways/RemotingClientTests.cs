@@ -142,7 +142,8 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
         }
 
         Assert.False(system.WhenTerminated.IsCompleted);
-        using var systemWithoutSerializer = ActorSystem.Create("bare", QuietSystem.With("akka.actor.provider = remote"));
+        using var systemWithoutSerializer = ActorSystem.Create(
+            "bare", QuietSystem.With("akka.actor.provider = remote"));
         Assert.Throws<ArgumentException>(() => new RemotingTransport(systemWithoutSerializer));
     }
 }

@@ -149,7 +149,9 @@ public sealed class RemotingErrorTests
             ApiKey.Metadata, new MetadataRequest(), Wait.Timeout, CancellationToken.None);
     }
 
-    /// <returns>False while the name is still taken. Akka notifies watchers before it frees a stopped actor's name.</returns>
+    /// <returns>
+    /// False while the name is still taken. Akka notifies watchers before it frees a stopped actor's name.
+    /// </returns>
     private static bool TryStart(ActorSystem system, Props gateway)
     {
         try

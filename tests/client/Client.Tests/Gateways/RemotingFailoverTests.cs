@@ -9,7 +9,9 @@ namespace Milena.Client.Tests.Gateways;
 [Trait("Set", "Full")]
 public sealed class RemotingFailoverTests
 {
-    /// <remarks>Uses a separate process, because an in-process node would close its Akka associations cleanly.</remarks>
+    /// <remarks>
+    /// Uses a separate process, because an in-process node would close its Akka associations cleanly.
+    /// </remarks>
     [Fact]
     public async Task An_in_flight_request_to_a_killed_node_fails_at_once_and_clients_recover_after_the_restart()
     {

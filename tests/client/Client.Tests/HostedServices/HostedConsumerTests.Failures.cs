@@ -47,7 +47,8 @@ public sealed partial class HostedConsumerTests
             configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" },
             cancellation: Deadline);
         await SendAsync("narrow", 1);
-        using var host = await StartWithFailingHandlerAsync("narrow", new ProducerOptions { Acks = 0, Idempotent = false });
+        using var host =
+            await StartWithFailingHandlerAsync("narrow", new ProducerOptions { Acks = 0, Idempotent = false });
         await WhenAsync(async () => _events.Count > 2 || (await GetCommittedOffsetsAsync("narrow")).Sum() > 0);
         await host.StopAsync(Deadline);
         Assert.Equal(0, (await GetCommittedOffsetsAsync("narrow")).Sum());
@@ -279,14 +280,15 @@ public sealed partial class HostedConsumerTests
             (_, _, _) => Task.CompletedTask,
             new() { Consumer = ShortIntervals with { MaxPollInterval = TimeSpan.FromMilliseconds(100) } }));
 
-    private Task<IHost> StartWithFailingHandlerAsync(string name, ProducerOptions producer) => StartAsync(services => services
-        .AddMilenaClient(Address, options => options with { Producer = producer }).AddMilenaConsumer<string, int>(
-            name,
-            name,
-            (record, _, _) =>
-            {
-                _events.Add($"{record.Value}");
-                throw new InvalidOperationException("never");
-            },
-            FastRetries with { MaxAttempts = 1, DeadLetterTopic = $"{name}-dead", Consumer = ShortIntervals }));
+    private Task<IHost> StartWithFailingHandlerAsync(string name, ProducerOptions producer) =>
+        StartAsync(services => services
+            .AddMilenaClient(Address, options => options with { Producer = producer }).AddMilenaConsumer<string, int>(
+                name,
+                name,
+                (record, _, _) =>
+                {
+                    _events.Add($"{record.Value}");
+                    throw new InvalidOperationException("never");
+                },
+                FastRetries with { MaxAttempts = 1, DeadLetterTopic = $"{name}-dead", Consumer = ShortIntervals }));
 }

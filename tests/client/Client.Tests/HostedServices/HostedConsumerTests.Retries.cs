@@ -44,7 +44,10 @@ public sealed partial class HostedConsumerTests
             firstRecordAttempts.DistinctBy(
                 entry => (entry.Record.TopicPartition, entry.Record.Offset, entry.Record.Timestamp,
                     entry.Record.Headers.Count)));
-        Assert.InRange(firstRecordAttempts[2].At - firstRecordAttempts[1].At, delay - TimeSpan.FromMilliseconds(2), TimeSpan.MaxValue);
+        Assert.InRange(
+            firstRecordAttempts[2].At - firstRecordAttempts[1].At,
+            delay - TimeSpan.FromMilliseconds(2),
+            TimeSpan.MaxValue);
         Assert.Equal(
             ("tiers", "0"), (GetHeaderText(letter, "dead-letter.topic"), GetHeaderText(letter, "dead-letter.offset")));
         Assert.Equal(
@@ -70,7 +73,10 @@ public sealed partial class HostedConsumerTests
         Assert.Equal(
             ["1"],
             await RunAsync(
-                "waiting", "waiters", immediateRetry with { Consumer = ShortIntervals with { OffsetReset = OffsetReset.Latest } }, 3));
+                "waiting",
+                "waiters",
+                immediateRetry with { Consumer = ShortIntervals with { OffsetReset = OffsetReset.Latest } },
+                3));
     }
 
     [Fact]
@@ -107,7 +113,8 @@ public sealed partial class HostedConsumerTests
     {
         var from = DateTimeOffset.UtcNow.AddMinutes(-1);
         await Observer.SendAsync("quiet", "key", 1, timestamp: from.AddMinutes(-1), cancellation: Deadline);
-        Assert.Empty(await RunAsync("quiet", "quiet", new() { Consumer = ShortIntervals, ReplayFrom = from }, committed: 1));
+        Assert.Empty(
+            await RunAsync("quiet", "quiet", new() { Consumer = ShortIntervals, ReplayFrom = from }, committed: 1));
     }
 
     [Fact]

@@ -172,7 +172,8 @@ public sealed partial class HostedConsumerTests
     private sealed class Meters : IDisposable
     {
         private readonly MeterListener _listener = new();
-        private readonly ConcurrentQueue<(string Name, double Value, Dictionary<string, object?> Tags)> _measurements = new();
+        private readonly ConcurrentQueue<(string Name, double Value, Dictionary<string, object?> Tags)> _measurements =
+            new();
 
         public Meters(string group)
         {
@@ -183,12 +184,14 @@ public sealed partial class HostedConsumerTests
                     listener.EnableMeasurementEvents(instrument);
                 }
             };
-            _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
+            _listener.SetMeasurementEventCallback<long>(
+                (instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
             _listener.SetMeasurementEventCallback<double>(
                 (instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
             _listener.Start();
 
-            void RecordMeasurement(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+            void RecordMeasurement(
+                Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
             {
                 if (tags.ToArray().Any(tag => tag.Key == "messaging.consumer.group.name" && Equals(tag.Value, group)))
                 {
@@ -198,7 +201,8 @@ public sealed partial class HostedConsumerTests
         }
 
         public IEnumerable<string?> Tags(string name, string tag) =>
-            _measurements.Where(entry => entry.Name == name).Select(entry => (string?)entry.Tags.GetValueOrDefault(tag));
+            _measurements.Where(entry => entry.Name == name)
+                .Select(entry => (string?)entry.Tags.GetValueOrDefault(tag));
 
         public double Lag()
         {

@@ -38,7 +38,8 @@ public sealed partial class HostedConsumerTests
             },
             new HostedConsumerOptions { Workers = 4, Consumer = ShortIntervals }));
         await done.Task.WaitAsync(Deadline);
-        await WhenAsync(async () => (await GetCommittedOffsetsAsync("keys")).Any(offset => offset > 0) && _events.Contains("1"));
+        await WhenAsync(
+            async () => (await GetCommittedOffsetsAsync("keys")).Any(offset => offset > 0) && _events.Contains("1"));
         await host.StopAsync(Deadline);
         Assert.Equal(["0", "1", "3", "4"], _events.Order());
         Assert.Equal([1L], await GetCommittedOffsetsAsync("keys"));

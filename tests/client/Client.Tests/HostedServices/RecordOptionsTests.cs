@@ -25,7 +25,8 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
             ConfigResource.Group("sharers"), "share.auto.offset.reset", "earliest", Deadline);
         await using var shareConsumer = Observer.CreateShareConsumer<int, int>(["zeros"], "sharers");
         Assert.Equal(
-            expected, await shareConsumer.Take(3).Select(record => (record.HasKey, record.HasValue)).ToListAsync(Deadline));
+            expected,
+            await shareConsumer.Take(3).Select(record => (record.HasKey, record.HasValue)).ToListAsync(Deadline));
 
         var handled = Channel.CreateUnbounded<(bool, bool)>();
         var middleware = new PresenceMiddleware();

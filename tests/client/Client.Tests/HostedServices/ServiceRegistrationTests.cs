@@ -114,7 +114,8 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
             .BuildServiceProvider();
         var monitor = services.GetRequiredService<IOptionsMonitor<MilenaOptions>>();
         Assert.Equal(new ClientOptions { ClientId = "last" }, monitor.CurrentValue.Client);
-        Assert.Equal(("127.0.0.1:1", "reporter"), (monitor.Get("reports").Addresses, monitor.Get("reports").Client.ClientId));
+        Assert.Equal(
+            ("127.0.0.1:1", "reporter"), (monitor.Get("reports").Addresses, monitor.Get("reports").Client.ClientId));
         Assert.Equal(
             0,
             (await services.GetRequiredService<MilenaClient>().SendAsync("configured", "key", "value", Deadline))

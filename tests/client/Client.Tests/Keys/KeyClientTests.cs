@@ -125,7 +125,8 @@ public sealed class KeyClientTests(NodeFixture node)
     {
         var topic = await CreateTopicAsync();
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic });
-        await using var clientWithoutRetries = node.Broker.CreateClient(new ClientOptions { CallTimeout = TimeSpan.Zero });
+        await using var clientWithoutRetries = node.Broker.CreateClient(
+            new ClientOptions { CallTimeout = TimeSpan.Zero });
         var version = await Keys.AppendAsync(topic, "alice", KeyVersion.None, "first");
         foreach (var commits in new[] { false, true })
         {
@@ -178,15 +179,18 @@ public sealed class KeyClientTests(NodeFixture node)
         }
 
         Assert.Equal(
-            CreateRecords(KeyIndexes.MaxRecordsPerAppend).Select(record => record.Value), await ReadValuesAsync(topic, ""));
+            CreateRecords(KeyIndexes.MaxRecordsPerAppend).Select(record => record.Value),
+            await ReadValuesAsync(topic, ""));
         Assert.Equal([large, large, large, large], await ReadValuesAsync(topic, key));
         await AssertFailsAsync("4096", Keys.AppendAsync(topic, key + "k", KeyVersion.Any, "v"));
         await AssertFailsAsync("4096", Keys.ReadLatestAsync<string, string>(topic, key + "k"));
         await AssertFailsAsync("4096", Client.SendAsync(topic, key + "k", "v").AsTask());
         await AssertFailsAsync(
-            "10000", Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, CreateRecords(KeyIndexes.MaxRecordsPerAppend + 1)));
+            "10000",
+            Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, CreateRecords(KeyIndexes.MaxRecordsPerAppend + 1)));
         await AssertFailsAsync(
-            "128", Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, CreateRecords(1), appendId: new string('i', 129)));
+            "128",
+            Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, CreateRecords(1), appendId: new string('i', 129)));
         await AssertFailsAsync("1048576", Keys.AppendAsync(topic, "a", KeyVersion.Any, large + large));
     }
 

@@ -11,7 +11,8 @@ public sealed class InFlightBatchTests
     public InFlightBatchTests() => _queue.BeginSequences((1, 0));
 
     /// <summary>
-    /// A broker deduplicates only the last five batches of a producer. The retry of an older batch would be written twice.
+    /// A broker deduplicates only the last five batches of a producer. The retry of an older batch would be written
+    /// twice.
     /// </summary>
     [Fact]
     public void No_new_batch_is_sent_that_would_push_an_unacknowledged_one_out_of_the_deduplication_window()

@@ -36,7 +36,9 @@ internal sealed class ModelBrokers(int partitions) : ITransport
         [.. Enumerable.Range(0, partitions).Select(index => new Partition { Leader = 1 + (index % 2) })];
     private long _lastProducerId;
 
-    /// <summary>Given the record values of a produce request, decides whether the request or response is lost.</summary>
+    /// <summary>
+    /// Given the record values of a produce request, decides whether the request or response is lost.
+    /// </summary>
     public Func<IReadOnlyList<int>, Fate> Network { get; set; } = _ => Fate.Responded;
 
     /// <summary>Chooses the error for a batch, given its record values and its size in bytes.</summary>
@@ -167,7 +169,8 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             var next = RecordBatchHeader.AddSequence(header.BaseSequence, numbers.Count);
             if (partition.Producers.TryGetValue(header.ProducerId, out var recentBatches))
             {
-                var duplicateIndex = recentBatches.FindIndex(entry => (entry.First, entry.Next) == (header.BaseSequence, next));
+                var duplicateIndex = recentBatches.FindIndex(
+                    entry => (entry.First, entry.Next) == (header.BaseSequence, next));
                 if (duplicateIndex >= 0)
                 {
                     response.BaseOffset = recentBatches[duplicateIndex].Offset;

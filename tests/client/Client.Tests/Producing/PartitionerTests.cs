@@ -33,7 +33,8 @@ public sealed class PartitionerTests(NodeFixture node) : IClassFixture<NodeFixtu
     [InlineData(Librdkafka.ConsistentRandom)]
     [InlineData(Librdkafka.Murmur2)]
     [InlineData(Librdkafka.Murmur2Random)]
-    public async Task Keys_map_to_the_same_partitions_as_with_the_matching_librdkafka_partitioner(Librdkafka partitioner)
+    public async Task Keys_map_to_the_same_partitions_as_with_the_matching_librdkafka_partitioner(
+        Librdkafka partitioner)
     {
         var topic = $"keys-{partitioner}";
         using (var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = node.Address }).Build())

@@ -28,7 +28,8 @@ public sealed class ProducerMetadataTests(NodeFixture node) : IClassFixture<Node
 
         Assert.All(
             ["one", "two", "three"],
-            topic => Assert.Equal(topic, requestedTopics.First(names => names.Contains(topic, StringComparison.Ordinal))));
+            topic =>
+                Assert.Equal(topic, requestedTopics.First(names => names.Contains(topic, StringComparison.Ordinal))));
         var positions = await Task.WhenAll(
             new[] { "one", "two", "three" }.Select(topic => client.SendAsync(topic, "key", 2).AsTask()));
         Assert.All(positions, position => Assert.Equal(1, position.Offset));

@@ -18,7 +18,8 @@ public sealed class SendCompletionTests
             new ProducerOptions { Compression = CompressionCodec.Gzip, CompressionLevel = 99, BatchBytes = 1 });
         var sending = Enumerable.Range(0, 3).Select(number => SendAsync(client.Producer, number)).ToList();
         Assert.All(
-            await Task.WhenAll(sending.Select(GetErrorCodeAsync)), code => Assert.Equal(ErrorCode.UnknownServerError, code));
+            await Task.WhenAll(sending.Select(GetErrorCodeAsync)),
+            code => Assert.Equal(ErrorCode.UnknownServerError, code));
 
         static async Task<ErrorCode> GetErrorCodeAsync(Task<RecordPosition> send) =>
             (await Assert.ThrowsAsync<ClientException>(() => send)).Code;

@@ -145,7 +145,8 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
     {
         var partition = new TopicPartition("unnoticed", 0);
         CreateTopic("unnoticed", 1);
-        await using var consumer = Connect(new ClientOptions()).CreateConsumer<string, int>("unnoticed", ReadCommittedOptions);
+        await using var consumer = Connect(new ClientOptions())
+            .CreateConsumer<string, int>("unnoticed", ReadCommittedOptions);
         Assert.Empty(await consumer.CommittedAsync([partition], Deadline));
         await Client.Admin.DeleteTopicAsync("unnoticed", Deadline);
         CreateTopic("unnoticed", 1);

@@ -32,9 +32,11 @@ public sealed class AspireHostingTests
             .Callback(arguments);
         var commandLine = await Task.WhenAll(arguments.Args.Select(ResolveValueAsync));
 
-        Assert.Equal("localhost:9092", await ResolveValueAsync(settings.EnvironmentVariables["ConnectionStrings__events"]));
         Assert.Equal(
-            "http://localhost:5002", await ResolveValueAsync(settings.EnvironmentVariables["EVENTS_SCHEMAREGISTRYURL"]));
+            "localhost:9092", await ResolveValueAsync(settings.EnvironmentVariables["ConnectionStrings__events"]));
+        Assert.Equal(
+            "http://localhost:5002",
+            await ResolveValueAsync(settings.EnvironmentVariables["EVENTS_SCHEMAREGISTRYURL"]));
         Assert.Contains(
             "/health/ready",
             Assert.Single(events.Resource.Annotations.OfType<HealthCheckAnnotation>()).Key,

@@ -23,7 +23,8 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task The_fault_test_fails_with_its_seed_only_for_a_consumer_that_commits_before_handling(bool commitsFirst)
+    public async Task The_fault_test_fails_with_its_seed_only_for_a_consumer_that_commits_before_handling(
+        bool commitsFirst)
     {
         var options = CreateOptions((client, killed) => ConsumeAsync(client, commitsFirst, killed)) with
         {

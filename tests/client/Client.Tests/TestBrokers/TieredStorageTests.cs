@@ -69,7 +69,9 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             Assert.Equal((leader, DeletedRecords), ListOffsetAtLeader(broker, timestamp: 0));
             await broker.KillAsync(leader);
             await broker.RestartAsync(leader);
-            Assert.Equal(Enumerable.Range(DeletedRecords, Records - DeletedRecords), await ConsumeAsync(broker, Records - DeletedRecords));
+            Assert.Equal(
+                Enumerable.Range(DeletedRecords, Records - DeletedRecords),
+                await ConsumeAsync(broker, Records - DeletedRecords));
 
             // Pause and resume copying. Pausing requires local.retention.ms = -2, which means "as retention.ms".
             using var admin = new AdminClientBuilder(
@@ -86,7 +88,8 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
                 () => GetLocalStartOffset(broker).Offset == Records + 1,
                 expected: "the record that came meanwhile has left the leader's disk");
             Assert.Equal(
-                Enumerable.Range(DeletedRecords, Records + 1 - DeletedRecords), await ConsumeAsync(broker, Records + 1 - DeletedRecords));
+                Enumerable.Range(DeletedRecords, Records + 1 - DeletedRecords),
+                await ConsumeAsync(broker, Records + 1 - DeletedRecords));
 
             await admin.DeleteTopicsAsync([Topic]);
             await Wait.UntilAsync(() => store.GetFileSystemInfos().Length == 0, expected: "the store is empty");
@@ -159,7 +162,8 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
         await broker.RestartAsync();
         await broker.Client.SendAsync(Topic, "key", Records);
         Assert.Equal(
-            Enumerable.Range(DeletedRecords, Records + 1 - DeletedRecords), await ConsumeAsync(broker, Records + 1 - DeletedRecords));
+            Enumerable.Range(DeletedRecords, Records + 1 - DeletedRecords),
+            await ConsumeAsync(broker, Records + 1 - DeletedRecords));
     }
 
     [SkippableFact]

@@ -180,7 +180,9 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
         }
     }
 
-    /// <summary>True after a graceful close, and also after a reset, which occurs if the node left bytes unread.</summary>
+    /// <summary>
+    /// True after a graceful close, and also after a reset, which occurs if the node left bytes unread.
+    /// </summary>
     private static bool IsClosed(System.Net.Sockets.NetworkStream stream)
     {
         try

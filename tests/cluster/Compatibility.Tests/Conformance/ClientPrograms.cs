@@ -47,7 +47,8 @@ public static class ClientPrograms
 
     /// <summary>As <see cref="Start"/>, for a member of a group.</summary>
     /// <param name="protocol">
-    /// The group protocol: <c>classic</c>, or if the client supports it, <c>cooperative</c> or <c>consumer</c> (KIP-848).
+    /// The group protocol: <c>classic</c>, or if the client supports it, <c>cooperative</c> or <c>consumer</c>
+    /// (KIP-848).
     /// </param>
     public static Process StartInGroup(string client, string protocol, params string[] arguments) =>
         Process.Start(StartInfoInGroup(client, protocol, arguments))!;

@@ -26,7 +26,9 @@ internal static class Clients
     {
         Require("python3", hint);
         var import = ExternalProgram.Run("/usr/bin/python3", "-c", $"import {string.Join(", ", modules)}");
-        Require(import.ExitCode == 0, $"{import.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}: {hint}");
+        Require(
+            import.ExitCode == 0,
+            $"{import.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}: {hint}");
     }
 
     public static string Kcat(byte[]? input, params string[] arguments)

@@ -165,7 +165,9 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
 
         public int Written { get; private set; }
 
-        /// <summary>Starts a member, and writes records until it receives one. The group must consume them all.</summary>
+        /// <summary>
+        /// Starts a member, and writes records until it receives one. The group must consume them all.
+        /// </summary>
         public async Task<Member> JoinAsync(string client, string group, string protocol = "classic")
         {
             var member = new Member(client, group, this, protocol);

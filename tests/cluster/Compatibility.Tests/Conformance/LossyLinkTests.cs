@@ -19,7 +19,8 @@ public sealed class LossyLinkTests : IDisposable
     private const int Partitions = 4;
 
     /// <summary>
-    /// Shorter than the clients' rebalance timeout of five minutes, which would hide a stuck member by making it rejoin.
+    /// Shorter than the clients' rebalance timeout of five minutes, which would hide a stuck member by making it
+    /// rejoin.
     /// </summary>
     private static readonly TimeSpan MaxRebalanceTime = TimeSpan.FromMinutes(4);
 

@@ -27,7 +27,9 @@ internal sealed class LossyProxy : IAsyncDisposable
     private readonly Func<ApiKey, short, byte[], Fault> _chooseFault;
     private readonly Task _accepting;
 
-    /// <param name="faultOf">Chooses a fault, given the API, its version and the response body. Called under a lock.</param>
+    /// <param name="faultOf">
+    /// Chooses a fault, given the API, its version and the response body. Called under a lock.
+    /// </param>
     public LossyProxy(int brokerPort, Func<ApiKey, short, byte[], Fault> faultOf)
     {
         _brokerPort = brokerPort;
@@ -126,7 +128,9 @@ internal sealed class LossyProxy : IAsyncDisposable
             {
                 var frame = await ReadFrameAsync(from, closing.Token);
                 requests.TryRemove(BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(4)), out var request);
-                var fault = GroupApis.Contains(request.Key) ? ChooseFault(request.Key, request.Version, frame) : default;
+                var fault = GroupApis.Contains(request.Key)
+                    ? ChooseFault(request.Key, request.Version, frame)
+                    : default;
                 await Task.Delay(fault.DelayMs, closing.Token);
                 if (fault.IsDropped)
                 {

@@ -55,12 +55,14 @@ public sealed partial class QuorumToolTests : IDisposable
         int[] remainingVoters = [.. Enumerable.Range(1, 3).Where(id => id != leader)];
         Assert.True(
             Enumerable.Range(0, 3)
-                .Any(_ => RunForExitCode(libraries, Quorum, remove) == 0 || GetVoterIds().SequenceEqual(remainingVoters)),
+                .Any(_ =>
+                    RunForExitCode(libraries, Quorum, remove) == 0 || GetVoterIds().SequenceEqual(remainingVoters)),
             $"The tool refuses {string.Join(' ', remove)}");
         Await(
             "the voter to be gone",
             () => GetVoterIds().SequenceEqual(remainingVoters)
-                && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual(remainingVoters));
+                && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters")
+                    .SequenceEqual(remainingVoters));
         Assert.NotEqual(0, RunForExitCode(libraries, Quorum, remove));
 
         // Promote the observer, node 4, to a voter.

@@ -177,7 +177,9 @@ public sealed class ThrottledMoveTests : IDisposable
         }
     }
 
-    /// <summary>Samples a move's progress and asserts that it stays within the throttle. Create it before the move.</summary>
+    /// <summary>
+    /// Samples a move's progress and asserts that it stays within the throttle. Create it before the move.
+    /// </summary>
     private sealed class Move : IDisposable
     {
         private readonly CancellationTokenSource _end = new(Wait.Timeout);

@@ -2,7 +2,9 @@ using Milena.Protocol;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Kafka and Milena with an authorizer. Clients are anonymous, and may use any resource without ACLs.</summary>
+/// <summary>
+/// Kafka and Milena with an authorizer. Clients are anonymous, and may use any resource without ACLs.
+/// </summary>
 public sealed class GuardedPeers()
     : Peers(
     [
@@ -148,7 +150,8 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
     {
         var last = Rules.Filter(name, pattern: 3, operation: operation);
         Session.Await(
-            "rule", () => session.Prepare<DescribeAclsResponse>(ApiKey.DescribeAcls, AclApiVersion, last).Resources.Count > 0);
+            "rule",
+            () => session.Prepare<DescribeAclsResponse>(ApiKey.DescribeAcls, AclApiVersion, last).Resources.Count > 0);
         return next;
     }
 

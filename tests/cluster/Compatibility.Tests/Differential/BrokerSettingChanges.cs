@@ -10,7 +10,9 @@ public sealed class BrokerSettingChanges
 {
     private const sbyte Broker = 4;
 
-    /// <summary>Not compared: Milena also allows changing advertised listeners, and the brokers' values differ.</summary>
+    /// <summary>
+    /// Not compared: Milena also allows changing advertised listeners, and the brokers' values differ.
+    /// </summary>
     private static readonly string[] ListenerSettings = ["listeners", "advertised.listeners"];
 
     /// <summary>Each entry is one request. Spaces separate its settings.</summary>

@@ -49,7 +49,8 @@ public sealed class CompactionTests : IDiskErrorSink
             "org.apache.kafka.tools.DumpLogSegments",
             "--deep-iteration",
             "--files",
-            string.Join(',', Directory.GetFiles(milenaFolder, "*.log").Concat(Directory.GetFiles(milenaFolder, "*index"))));
+            string.Join(
+                ',', Directory.GetFiles(milenaFolder, "*.log").Concat(Directory.GetFiles(milenaFolder, "*index"))));
         Assert.DoesNotContain("Mismatches", dump, StringComparison.Ordinal);
         Assert.DoesNotContain("isvalid: false", dump, StringComparison.Ordinal);
 

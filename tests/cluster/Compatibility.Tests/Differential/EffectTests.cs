@@ -59,15 +59,16 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
     });
 
     [SkippableFact]
-    public void A_producer_of_small_records_is_throttled_after_as_many_requests_as_in_Kafka() => AssertClose(0.2, broker =>
-    {
-        const string Name = "small-producer";
-        broker.Admin.EnsureTopic(Name);
-        broker.SetQuota(Name, "producer_byte_rate", 10);
-        using var client = broker.Connect(Name);
-        var request = ObservedBroker.CreateProduce(Name, 0, Batches.Plain());
-        return CountWhile(() => client.Ask(ApiKey.Produce, 12, request) is ProduceResponse { ThrottleTimeMs: 0 });
-    });
+    public void A_producer_of_small_records_is_throttled_after_as_many_requests_as_in_Kafka() =>
+        AssertClose(0.2, broker =>
+        {
+            const string Name = "small-producer";
+            broker.Admin.EnsureTopic(Name);
+            broker.SetQuota(Name, "producer_byte_rate", 10);
+            using var client = broker.Connect(Name);
+            var request = ObservedBroker.CreateProduce(Name, 0, Batches.Plain());
+            return CountWhile(() => client.Ask(ApiKey.Produce, 12, request) is ProduceResponse { ThrottleTimeMs: 0 });
+        });
 
     [SkippableFact]
     public void The_throttle_time_of_the_request_quota_is_capped_at_one_window() => AssertClose(0, broker =>

@@ -62,7 +62,8 @@ public sealed class NodeWithoutBrokerTests : IDisposable
         string[] services = [.. schemas, "--set", $"milena.client.connect.url={connect}"];
         var health = $"127.0.0.1:{FreePorts.One()}";
         var rest = Start(brokers, "rest", [.. schemas, "--metrics-listen", health]);
-        // Both SQL servers have the default node id. The second has no registry URL and reads the schemas topic directly.
+        // Both SQL servers have the default node id. The second has no registry URL and reads the schemas topic
+        // directly.
         string[] servers = [Start(brokers, "sql", services), Start(brokers, "sql")];
         var console = Start(brokers, "console", [.. services, "--set", $"milena.client.ksql.url={servers[0]}"]);
         using var first = new SqlClient(servers[0]).With("auto.offset.reset", "earliest");

@@ -55,8 +55,8 @@ public class Peers : IDisposable
     {
         if (KafkaProcess.Libraries is not null)
         {
-            // By default, Kafka reports a group coordinator write as failed after 5 s, but may still apply it. Every ten
-            // minutes it also expires producers with old timestamps, even in the middle of a comparison.
+            // By default, Kafka reports a group coordinator write as failed after 5 s, but may still apply it. Every
+            // ten minutes it also expires producers with old timestamps, even in the middle of a comparison.
             string[] timers =
             [
                 KafkaProcess.LongSession,

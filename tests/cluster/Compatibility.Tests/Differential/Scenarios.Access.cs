@@ -126,20 +126,21 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeClientQuotas(short version)
     {
         // Match type 0 is an exact name, 1 the default entity, and 2 any name.
-        DescribeClientQuotasRequest Describe(bool strict, params (string Type, sbyte Match, string? Name)[] parts) => new()
-        {
-            Strict = strict,
-            Components =
-            [
-                .. parts.Select(
-                    part => new DescribeClientQuotasRequest.ComponentData
-                    {
-                        EntityType = part.Type,
-                        MatchType = part.Match,
-                        Match = part.Name,
-                    })
-            ],
-        };
+        DescribeClientQuotasRequest Describe(bool strict, params (string Type, sbyte Match, string? Name)[] parts) =>
+            new()
+            {
+                Strict = strict,
+                Components =
+                [
+                    .. parts.Select(
+                        part => new DescribeClientQuotasRequest.ComponentData
+                        {
+                            EntityType = part.Type,
+                            MatchType = part.Match,
+                            Match = part.Name,
+                        })
+                ],
+            };
         var name = $"described-{version}";
         yield return session =>
         {

@@ -73,11 +73,15 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> RemoveRaftVoter(short version)
     {
-        yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = UnknownDirectoryId };
-        yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 7, VoterDirectoryId = UnknownDirectoryId };
+        yield return _ =>
+            new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = UnknownDirectoryId };
+        yield return _ =>
+            new RemoveRaftVoterRequest { ClusterId = null, VoterId = 7, VoterDirectoryId = UnknownDirectoryId };
         yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = Guid.Empty };
-        yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = -1, VoterDirectoryId = UnknownDirectoryId };
-        yield return _ => new RemoveRaftVoterRequest { ClusterId = "another", VoterId = 1, VoterDirectoryId = UnknownDirectoryId };
+        yield return _ =>
+            new RemoveRaftVoterRequest { ClusterId = null, VoterId = -1, VoterDirectoryId = UnknownDirectoryId };
+        yield return _ =>
+            new RemoveRaftVoterRequest { ClusterId = "another", VoterId = 1, VoterDirectoryId = UnknownDirectoryId };
         yield return session => new RemoveRaftVoterRequest
         {
             ClusterId = null,

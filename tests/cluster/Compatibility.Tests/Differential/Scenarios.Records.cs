@@ -54,7 +54,10 @@ public static partial class Scenarios
             0,
             Wrong.ValidBatch());
         yield return session => ProduceTo(
-            $"small-{version}", session.EnsureTopic($"small-{version}", 1, ("max.message.bytes", "100")), 0, Wrong.ValidBatch());
+            $"small-{version}",
+            session.EnsureTopic($"small-{version}", 1, ("max.message.bytes", "100")),
+            0,
+            Wrong.ValidBatch());
         yield return session =>
             ProduceTo($"stamped-{version}", session.EnsureTopic(
                 $"stamped-{version}", 1, ("message.timestamp.type", "LogAppendTime")), 0, Wrong.ValidBatch());

@@ -107,7 +107,8 @@ public static partial class Scenarios
         yield return _ =>
         {
             var duplicateRequest = Create($"create-twice-{version}");
-            duplicateRequest.Topics.Add(new() { Name = $"create-twice-{version}", NumPartitions = 1, ReplicationFactor = 1 });
+            duplicateRequest.Topics.Add(
+                new() { Name = $"create-twice-{version}", NumPartitions = 1, ReplicationFactor = 1 });
             return duplicateRequest;
         };
         CreateTopicsRequest CreateWithReplicas(params int[][] partitions) => new()
@@ -148,7 +149,8 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> CreatePartitions(short version)
     {
         var topic = $"partitions-{version}";
-        CreatePartitionsRequest GrowTo(int count, string? name = null, bool validateOnly = false, params int[] assigned) =>
+        CreatePartitionsRequest GrowTo(
+            int count, string? name = null, bool validateOnly = false, params int[] assigned) =>
             new()
             {
                 TimeoutMs = 60_000,
@@ -285,7 +287,8 @@ public static partial class Scenarios
         yield return _ => Describe("77", 4);
         yield return _ => Describe("one", 4);
         yield return _ => Describe("x", 3);
-        yield return _ => Describe("1", 4, "log.retention.ms", "message.max.bytes", "min.insync.replicas", "num.io.threads");
+        yield return _ =>
+            Describe("1", 4, "log.retention.ms", "message.max.bytes", "min.insync.replicas", "num.io.threads");
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> IncrementalAlterConfigs(short version)

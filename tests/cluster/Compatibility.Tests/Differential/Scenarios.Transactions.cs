@@ -49,7 +49,8 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> AddPartitionsToTxn(short version)
     {
         var topic = $"added-{version}";
-        AddPartitionsToTxnRequest Add(string id, long producerId, int epoch, bool verify = false, params string[] topics)
+        AddPartitionsToTxnRequest Add(
+            string id, long producerId, int epoch, bool verify = false, params string[] topics)
         {
             List<AddPartitionsToTxnRequest.AddPartitionsToTxnTopic> requestTopics =
             [

@@ -7,7 +7,9 @@ namespace Milena.Compatibility.Tests.Differential;
 /// <summary>A sequence of requests of one API, for one version of it.</summary>
 public sealed record Scenario(string Name, ApiKey Key, Func<short, IEnumerable<Func<Session, IRequestMessage>>> Steps);
 
-/// <summary>The requests sent to Kafka and Milena. Topic names include the API version, to isolate test cases.</summary>
+/// <summary>
+/// The requests sent to Kafka and Milena. Topic names include the API version, to isolate test cases.
+/// </summary>
 public static partial class Scenarios
 {
     private const long Now = 1_700_000_000_000;

@@ -67,7 +67,8 @@ public sealed class BenchOptionsTests
     }
 
     [Fact]
-    public void An_empty_command_line_selects_help() => Assert.Equal(Milena.Bench.Command.Help, BenchOptions.Parse([]).Command);
+    public void An_empty_command_line_selects_help() =>
+        Assert.Equal(Milena.Bench.Command.Help, BenchOptions.Parse([]).Command);
 
     [Fact]
     public void Every_option_is_in_the_help()

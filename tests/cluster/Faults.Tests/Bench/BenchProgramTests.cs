@@ -222,7 +222,9 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         return JsonDocument.Parse(output);
     }
 
-    /// <summary>Waits, because the node removes a topic's folders only after it has responded to the deletion.</summary>
+    /// <summary>
+    /// Waits, because the node removes a topic's folders only after it has responded to the deletion.
+    /// </summary>
     private void AwaitNoTopics() =>
         Wait.Until(
             () => TopicFolders().Count == 0,

@@ -11,7 +11,8 @@ public sealed class MeasurementsTests
     [InlineData(new[] { 0.0, 0, 1 }, 0.0, null)]
     [InlineData(new[] { 90.0, 10, 20 }, 20.0, 4.0)]
     [InlineData(new[] { 60.0, 10, 30, 20 }, 25.0, 2.0)]
-    public void Median_and_spread_use_only_the_samples_of_the_same_row_unit_and_system(double[] rounds, double? median, double? spread)
+    public void Median_and_spread_use_only_the_samples_of_the_same_row_unit_and_system(
+        double[] rounds, double? median, double? spread)
     {
         var measurements = new Measurements();
         measurements.AddSample("other", "MB/s", "milena", 1000);

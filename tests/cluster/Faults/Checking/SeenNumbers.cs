@@ -1,7 +1,8 @@
 namespace Milena.Faults.Checking;
 
 /// <summary>
-/// Tracks which values were seen in each partition. Uses one bit per value, because numbers ascend from 0 with few gaps.
+/// Tracks which values were seen in each partition. Uses one bit per value, because numbers ascend from 0 with few
+/// gaps.
 /// </summary>
 /// <remarks>For one thread at a time.</remarks>
 public sealed class SeenNumbers

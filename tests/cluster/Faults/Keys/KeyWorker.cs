@@ -114,7 +114,8 @@ internal sealed class KeyWorker(
         };
         var count = random.Next(3) == 0 ? random.Next(2, KeyedRecord.MaxPerAppend + 1) : 1;
         var append = BeginAppend(count, expected);
-        using var cancellationSource = new CancellationTokenSource(random.Next(20) == 0 ? random.Next(1, 4) : Timeout.Infinite);
+        using var cancellationSource =
+            new CancellationTokenSource(random.Next(20) == 0 ? random.Next(1, 4) : Timeout.Infinite);
         var id = random.Next(2) == 0 ? $"{append.Number}" : null;
         append = await SendAsync(key, append, id, cancellationSource.Token);
         while (append.Outcome == AppendOutcome.Unknown && id is not null && random.Next(3) > 0)

@@ -65,7 +65,11 @@ internal sealed class LoadOnTopic : IDisposable
 
     /// <summary>Impossible responses to groups about their commits. To be read when all has finished.</summary>
     public IEnumerable<Violation> CommitViolations =>
-        [.. _member.Ledger.Violations, .. _sharingGroups.SelectMany(group => group.Ledger.Violations), .. _shareLedger.Violations];
+        [
+            .. _member.Ledger.Violations,
+            .. _sharingGroups.SelectMany(group => group.Ledger.Violations),
+            .. _shareLedger.Violations,
+        ];
 
     public int Failed => _writers.Sum(writer => writer.Failed);
 

@@ -62,7 +62,8 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         for (var record = 0; record < options.Records; record++)
         {
             random.NextBytes(value);
-            await source.Client.Producer.PostAsync(ThroughputTopic, null, value, partition: record % options.Partitions);
+            await source.Client.Producer.PostAsync(
+                ThroughputTopic, null, value, partition: record % options.Partitions);
         }
 
         await source.Client.Producer.FlushAsync();
@@ -84,7 +85,8 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
             Task.WhenAll(
                 Partitions.Select(
                     partition =>
-                        source.Client.Admin.ReassignPartitionAsync(new TopicPartition(ThroughputTopic, partition), nodes)));
+                        source.Client.Admin.ReassignPartitionAsync(
+                            new TopicPartition(ThroughputTopic, partition), nodes)));
     }
 
     private async Task<Cost> MeasureMirrorAsync()

@@ -181,7 +181,8 @@ internal sealed class MovingCampaign(
 
     private MovedWriters StartWriters(Site site) =>
         new(new LoadSettings(
-            site.Bootstrap, LoadTopic, -1, MovedWriters.Count, options.Rate, options.ValueBytes, _histories, clock, print,
+            site.Bootstrap, LoadTopic, -1, MovedWriters.Count, options.Rate, options.ValueBytes, _histories, clock,
+            print,
             _ => { }, null));
 
     private void ReportViolation(ViolationKind kind, string what) => _reportedViolations.Add($"{kind}: {what}");

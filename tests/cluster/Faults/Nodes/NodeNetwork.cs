@@ -154,7 +154,11 @@ public sealed class NodeNetwork : IDisposable
     {
         string[] namespaceArguments = from == Clients ? [] : ["-n", Namespace(from)];
         Shell.Run(
-            "ip", [.. namespaceArguments, "neigh", verb, HostOf(to), .. more, "dev", from == Clients ? Bridge : NodesInterface]);
+            "ip",
+            [
+                .. namespaceArguments, "neigh", verb, HostOf(to), .. more, "dev",
+                from == Clients ? Bridge : NodesInterface,
+            ]);
     }
 
     private void SlowOneWay(int from, int to, int kbit, int packets)

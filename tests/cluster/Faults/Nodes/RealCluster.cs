@@ -477,6 +477,7 @@ public sealed class RealCluster : IDisposable
         return at < 0
             ? -1
             : int.Parse(
-                string.Concat(output[(at + marker.Length)..].TakeWhile(char.IsAsciiDigit)), CultureInfo.InvariantCulture);
+                string.Concat(output[(at + marker.Length)..].TakeWhile(char.IsAsciiDigit)),
+                CultureInfo.InvariantCulture);
     }
 }

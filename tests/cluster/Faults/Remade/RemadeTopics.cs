@@ -38,7 +38,10 @@ public sealed class RemadeTopics
         _cluster = cluster;
         _reportViolation = reportViolation;
         _topics = [.. Enumerable.Range(0, Count).Select(index => Topic("remade", index, minInSync: 2))];
-        _strictTopics = [.. Enumerable.Range(0, StrictCount).Select(index => Topic("strict", index, RealCluster.Replicas))];
+        _strictTopics =
+        [
+            .. Enumerable.Range(0, StrictCount).Select(index => Topic("strict", index, RealCluster.Replicas)),
+        ];
         Parallel.ForEach(All, topic => topic.Remake());
 
         RemadeTopic Topic(string kind, int index, int minInSync) =>

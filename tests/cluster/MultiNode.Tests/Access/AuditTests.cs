@@ -52,7 +52,8 @@ public sealed class AuditTests : IDisposable
         using var http = new HttpClient { Timeout = Wait.Timeout };
         Assert.Equal(
             HttpStatusCode.Unauthorized,
-            await SendAndGetStatusAsync(http, node.AddressOf(RestModule.Port)!, HttpMethod.Get, "/topics", "alice:a wrong one"));
+            await SendAndGetStatusAsync(
+                http, node.AddressOf(RestModule.Port)!, HttpMethod.Get, "/topics", "alice:a wrong one"));
         Assert.Equal(HttpStatusCode.Forbidden, await SendAndGetStatusAsync(
             http, node.AddressOf(RestModule.Port)!, HttpMethod.Post, "/topics/orders", "alice:a secret"));
         Assert.Equal(
@@ -105,7 +106,8 @@ public sealed class AuditTests : IDisposable
             "\"about\":[\"Allow User:bob Read on Literal Topic 'orders' from *\"]",
             allEventsJson.ToString(),
             StringComparison.Ordinal);
-        Assert.Contains("\"about\":[\"user bob, client-id <default>\"]", allEventsJson.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"about\":[\"user bob, client-id <default>\"]", allEventsJson.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("secret", allEventsJson.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("a wrong one", allEventsJson.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("hidden", allEventsJson.ToString(), StringComparison.Ordinal);
@@ -207,7 +209,8 @@ public sealed class AuditTests : IDisposable
     {
         using var certificate = subject is null ? null : _certificates.IssueForTls(subject);
         using var handler = new SocketsHttpHandler();
-        handler.SslOptions.RemoteCertificateValidationCallback = (_, presented, _, _) => presented?.Subject == "CN=node";
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, presented, _, _) =>
+            presented?.Subject == "CN=node";
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
         using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
         using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");

@@ -127,7 +127,8 @@ public sealed partial class AuthorizationTests
             rules.AddRange(rights.SelectMany(right => new[] { Rule(right, "right"), Rule(right, "denied") }));
             rules.Add(Rule(rights[0], "denied") with { Permission = RulePermission.Deny });
             var byId = rules.ToDictionary(_ => Guid.NewGuid());
-            _rules.OverridingAuthorizer = new RuleAuthorizer(() => byId, ["User:administrator"], allowWithoutRule: false);
+            _rules.OverridingAuthorizer = new RuleAuthorizer(
+                () => byId, ["User:administrator"], allowWithoutRule: false);
             foreach (var (client, expected)
                 in new[]
                 {
@@ -206,7 +207,8 @@ public sealed partial class AuthorizationTests
         {
             ErrorCode error => [error],
             string => [],
-            IEnumerable parts => parts.Cast<object>().Where(part => part.GetType().IsClass).SelectMany(CollectErrorCodes),
+            IEnumerable parts =>
+                parts.Cast<object>().Where(part => part.GetType().IsClass).SelectMany(CollectErrorCodes),
             _ => Enumerable.Empty<ErrorCode>(),
         });
 }

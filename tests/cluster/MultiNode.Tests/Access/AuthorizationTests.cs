@@ -315,7 +315,8 @@ public sealed partial class AuthorizationTests : IDisposable
             var response = await RequestAsync<IResponseMessage>(key, version, request);
             Assert.True(_rules.CheckedPermissions.Count > 0, $"{key} asks for no permission.");
             Assert.Empty(
-                _rules.CheckedPermissions.Except(_broker.Dispatcher.Handlers.Single(handler => handler.Key == key).Permissions));
+                _rules.CheckedPermissions.Except(
+                    _broker.Dispatcher.Handlers.Single(handler => handler.Key == key).Permissions));
             Assert.True(IsRejection(response), $"{key} is answered as if the client were allowed to ask.");
         }
     }
@@ -626,7 +627,8 @@ public sealed partial class AuthorizationTests : IDisposable
     private static FetchResponse DecompressFetchResponse(FetchCompressedResponse packed)
     {
         Assert.True(
-            Compression.TryDecompress(CompressionCodec.Zstd, packed.Fetch.Span, 1 << 20, out var decompressed, out var reason),
+            Compression.TryDecompress(
+                CompressionCodec.Zstd, packed.Fetch.Span, 1 << 20, out var decompressed, out var reason),
             reason);
         using (decompressed)
         {
@@ -668,7 +670,8 @@ public sealed partial class AuthorizationTests : IDisposable
         public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type)
         {
             CheckedPermissions.Add(new(operation, type));
-            return OverridingAuthorizer?.IsAllowedOnAny(principal, host, operation, type) ?? Allows(operation, new(type, ""));
+            return OverridingAuthorizer?.IsAllowedOnAny(principal, host, operation, type)
+                ?? Allows(operation, new(type, ""));
         }
     }
 }

@@ -10,7 +10,9 @@ namespace Milena.MultiNode.Tests.Access;
 /// <summary>Tests a cluster without an authorizer in which each broker authenticates as a different user.</summary>
 public sealed class BrokerLoginTests
 {
-    /// <summary>Registers a schema on both nodes, so one request reaches a node that does not lead the registry's topic.</summary>
+    /// <summary>
+    /// Registers a schema on both nodes, so one request reaches a node that does not lead the registry's topic.
+    /// </summary>
     [Fact]
     public async Task A_service_reaches_its_topic_on_another_broker()
     {

@@ -72,7 +72,8 @@ public sealed class ClusterTlsTests : IDisposable
     [InlineData(
         "the metadata quorum at 0.0.0.0:0 gives every client the cluster's metadata", "--quorum-listen", "0.0.0.0:0")]
     [InlineData("every client at 0.0.0.0:0 (metrics) can drain this node", "--metrics-listen", "0.0.0.0:0")]
-    public async Task An_unauthenticated_listener_fails_startup_when_open_listeners_are_disallowed(string what, string option, string address)
+    public async Task An_unauthenticated_listener_fails_startup_when_open_listeners_are_disallowed(
+        string what, string option, string address)
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(

@@ -16,7 +16,9 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
     private const string OutsideFoldersError = "is outside the folders that connectors may use";
     private const string PathSettingNamePattern = @"(^|\.)(file|filename|path|dir|directory|folder|location|(trust|key)store|ssl\.?(key|cert|rootcert|ca\.cert))$";
 
-    /// <summary>Settings that only look like local paths (bucket folders, a part of a record), or are always rejected.</summary>
+    /// <summary>
+    /// Settings that only look like local paths (bucket folders, a part of a record), or are always rejected.
+    /// </summary>
     private static readonly string[] ExcludedSettings =
         ["topics.dir", "milena.iceberg.dir", "metadata.location", "kerberos.keytab.path"];
 
@@ -67,7 +69,9 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
                 .SelectMany(assembly => assembly.GetExportedTypes())
             where type.IsSubclassOf(typeof(Connector)) && !type.IsAbstract
             from key in ((Connector)Activator.CreateInstance(type)!).Config
-            where key.Type == ConfigType.String && Regex.IsMatch(key.Name, PathSettingNamePattern) && !ExcludedSettings.Contains(key.Name)
+            where key.Type == ConfigType.String
+                && Regex.IsMatch(key.Name, PathSettingNamePattern)
+                && !ExcludedSettings.Contains(key.Name)
             select (Class: type.Name, key.Name)).ToList();
         Assert.Contains(("FileStreamSinkConnector", "file"), keys);
         foreach (var (plugin, key) in keys)
@@ -95,7 +99,9 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
         })
         {
             Assert.Contains(
-                OutsideFoldersError, await SendAsync("PUT", Jdbc, $"connection.url=jdbc:sqlite:{file}"), StringComparison.Ordinal);
+                OutsideFoldersError,
+                await SendAsync("PUT", Jdbc, $"connection.url=jdbc:sqlite:{file}"),
+                StringComparison.Ordinal);
         }
 
         await File.WriteAllTextAsync(PathOf("allowed/a"), "a line\n");
@@ -143,7 +149,9 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
     private async Task AssertRefusedAsync(string method, string path, params string[] settings) =>
         Assert.Matches($"\"error_code\":400.*{OutsideFoldersError}", await SendAsync(method, path, settings));
 
-    /// <summary>Waits until the connector and its task are both in the state, and the status contains the text.</summary>
+    /// <summary>
+    /// Waits until the connector and its task are both in the state, and the status contains the text.
+    /// </summary>
     private async Task WhenStatusAsync(string state, string text) => await Wait.UntilAsync(
         () => SendAsync("GET", "connectors/old/status"),
         status => Regex.Count(status, $"\"state\":\"{state}\"") == 2 && status.Contains(text, StringComparison.Ordinal),

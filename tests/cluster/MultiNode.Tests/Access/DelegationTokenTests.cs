@@ -113,7 +113,8 @@ public sealed class DelegationTokenTests
             MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions { Security = new() { Sasl = sasl } });
     }
 
-    private static SaslOptions CreatePlainLogin(string name) => new() { Mechanism = "PLAIN", User = name, Password = "secret" };
+    private static SaslOptions CreatePlainLogin(string name) =>
+        new() { Mechanism = "PLAIN", User = name, Password = "secret" };
 
     private static async Task<ErrorCode> GetRejectionCodeAsync(Task call) =>
         (await Assert.ThrowsAsync<ClientException>(() => call)).Code;

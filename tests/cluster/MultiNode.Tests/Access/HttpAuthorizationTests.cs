@@ -383,7 +383,9 @@ public sealed partial class HttpAuthorizationTests
 
     private static string GetDeniedUser(string rights) => $"denied {rights}";
 
-    /// <summary>Creates ACLs for two users: one has only the given permissions, and the other is denied the last one.</summary>
+    /// <summary>
+    /// Creates ACLs for two users: one has only the given permissions, and the other is denied the last one.
+    /// </summary>
     private static IEnumerable<AclRule> CreateAclRules(string rights)
     {
         var operation = AclOperation.All;

@@ -182,7 +182,8 @@ public sealed class HttpLoginTests
         await cluster.WhenLeadersServeAsync(1, "orders");
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
-        using var httpFromAllowedHost = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromSecondLoopbackAddressAsync })
+        using var httpFromAllowedHost = new HttpClient(
+            new SocketsHttpHandler { ConnectCallback = ConnectFromSecondLoopbackAddressAsync })
         {
             Timeout = Wait.Timeout,
         };

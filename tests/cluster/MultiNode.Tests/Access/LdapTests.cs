@@ -108,7 +108,8 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     public async Task Cached_groups_remain_valid_until_the_retry_timeout_while_the_directory_is_down()
     {
         using var server = new OpenLdap();
-        var groups = CreateDirectory($"ldap.java.naming.provider.url={server.Url}", "ldap.retry.timeout.ms=60000").Groups!;
+        var groups =
+            CreateDirectory($"ldap.java.naming.provider.url={server.Url}", "ldap.retry.timeout.ms=60000").Groups!;
         Assert.True(await groups.ReadAsync(CancellationToken.None));
         server.Stop();
         Assert.False(await groups.ReadAsync(CancellationToken.None));
@@ -172,7 +173,8 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         Assert.Equal(HttpStatusCode.OK, Status("admin:of the cluster"));
         var duringOutage = await ExplainAccessAsync("alice");
         Assert.Equal((false, 0), (duringOutage.IsAllowed, duringOutage.Fixes.Count));
-        Assert.Contains(duringOutage.Notes, note => note.Contains("cannot read its directory", StringComparison.Ordinal));
+        Assert.Contains(
+            duringOutage.Notes, note => note.Contains("cannot read its directory", StringComparison.Ordinal));
 
         // The directory returns with alice instead of bob in the denied group.
         server.Start(("guests", ["alice"]));

@@ -74,10 +74,11 @@ public sealed class OpenLdap : IDisposable
             "dn: dc=example\nobjectClass: domain\ndc: example",
             "dn: ou=users,dc=example\nobjectClass: organizationalUnit\nou: users",
             "dn: ou=groups,dc=example\nobjectClass: organizationalUnit\nou: groups",
-            .. Users.Select(user => $"dn: {GetDistinguishedName(user)}\nobjectClass: inetOrgPerson\nuid: {user}\ncn: x\nsn: x\n"
-                + $"userPassword:: {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}-päss"))}"
-                + string.Concat(groups.Where(group => group.Members.Contains(user))
-                    .Select(group => $"\nseeAlso: cn={group.Name},ou=groups,dc=example"))),
+            .. Users.Select(
+                user => $"dn: {GetDistinguishedName(user)}\nobjectClass: inetOrgPerson\nuid: {user}\ncn: x\nsn: x\n"
+                    + $"userPassword:: {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}-päss"))}"
+                    + string.Concat(groups.Where(group => group.Members.Contains(user))
+                        .Select(group => $"\nseeAlso: cn={group.Name},ou=groups,dc=example"))),
             .. groups.Select(
                 group => $"dn: cn={group.Name},ou=groups,dc=example\nobjectClass: groupOfNames\ncn: {group.Name}"
                     + string.Concat(group.Members.Select(user => $"\nmember: {GetDistinguishedName(user)}"))),

@@ -26,12 +26,14 @@ public sealed class QuotaTests : IDisposable
     [Fact]
     public async Task A_producer_over_its_quota_gets_a_throttle_time_and_its_connection_is_paused()
     {
-        var (client, response) = await RequestAsync<ProduceResponse>(Alice, ApiKey.Produce, 12, CreateProduceRequest(acks: -1));
+        var (client, response) = await RequestAsync<ProduceResponse>(
+            Alice, ApiKey.Produce, 12, CreateProduceRequest(acks: -1));
         Assert.Equal((Batches.Plain().Length - 10) * 1000, response!.ThrottleTimeMs);
         Assert.True(client.Throttle.WasPaused);
 
         // Another user has no quota.
-        (client, response) = await RequestAsync<ProduceResponse>(Bob, ApiKey.Produce, 12, CreateProduceRequest(acks: -1));
+        (client, response) = await RequestAsync<ProduceResponse>(
+            Bob, ApiKey.Produce, 12, CreateProduceRequest(acks: -1));
         Assert.Equal((0, false), (response!.ThrottleTimeMs, client.Throttle.WasPaused));
     }
 
@@ -54,11 +56,13 @@ public sealed class QuotaTests : IDisposable
     [Fact]
     public async Task CreateTopics_over_the_quota_is_rejected_in_version_7_and_only_throttled_in_version_5()
     {
-        var (_, strict) = await RequestAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 7, BuildCreateTopicsRequest("a", "b"));
+        var (_, strict) = await RequestAsync<CreateTopicsResponse>(
+            Alice, ApiKey.CreateTopics, 7, BuildCreateTopicsRequest("a", "b"));
         // Topic "a" passes the quota check, and then fails because the test broker has no controller.
         Assert.Equal([("a", ErrorCode.NotController), ("b", ErrorCode.ThrottlingQuotaExceeded)], Errors(strict!));
         Assert.InRange(strict!.ThrottleTimeMs, 1, 89_000);
-        var (client, old) = await RequestAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 5, BuildCreateTopicsRequest("c"));
+        var (client, old) = await RequestAsync<CreateTopicsResponse>(
+            Alice, ApiKey.CreateTopics, 5, BuildCreateTopicsRequest("c"));
         Assert.Equal([("c", ErrorCode.NotController)], Errors(old!));
         Assert.InRange(old!.ThrottleTimeMs, 1, 189_000);
         Assert.True(client.Throttle.WasPaused);

@@ -83,7 +83,8 @@ public sealed class SqlAuthorizationTests
         Assert.Equal(["LARGE", "ORDERS"], await ListNamesAsync("alice", "SHOW STREAMS;", "streams"));
 
         // The persistent query runs with the service's permissions. Bob needs permission only on its output topic.
-        await AssertAllowedAsync("alice", "ksql", "INSERT INTO orders VALUES (1, 5); INSERT INTO orders VALUES (2, 50);");
+        await AssertAllowedAsync(
+            "alice", "ksql", "INSERT INTO orders VALUES (1, 5); INSERT INTO orders VALUES (2, 50);");
         Assert.Contains(
             "[2,50]",
             await AssertAllowedAsync("bob", "query", "SELECT * FROM large EMIT CHANGES LIMIT 1;"),

@@ -5,7 +5,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
 
-/// <summary>A share group and its state are stored in two logs, which can lose different writes in a power failure.</summary>
+/// <summary>
+/// A share group and its state are stored in two logs, which can lose different writes in a power failure.
+/// </summary>
 public sealed class LostShareStateTests
 {
     private const string Jobs = "jobs";

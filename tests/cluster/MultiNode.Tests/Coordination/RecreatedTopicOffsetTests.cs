@@ -5,7 +5,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
 
-/// <summary>Tests a group coordinator whose broker has not yet learned that a topic was deleted and recreated.</summary>
+/// <summary>
+/// Tests a group coordinator whose broker has not yet learned that a topic was deleted and recreated.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class RecreatedTopicOffsetTests
 {

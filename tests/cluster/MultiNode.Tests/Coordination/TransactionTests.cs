@@ -35,20 +35,22 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
                 TransactionTimeoutMs = 600_000,
             }).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
 
-        public ConsumerConfig CreateConsumerConfig(string group, IsolationLevel isolation = IsolationLevel.ReadCommitted) => new()
-        {
-            BootstrapServers = Cluster.BootstrapServers,
-            GroupId = group,
-            IsolationLevel = isolation,
-            AutoOffsetReset = AutoOffsetReset.Earliest,
-            EnableAutoCommit = false,
-            EnablePartitionEof = true,
-        };
+        public ConsumerConfig CreateConsumerConfig(
+            string group, IsolationLevel isolation = IsolationLevel.ReadCommitted) => new()
+            {
+                BootstrapServers = Cluster.BootstrapServers,
+                GroupId = group,
+                IsolationLevel = isolation,
+                AutoOffsetReset = AutoOffsetReset.Earliest,
+                EnableAutoCommit = false,
+                EnablePartitionEof = true,
+            };
 
         /// <summary>Reads a whole topic, and returns its values sorted and separated by spaces.</summary>
         public string Read(string topic, IsolationLevel isolation = IsolationLevel.ReadCommitted)
         {
-            using var consumer = new ConsumerBuilder<Ignore, string>(CreateConsumerConfig("readers", isolation)).Build();
+            using var consumer = new ConsumerBuilder<Ignore, string>(CreateConsumerConfig("readers", isolation))
+                .Build();
             var partitions = Cluster.DescribeAll(1, topic).Count;
             consumer.Assign(
                 Enumerable.Range(0, partitions).Select(partition => new TopicPartitionOffset(topic, partition, 0)));
@@ -134,7 +136,8 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
 
         using var producer = nodes.CreateProducer($"copier-{source}");
         producer.InitTransactions(Wait.Timeout);
-        using var consumer = new ConsumerBuilder<Ignore, string>(nodes.CreateConsumerConfig($"copiers-{source}")).Build();
+        using var consumer = new ConsumerBuilder<Ignore, string>(nodes.CreateConsumerConfig($"copiers-{source}"))
+            .Build();
         consumer.Subscribe(source);
         Copy("aborted-");
         producer.AbortTransaction(Wait.Timeout);

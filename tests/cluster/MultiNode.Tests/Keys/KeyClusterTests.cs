@@ -9,7 +9,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Keys;
 
-/// <summary>Checks key reads and key versions against a reference model during leader changes and reassignments.</summary>
+/// <summary>
+/// Checks key reads and key versions against a reference model during leader changes and reassignments.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture<KeyClusterTests.Nodes>
 {

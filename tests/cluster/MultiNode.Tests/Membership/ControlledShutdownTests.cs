@@ -11,7 +11,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
 
-/// <summary>Tests a broker's controlled shutdown while other brokers also stop. The tests advance the clock manually.</summary>
+/// <summary>
+/// Tests a broker's controlled shutdown while other brokers also stop. The tests advance the clock manually.
+/// </summary>
 public sealed class ControlledShutdownTests() : TestKit(QuietSystem.LongTimeouts), IAsyncLifetime
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);

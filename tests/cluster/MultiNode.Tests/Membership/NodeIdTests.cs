@@ -22,7 +22,10 @@ public sealed class NodeIdTests
         // The numbers passed to the test cluster select folders and ports. They are not node ids.
         await using var cluster = new InProcessCluster(1, 2);
         string[] initialVoter =
-            [.. AutoIdArguments, "--release-version", "4.1", "--feature", "share.version=1", "--feature", "transaction.version=1"];
+            [
+                .. AutoIdArguments, "--release-version", "4.1", "--feature", "share.version=1", "--feature",
+                "transaction.version=1",
+            ];
         var initialVoters =
             await Task.WhenAll(cluster.StartAsync(1, more: initialVoter), cluster.StartAsync(2, more: initialVoter));
         Assert.Equal([1, 2], initialVoters.Select(node => node.NodeId).Order());

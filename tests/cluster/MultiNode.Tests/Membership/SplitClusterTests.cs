@@ -25,7 +25,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
     private readonly ActorSystem _leader = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
     private readonly ActorSystem _follower = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
     private readonly ActorSystem _third = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
-    private readonly TaskCompletionSource<string> _rejoinReason = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> _rejoinReason =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -83,7 +84,9 @@ public sealed class SplitClusterTests : IAsyncLifetime
         Assert.Contains("have downed this node", await _rejoinReason.Task.InTime());
     }
 
-    /// <remarks>After a network partition, the connection to the remaining node may stay silent for a long time.</remarks>
+    /// <remarks>
+    /// After a network partition, the connection to the remaining node may stay silent for a long time.
+    /// </remarks>
     [Fact]
     public void A_fenced_node_restarts_when_a_single_node_has_quarantined_it()
     {
@@ -119,7 +122,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
         ShutDownTransport(_third);
         await self.WhenAsync(state => state.Unreachable.Count == 2);
         var fetching =
-            new ReplicaStatus(new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, FollowerStatus.AtMs, FollowerStatus.AtMs);
+            new ReplicaStatus(
+                new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, FollowerStatus.AtMs, FollowerStatus.AtMs);
         StartMembershipActor(
             FollowerStatus with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] },
             (Leader, _leader),

@@ -113,7 +113,9 @@ public sealed class AlertWebhookTests
         Assert.DoesNotContain("secret", error.Message);
     }
 
-    /// <summary>Returns the next group lag alert. Skips other alerts, such as low disk space on the test machine.</summary>
+    /// <summary>
+    /// Returns the next group lag alert. Skips other alerts, such as low disk space on the test machine.
+    /// </summary>
     private static async Task<JsonNode> NextGroupAlertAsync(ChannelReader<JsonNode> received)
     {
         using var timeout = new CancellationTokenSource(Wait.Timeout);

@@ -18,7 +18,8 @@ public sealed class DashboardMetricsTests
 {
     private const int WaitMs = 200;
 
-    private static readonly string[] RequestPhases = ["requestqueue", "local", "remote", "responsequeue", "responsesend"];
+    private static readonly string[] RequestPhases =
+        ["requestqueue", "local", "remote", "responsequeue", "responsesend"];
 
     [Fact]
     public async Task A_node_reports_request_phase_times_and_query_record_counts()
@@ -43,7 +44,8 @@ public sealed class DashboardMetricsTests
             {
                 wire.RequestPipelined(
                     (ApiKey.Fetch, 11, CreateFetchRequest(WaitMs)), (ApiKey.Fetch, 11, CreateFetchRequest(0)));
-                return GetPhaseTimeSum("FetchConsumer", "remote") >= WaitMs / 2 && GetPhaseTimeSum("FetchConsumer", "responsequeue") > 0;
+                return GetPhaseTimeSum("FetchConsumer", "remote") >= WaitMs / 2
+                    && GetPhaseTimeSum("FetchConsumer", "responsequeue") > 0;
             });
         }
 
@@ -57,7 +59,9 @@ public sealed class DashboardMetricsTests
         await UntilAsync(
             "the parts of a request are measured, and add up to the total",
             () => new[] { "requestqueue", "local", "responsesend" }.All(part => GetPhaseTimeSum("Metadata", part) > 0)
-                && Math.Abs(GetPhaseTimeSum("Metadata", "total") - RequestPhases.Sum(part => GetPhaseTimeSum("Metadata", part))) < 0.01);
+                && Math.Abs(
+                    GetPhaseTimeSum("Metadata", "total") - RequestPhases.Sum(part => GetPhaseTimeSum("Metadata", part)))
+                    < 0.01);
 
         Assert.InRange(page["kafka_network_socketserver_networkprocessoravgidle_percent"], 0, 0.9999);
         Assert.InRange(page["kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent"], 0, 0.9999);
@@ -73,14 +77,16 @@ public sealed class DashboardMetricsTests
         const string Sql = "ksql_ksql_engine_query_stats_messages_";
         await UntilAsync(
             "the query has read three records and written one",
-            () => (GetQueryMetric($"{Sql}consumed_total"), GetQueryMetric("kafka_streams_stream_thread_metrics_process_total"))
+            () => (GetQueryMetric($"{Sql}consumed_total"),
+                GetQueryMetric("kafka_streams_stream_thread_metrics_process_total"))
                 == (3, 3)
                 && (GetQueryMetric($"{Sql}produced_total"),
                     GetQueryMetric("kafka_streams_stream_topic_metrics_records_produced_total"))
                     == (1, 1));
         await ReadAsync();
         Assert.True(
-            GetQueryMetric($"{Sql}consumed_per_sec") > 0 && GetQueryMetric("kafka_streams_stream_thread_metrics_process_rate") > 0);
+            GetQueryMetric($"{Sql}consumed_per_sec") > 0
+                && GetQueryMetric("kafka_streams_stream_thread_metrics_process_rate") > 0);
 
         await SqlAsync("TERMINATE ALL;");
         await UntilAsync("the series of the query end", () => !page.Keys.Any(IsTestQuerySeries));

@@ -50,7 +50,8 @@ public sealed class HealthEndpointTests
     [Theory]
     [InlineData("1,2,3", 1, false)]
     [InlineData("1,2,3", 2, true)]
-    public void A_voter_with_a_replaced_directory_does_not_count_towards_the_remaining_majority(string voters, int asked, bool expected)
+    public void A_voter_with_a_replaced_directory_does_not_count_towards_the_remaining_majority(
+        string voters, int asked, bool expected)
     {
         var old = new ReplicaKey(2, Guid.NewGuid());
         var safety = RestartSafety.Of(CreateImage([1], [1]), asked, _ => 1, ParseIds(voters), [old]);
@@ -184,7 +185,9 @@ public sealed class HealthEndpointTests
 
     private static int[] ParseIds(string list) => [.. list.Split(',').Select(int.Parse)];
 
-    /// <param name="change">A later change to the partition. If given, broker 1 is also marked for decommissioning.</param>
+    /// <param name="change">
+    /// A later change to the partition. If given, broker 1 is also marked for decommissioning.
+    /// </param>
     private static MetadataImage CreateImage(int[] replicas, int[] isr, PartitionChangeRecord? change = null)
     {
         var id = Guid.NewGuid();

@@ -15,7 +15,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
-/// <summary>Tests, with a fake clock, how a broker reports disk failures to a controller that may be unreachable.</summary>
+/// <summary>
+/// Tests, with a fake clock, how a broker reports disk failures to a controller that may be unreachable.
+/// </summary>
 public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTimeouts), IAsyncLifetime
 {
     private const string ClusterId = "cluster";

@@ -16,7 +16,10 @@ public sealed class DirectoryFailureTests
     public async Task Another_node_leads_at_once_when_the_leaders_log_directory_fails()
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(StartNodeWithDirectoriesAsync(cluster, 1, 2), StartNodeWithDirectoriesAsync(cluster, 2, 2), StartNodeWithDirectoriesAsync(cluster, 3, 2));
+        await Task.WhenAll(
+            StartNodeWithDirectoriesAsync(cluster, 1, 2),
+            StartNodeWithDirectoriesAsync(cluster, 2, 2),
+            StartNodeWithDirectoriesAsync(cluster, 3, 2));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
         await cluster.UntilProducedAsync(1, Topic);
         var leader = cluster.Describe(1, Topic).LeaderId;
@@ -52,7 +55,10 @@ public sealed class DirectoryFailureTests
     public async Task A_node_whose_last_log_directory_fails_hands_over_its_partitions_and_exits()
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(StartNodeWithDirectoriesAsync(cluster, 1, 1), StartNodeWithDirectoriesAsync(cluster, 2, 1), StartNodeWithDirectoriesAsync(cluster, 3, 1));
+        await Task.WhenAll(
+            StartNodeWithDirectoriesAsync(cluster, 1, 1),
+            StartNodeWithDirectoriesAsync(cluster, 2, 1),
+            StartNodeWithDirectoriesAsync(cluster, 3, 1));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
         await cluster.UntilProducedAsync(1, Topic);
         var leader = cluster.Describe(1, Topic).LeaderId;
@@ -191,11 +197,13 @@ public sealed class DirectoryFailureTests
             Path.Combine(disk.FullPath + "-failed", $"{partition}"), Path.Combine(disk.FullPath, $"{partition}"));
         await StartNodeWithDirectoriesAsync(cluster, 1, 2);
 
-        Assert.True(cluster[1].Replicas.LogDirectories.FindDirectoryWithLog(partition)!.Logs[partition].LogEndOffset > 0);
+        Assert.True(
+            cluster[1].Replicas.LogDirectories.FindDirectoryWithLog(partition)!.Logs[partition].LogEndOffset > 0);
         await cluster.UntilProducedAsync(1, Topic);
     }
 
-    private static Task StartNodeWithDirectoriesAsync(InProcessCluster cluster, int id, int directories, params string[] more) =>
+    private static Task StartNodeWithDirectoriesAsync(
+        InProcessCluster cluster, int id, int directories, params string[] more) =>
         cluster.StartAsync(
             id,
             more:

@@ -106,7 +106,9 @@ public sealed class TierStoreChangeTests : IDisposable
         await cluster.StopAsync(1);
         node = await StartAsync(cluster, _oldStore);
         Assert.Contains(
-            new Uri(_newStore.FullName).AbsoluteUri, Assert.Single(await GetLeftRecordsAlertsAsync(node)), StringComparison.Ordinal);
+            new Uri(_newStore.FullName).AbsoluteUri,
+            Assert.Single(await GetLeftRecordsAlertsAsync(node)),
+            StringComparison.Ordinal);
         await cluster.StopAsync(1);
 
         // Replace the state file with a non-empty directory, so that it can be neither read nor overwritten.

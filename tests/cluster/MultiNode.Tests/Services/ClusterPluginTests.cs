@@ -191,7 +191,8 @@ public sealed class ClusterPluginTests : IAsyncLifetime
 
         Assert.Empty(GetSharedPackages(await WaitForPackagesAsync(1, _ => true)));
         Assert.Equal(
-            ["list.json"], Directory.GetFiles(GetHubFolder(1), "*", SearchOption.AllDirectories).Select(Path.GetFileName));
+            ["list.json"],
+            Directory.GetFiles(GetHubFolder(1), "*", SearchOption.AllDirectories).Select(Path.GetFileName));
 
         // An assembly without a plug-in installs successfully, because the problem shows only when it is loaded.
         Pack("Acme.Hollow", Path.Combine(AppContext.BaseDirectory, "Milena.Connectors.Changes.dll"));

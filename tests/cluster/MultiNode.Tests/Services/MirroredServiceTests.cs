@@ -14,7 +14,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Services;
 
-/// <summary>Tests two single-node clusters that run all services. The target cluster mirrors the source cluster.</summary>
+/// <summary>
+/// Tests two single-node clusters that run all services. The target cluster mirrors the source cluster.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class MirroredServiceTests : IAsyncLifetime
 {
@@ -43,8 +45,16 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
         var targetWorker = _target[1].AddressOf(ConnectModule.Port)!;
         await File.WriteAllLinesAsync(inputFile, ["1", "2"]);
-        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", CreateConnectorConfig("FileStreamSource", inputFile, "topic"));
-        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/config", CreateConnectorConfig("FileStreamSink", outputFile, "topics"));
+        await SendAsync(
+            HttpMethod.Put,
+            sourceWorker,
+            "connectors/in/config",
+            CreateConnectorConfig("FileStreamSource", inputFile, "topic"));
+        await SendAsync(
+            HttpMethod.Put,
+            sourceWorker,
+            "connectors/out/config",
+            CreateConnectorConfig("FileStreamSink", outputFile, "topics"));
         await UntilLinesAsync(outputFile, "1", "2");
         await StartMirrorAsync("lines", ("connect.url", $"{sourceWorker}"));
         await UntilNotesAsync(
@@ -57,8 +67,10 @@ public sealed class MirroredServiceTests : IAsyncLifetime
             (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("lines"))).Message);
 
         // Change settings on both sides, then stop the connectors on the source and cut over.
-        await SendAsync(HttpMethod.Patch, targetWorker, "connectors/out/config", new JsonObject { ["file"] = targetOutputFile });
-        await SendAsync(HttpMethod.Patch, sourceWorker, "connectors/out/config", new JsonObject { ["note"] = "theirs" });
+        await SendAsync(
+            HttpMethod.Patch, targetWorker, "connectors/out/config", new JsonObject { ["file"] = targetOutputFile });
+        await SendAsync(
+            HttpMethod.Patch, sourceWorker, "connectors/out/config", new JsonObject { ["note"] = "theirs" });
         await SendAsync(HttpMethod.Patch, sourceWorker, "connectors/in/config", new JsonObject { ["note"] = "theirs" });
         await File.AppendAllLinesAsync(inputFile, ["3"]);
         await UntilLinesAsync(outputFile, "1", "2", "3");
@@ -85,7 +97,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await SendAsync(HttpMethod.Put, targetWorker, "connectors/out/stop");
         Assert.Equal(
             HttpStatusCode.Conflict,
-            (await SendAsync(HttpMethod.Patch, targetWorker, "connectors/out/offsets?mirror=true", stale, false)).Status);
+            (await SendAsync(HttpMethod.Patch, targetWorker, "connectors/out/offsets?mirror=true", stale, false))
+                .Status);
         await SendAsync(HttpMethod.Delete, targetWorker, "connectors/out");
 
         // Write connector configs directly, as a worker with different plug-ins would have stored them.
@@ -113,7 +126,11 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
         var targetWorker = _target[1].AddressOf(ConnectModule.Port)!;
         await File.WriteAllLinesAsync(inputFile, ["1", "2"]);
-        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", CreateConnectorConfig("FileStreamSource", inputFile, "topic"));
+        await SendAsync(
+            HttpMethod.Put,
+            sourceWorker,
+            "connectors/in/config",
+            CreateConnectorConfig("FileStreamSource", inputFile, "topic"));
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
         await UntilWrittenAsync(2);
         await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/stop");
@@ -168,7 +185,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         connector["transforms.key.fields"] = "line";
         await File.WriteAllLinesAsync(inputFile, ["apples"]);
         await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", connector);
-        await Wait.UntilAsync(async () => await GetEndOffsetAsync(source) == 2, () => "the connector has written its line");
+        await Wait.UntilAsync(
+            async () => await GetEndOffsetAsync(source) == 2, () => "the connector has written its line");
         await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/stop");
         await UntilOffsetsAsync(sourceWorker, "in", "\"position\":7");
         await UntilNotesAsync("connectors", $"{Pending} up to offset 1.");
@@ -183,7 +201,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await Wait.UntilAsync(IsReplacedAsync, () => "the source has removed the connector's record");
         await _client.Admin.ResumeMirrorAsync(Mirror, ["lines"]);
         await UntilNotesAsync("connectors", $"{Pending} up to offset {await GetEndOffsetAsync(source) - 1}.");
-        Assert.Empty((await SendAsync(HttpMethod.Get, targetWorker, "connectors/in/offsets")).Body!["offsets"]!.AsArray());
+        Assert.Empty(
+            (await SendAsync(HttpMethod.Get, targetWorker, "connectors/in/offsets")).Body!["offsets"]!.AsArray());
 
         await _client.Admin.ChangeMirrorAsync(
             Mirror, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
@@ -218,11 +237,16 @@ public sealed class MirroredServiceTests : IAsyncLifetime
             await source.SendAsync("lines", "0", "2");
         }
 
-        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/config", CreateConnectorConfig("FileStreamSink", outputFile, "topics"));
+        await SendAsync(
+            HttpMethod.Put,
+            sourceWorker,
+            "connectors/out/config",
+            CreateConnectorConfig("FileStreamSink", outputFile, "topics"));
         await UntilLinesAsync(outputFile, "1", "2");
         await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/pause");
         await UntilOffsetsAsync(sourceWorker, "out", "\"kafka_offset\":2");
-        await _client.Admin.ChangeMirrorAsync(Mirror, new Dictionary<string, string?> { ["connect.url"] = $"{sourceWorker}" });
+        await _client.Admin.ChangeMirrorAsync(
+            Mirror, new Dictionary<string, string?> { ["connect.url"] = $"{sourceWorker}" });
         await UntilNotesAsync(
             "connectors", "out: It is stopped here. To hand it over, stop it at the source. Its last offsets");
         await _client.Admin.ResumeMirrorAsync(Mirror, ["lines"]);

@@ -144,7 +144,8 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         string type, string schema, string right, string wrong)
     {
         var topic =
-            await node.CreateTopicAsync(("confluent.value.schema.validation", "true"), ("milena.schema.validation", "full"));
+            await node.CreateTopicAsync(
+                ("confluent.value.schema.validation", "true"), ("milena.schema.validation", "full"));
         var id = await node.RegisterAsync($"{topic}-value", schema, type);
         byte[] frame = FrameWithSchemaId(id)[..5];
         Assert.Equal(0, (await SendAsync(topic, null, [.. frame, .. Convert.FromHexString(right)])).Offset);
@@ -201,7 +202,8 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
             config => config.Key.StartsWith("confluent.", StringComparison.Ordinal));
         Assert.Equal("id", node.Cluster.SettingOf(1, without, "milena.schema.validation"));
         var error =
-            await Assert.ThrowsAsync<ClientException>(() => node.CreateTopicAsync(("milena.schema.validation", "full")));
+            await Assert.ThrowsAsync<ClientException>(
+                () => node.CreateTopicAsync(("milena.schema.validation", "full")));
         Assert.Contains("set confluent.value.schema.validation", error.Message);
     }
 

@@ -83,7 +83,9 @@ public sealed class ChangedClusterTests : IDisposable
         _folder.Delete(recursive: true);
     }
 
-    /// <summary>Runs the write, then restarts the broker from an earlier copy of its data to simulate a power failure.</summary>
+    /// <summary>
+    /// Runs the write, then restarts the broker from an earlier copy of its data to simulate a power failure.
+    /// </summary>
     private async Task LoseWritesAsync(InProcessCluster cluster, Func<Task> write)
     {
         var data = cluster.FolderOf(1);

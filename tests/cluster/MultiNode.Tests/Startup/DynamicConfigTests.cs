@@ -36,7 +36,8 @@ public sealed class DynamicConfigTests
 
         // Change log levels. A request with an invalid entry changes nothing.
         Assert.Equal(("ERROR", "ERROR"), (Levels()["root"], Levels()["Milena.Node"]));
-        Assert.Equal(ErrorCode.InvalidConfig, Alter(LoggerResource, ("Milena", "WARN"), ("Milena.Node", "LOUD")).ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidConfig, Alter(LoggerResource, ("Milena", "WARN"), ("Milena.Node", "LOUD")).ErrorCode);
         Assert.Equal(ErrorCode.InvalidConfig, Alter(LoggerResource, ("kafka.server", "WARN")).ErrorCode);
         Assert.Equal(ErrorCode.InvalidRequest, Alter(LoggerResource, ("root", null)).ErrorCode);
         Assert.Equal("ERROR", Levels()["Milena"]);
@@ -50,7 +51,8 @@ public sealed class DynamicConfigTests
         Assert.Contains(
             "Keep it as it is", Alter(BrokerResource, map, ("listeners", $"NEW://127.0.0.1:{newPort}")).ErrorMessage);
         Assert.Contains(
-            "cannot be opened", Alter(BrokerResource, (ProtocolMapSetting, "PLAINTEXT:PLAINTEXT,NEW:SSL"), listeners).ErrorMessage);
+            "cannot be opened",
+            Alter(BrokerResource, (ProtocolMapSetting, "PLAINTEXT:PLAINTEXT,NEW:SSL"), listeners).ErrorMessage);
         Assert.Contains("Ask at another", AlterAt(oldPort, BrokerResource, [map, listeners]).ErrorMessage);
         using (OccupyPort(newPort))
         {
@@ -69,7 +71,8 @@ public sealed class DynamicConfigTests
         // Changing the advertised address keeps existing connections open.
         using (var open = new WireClient("127.0.0.1", newPort))
         {
-            Assert.Equal(ErrorCode.None, Alter(BrokerResource, ("advertised.listeners", "NEW://localhost:19092")).ErrorCode);
+            Assert.Equal(
+                ErrorCode.None, Alter(BrokerResource, ("advertised.listeners", "NEW://localhost:19092")).ErrorCode);
             await WhenAdvertisedAsync("localhost:19092");
             Assert.NotNull(open.Ask(ApiKey.Metadata, 12, new MetadataRequest()));
         }
@@ -92,7 +95,9 @@ public sealed class DynamicConfigTests
         Assert.Contains(captured.Messages, message => message.EndsWith("by 7 threads", StringComparison.Ordinal));
         await WhenAdvertisedAsync("localhost:19092");
         Assert.Equal(
-            ErrorCode.None, Alter(BrokerResource, (ProtocolMapSetting, null), ("listeners", null), ("advertised.listeners", null)).ErrorCode);
+            ErrorCode.None,
+            Alter(BrokerResource, (ProtocolMapSetting, null), ("listeners", null), ("advertised.listeners", null))
+                .ErrorCode);
         await cluster.WhenAsync(
             () => GetRegisteredAddress("OLD") == $"127.0.0.1:{oldPort}", () => "the configured listener is back");
 

@@ -31,7 +31,8 @@ public sealed class InternalTopicSettingsTests
         var transactionCoordinatorRequest = new FindCoordinatorRequest { Key = "id", KeyType = 1 };
         Assert.Equal(
             ErrorCode.None,
-            cluster.Ask<FindCoordinatorResponse>(1, ApiKey.FindCoordinator, 3, transactionCoordinatorRequest).ErrorCode);
+            cluster.Ask<FindCoordinatorResponse>(1, ApiKey.FindCoordinator, 3, transactionCoordinatorRequest)
+                .ErrorCode);
 
         // A share group writes to both the offsets topic and the share state topic.
         await using var client = node.CreateClient();

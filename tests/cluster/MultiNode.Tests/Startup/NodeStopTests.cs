@@ -43,7 +43,9 @@ public sealed class NodeStopTests
         Assert.DoesNotContain(OpenFiles(), path => path.StartsWith(cluster.FolderOf(1), StringComparison.Ordinal));
     }
 
-    /// <summary>Lists the open files of this process. Skips descriptors that another test closes in the meantime.</summary>
+    /// <summary>
+    /// Lists the open files of this process. Skips descriptors that another test closes in the meantime.
+    /// </summary>
     private static IEnumerable<string> OpenFiles() =>
         Directory.GetFileSystemEntries("/proc/self/fd")
             .Select(descriptor => new FileInfo(descriptor).LinkTarget)

@@ -61,7 +61,8 @@ public sealed class OnDemandServiceTests
         var installed = Directory.CreateTempSubdirectory("milena-installed-");
         try
         {
-            // Copy with cp: if this process wrote the executable while another test forked, Linux could refuse to run it.
+            // Copy with cp: if this process wrote the executable while another test forked, Linux could refuse to run
+            // it.
             var copy = await ExternalProgram.RunAsync(
                 "cp", ["-R", $"{Path.GetDirectoryName(NodeProcess.Program)}/.", installed.FullName]);
             Assert.Equal(0, copy.ExitCode);

@@ -4,7 +4,9 @@ using Milena.Node;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>A node accepts a Kafka broker's <c>server.properties</c>, regardless of its encoding and formatting.</summary>
+/// <summary>
+/// A node accepts a Kafka broker's <c>server.properties</c>, regardless of its encoding and formatting.
+/// </summary>
 public sealed class ServerPropertiesTests : IDisposable
 {
     /// <summary>The settings of the file that Kafka 4 is shipped with.</summary>
@@ -87,7 +89,8 @@ public sealed class ServerPropertiesTests : IDisposable
     }
 
     [Fact]
-    public void UTF_16_without_a_byte_order_mark_is_read() => AssertShipped("utf-16", Encoding.Unicode.GetBytes(Shipped));
+    public void UTF_16_without_a_byte_order_mark_is_read() =>
+        AssertShipped("utf-16", Encoding.Unicode.GetBytes(Shipped));
 
     [Fact]
     public void An_unknown_key_causes_a_warning_and_is_ignored()

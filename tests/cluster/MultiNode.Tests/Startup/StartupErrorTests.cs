@@ -21,7 +21,8 @@ public sealed class StartupErrorTests
         var misconfigured = cluster.StartAsync(1, join: string.Join(',', shortJoinList));
         var other = cluster.StartAsync(2);
         // Whichever node discovers the mismatch first fails. The other node keeps waiting.
-        var rejected = await Assert.ThrowsAsync<StartupException>(async () => await await Task.WhenAny(misconfigured, other));
+        var rejected =
+            await Assert.ThrowsAsync<StartupException>(async () => await await Task.WhenAny(misconfigured, other));
         Assert.Contains("Write the same list at every node", rejected.Message);
         Assert.Contains(string.Join(',', shortJoinList.Order(StringComparer.Ordinal)), rejected.Message);
     }
@@ -147,7 +148,9 @@ public sealed class StartupErrorTests
         Assert.True(await probing);
     }
 
-    /// <summary>A clock whose short backoff delays end when the given task completes, and whose timeouts never expire.</summary>
+    /// <summary>
+    /// A clock whose short backoff delays end when the given task completes, and whose timeouts never expire.
+    /// </summary>
     private sealed class PausesUntil(Task happened) : FakeTimeProvider
     {
         private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);

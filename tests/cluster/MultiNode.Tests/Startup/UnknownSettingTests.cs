@@ -6,7 +6,9 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>No key in a node's file, options or environment is silently ignored: it is used, rejected or warned about.</summary>
+/// <summary>
+/// No key in a node's file, options or environment is silently ignored: it is used, rejected or warned about.
+/// </summary>
 public sealed partial class UnknownSettingTests : IDisposable
 {
     private const string Secret = "open-sesame";
@@ -65,7 +67,8 @@ public sealed partial class UnknownSettingTests : IDisposable
     [InlineData("off", LogLevel.None, 0)]
     [InlineData("info", LogLevel.Information, 0)]
     [InlineData("degub", LogLevel.Information, 1)]
-    public void A_valid_log_level_is_applied_and_an_invalid_one_causes_a_warning(string name, LogLevel level, int warnings)
+    public void A_valid_log_level_is_applied_and_an_invalid_one_causes_a_warning(
+        string name, LogLevel level, int warnings)
     {
         var configuration = Load([], ("MILENA_LOG_LEVEL", name));
 
@@ -173,7 +176,9 @@ public sealed partial class UnknownSettingTests : IDisposable
         return path;
     }
 
-    /// <summary>Matches service keys after "--set", and ksql keys in backticks other than those in the lookahead.</summary>
+    /// <summary>
+    /// Matches service keys after "--set", and ksql keys in backticks other than those in the lookahead.
+    /// </summary>
     [GeneratedRegex(
         @"--set (?<key>(ksql|connect|akka)\.[a-z._-]+)=|`(?<key>ksql\.(?!url|migrations|server\.url|auth)[a-z._]+[a-z])[`=]")]
     private static partial Regex DocumentedKey();

@@ -20,7 +20,8 @@ public sealed class ConnectCommandTests : IDisposable
     [InlineData(2, "NAME is missing", "install")]
     [InlineData(1, "Acme.Say is not installed", "remove Acme.Say")]
     [InlineData(0, "Nothing is installed", "list")]
-    public void Each_subcommand_prints_the_expected_message_and_exit_code(int exitCode, string expected, string arguments)
+    public void Each_subcommand_prints_the_expected_message_and_exit_code(
+        int exitCode, string expected, string arguments)
     {
         var (code, printed) = Run(arguments.Split(' '));
 

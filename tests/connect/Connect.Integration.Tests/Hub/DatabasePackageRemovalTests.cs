@@ -19,7 +19,8 @@ public sealed class DatabasePackageRemovalTests
 
         Assert.Equal(
             isNeeded,
-            PackageEndpoints.DependsOnRemovedPlugins(settings, [removed], anotherStays ? [removed with { Version = "2.0.0" }] : []));
+            PackageEndpoints.DependsOnRemovedPlugins(
+                settings, [removed], anotherStays ? [removed with { Version = "2.0.0" }] : []));
     }
 
     private sealed class Tape : DatabaseDialect

@@ -9,7 +9,9 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Hub;
 
-/// <summary>Tests plug-ins and configurations from earlier releases. Releases up to 0.3.0 all report version 0.1.0.</summary>
+/// <summary>
+/// Tests plug-ins and configurations from earlier releases. Releases up to 0.3.0 all report version 0.1.0.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class EarlierReleaseTests : IDisposable
 {

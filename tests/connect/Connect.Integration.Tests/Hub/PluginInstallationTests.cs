@@ -131,7 +131,12 @@ public sealed class PluginInstallationTests : IDisposable
         // Use NuGet's folder layout: id/version/, with a hash file next to the package.
         var folder = Path.Combine(Packages, "acme.say", "1.0.0");
         var package = PluginBuild.Pack(
-            folder, "acme.say", "1.0.0", [], Tags, ("lib/net8.0/Acme.Words.dll", PluginBuild.CompileWordsLibrary("1.0.0")));
+            folder,
+            "acme.say",
+            "1.0.0",
+            [],
+            Tags,
+            ("lib/net8.0/Acme.Words.dll", PluginBuild.CompileWordsLibrary("1.0.0")));
         await File.WriteAllTextAsync(
             $"{package}.sha512",
             Convert.ToBase64String(System.Security.Cryptography.SHA512.HashData("another package"u8)));
@@ -292,7 +297,12 @@ public sealed class PluginInstallationTests : IDisposable
 
     private void PackWords(string version) =>
         PluginBuild.Pack(
-            Packages, "Acme.Words", version, [], "", ("lib/net8.0/Acme.Words.dll", PluginBuild.CompileWordsLibrary(version)));
+            Packages,
+            "Acme.Words",
+            version,
+            [],
+            "",
+            ("lib/net8.0/Acme.Words.dll", PluginBuild.CompileWordsLibrary(version)));
 
     private void PackSay(string version, string words, params (string Id, string Range)[] more) => PluginBuild.Pack(
         Packages, "Acme.Say", version, [("Acme.Words", words), (Api, "0.1.0.62000000"), .. more], Tags,

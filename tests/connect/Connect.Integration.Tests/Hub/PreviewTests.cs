@@ -135,7 +135,8 @@ public sealed class PreviewTests : IDisposable
     [InlineData("{}")]
     [InlineData("""{"name":"x","config":5}""")]
     [InlineData("""{"connector.class":"FileStreamSource","topic":["a"]}""")]
-    public void A_malformed_configuration_is_rejected(string json) => Assert.Throws<ConfigException>(() => Preview(json));
+    public void A_malformed_configuration_is_rejected(string json) =>
+        Assert.Throws<ConfigException>(() => Preview(json));
 
     private ConnectorPreview CreateSourcePreview(params (string Name, string Value)[] more) =>
         Preview([("connector.class", "FileStreamSource"), ("file", _file), ("topic", "letters"), .. more]);

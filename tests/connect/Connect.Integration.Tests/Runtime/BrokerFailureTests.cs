@@ -54,7 +54,9 @@ public sealed class BrokerFailureTests
         Assert.Matches("cannot read its topics: .*connect-configs", response.Body.GetProperty("message").GetString());
     }
 
-    /// <remarks><c>errors.tolerance=all</c> may skip only invalid records, not records whose delivery timed out.</remarks>
+    /// <remarks>
+    /// <c>errors.tolerance=all</c> may skip only invalid records, not records whose delivery timed out.
+    /// </remarks>
     [SkippableFact]
     public async Task No_record_is_skipped_during_a_long_broker_outage()
     {

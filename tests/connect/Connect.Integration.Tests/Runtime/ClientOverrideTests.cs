@@ -50,7 +50,8 @@ public sealed class ClientOverrideTests(ConnectInTest connect) : IClassFixture<C
         "the cluster and the credentials of their worker")]
     [InlineData(
         "producer.override.sasl.jaas.config", "another user", "the cluster and the credentials of their worker")]
-    public async Task Invalid_values_and_overrides_of_the_cluster_or_credentials_are_rejected(string name, string value, string reason)
+    public async Task Invalid_values_and_overrides_of_the_cluster_or_credentials_are_rejected(
+        string name, string value, string reason)
     {
         var config = new Dictionary<string, string>
         {

@@ -10,7 +10,9 @@ public sealed class ConfigTopicReplayTests
     private readonly ConfigReplay _replay = new();
     private long _offset;
 
-    /// <remarks>This happens when a connector is deleted while it is still generating its task configurations.</remarks>
+    /// <remarks>
+    /// This happens when a connector is deleted while it is still generating its task configurations.
+    /// </remarks>
     [Fact]
     public void Task_configs_written_after_a_deletion_are_ignored_when_the_connector_is_recreated()
     {
@@ -70,7 +72,9 @@ public sealed class ConfigTopicReplayTests
         Assert.Equal("a", Assert.Single(_replay.Connectors["shop"].Tasks)["file"]);
     }
 
-    /// <remarks>The tasks of a deleted connector may still run on a worker that the other workers consider dead.</remarks>
+    /// <remarks>
+    /// The tasks of a deleted connector may still run on a worker that the other workers consider dead.
+    /// </remarks>
     [Fact]
     public void A_recreated_connector_keeps_the_fenced_task_count_of_its_predecessor()
     {

@@ -114,7 +114,8 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     [InlineData("MqttSourceConnector", "confluent.license", "confluent.topic.bootstrap.servers", "task.class")]
     public void Keys_used_only_by_the_Java_connector_cause_no_warning(
         string plugin, params string[] keys) =>
-        Assert.Empty(GetWarnings(new(keys.ToDictionary(key => key, string? (_) => "1")) { [ConnectorClassKey] = plugin }));
+        Assert.Empty(
+            GetWarnings(new(keys.ToDictionary(key => key, string? (_) => "1")) { [ConnectorClassKey] = plugin }));
 
     [Theory]
     [InlineData("table.whitelist", "table.include.list")]
@@ -148,7 +149,10 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
                 .Except([.. keys, "topics"]).ToList();
 
             var warnings = GetWarnings(
-                new(typos.ToDictionary(typo => typo, string? (_) => Secret)) { [ConnectorClassKey] = plugin.ClassName });
+                new(typos.ToDictionary(typo => typo, string? (_) => Secret))
+                {
+                    [ConnectorClassKey] = plugin.ClassName,
+                });
 
             Assert.Equal(typos.Count, warnings.Count);
             Assert.All(
@@ -182,7 +186,8 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
             from cell in table.Groups["first"].Captures
             from key in KeyInCell().Matches(cell.Value).Select(match => match.Groups[1].Value)
             select (Name: $"{project.Key}: {key}",
-                IsKnown: project.Any(plugin => GetWarnings(new() { [ConnectorClassKey] = plugin.ClassName, [key] = "" }) is []));
+                IsKnown: project.Any(
+                    plugin => GetWarnings(new() { [ConnectorClassKey] = plugin.ClassName, [key] = "" }) is []));
 
         var keys = documented.ToList();
 

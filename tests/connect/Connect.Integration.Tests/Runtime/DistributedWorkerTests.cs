@@ -156,7 +156,9 @@ public sealed class DistributedWorkerTests
         ];
     }
 
-    /// <summary>Starts a connector and a second worker. With the name <c>shared</c>, both workers are assigned tasks.</summary>
+    /// <summary>
+    /// Starts a connector and a second worker. With the name <c>shared</c>, both workers are assigned tasks.
+    /// </summary>
     /// <returns>The second worker.</returns>
     private static async Task<ConnectServer> StartSharedConnectorAsync(ConnectInTest connect)
     {
@@ -173,7 +175,9 @@ public sealed class DistributedWorkerTests
         return second;
     }
 
-    /// <summary>Returns the ids of the workers that run tasks. Skips tasks that have not run yet, whose id is empty.</summary>
+    /// <summary>
+    /// Returns the ids of the workers that run tasks. Skips tasks that have not run yet, whose id is empty.
+    /// </summary>
     private static HashSet<string> WorkersOf(JsonElement status) =>
         [
             .. status.GetProperty("tasks")

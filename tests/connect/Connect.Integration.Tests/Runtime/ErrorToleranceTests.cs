@@ -9,7 +9,9 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
-/// <summary><c>errors.tolerance=all</c> skips a record only if the record's data is known to have caused the error.</summary>
+/// <summary>
+/// <c>errors.tolerance=all</c> skips a record only if the record's data is known to have caused the error.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
@@ -50,7 +52,8 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     [InlineData(404, 404, false)]
     [InlineData(404, 40401, false)]
     [InlineData(422, 42205, false)]
-    public async Task Schema_not_found_is_the_only_registry_error_that_counts_as_a_record_error(int status, int code, bool isSkipped)
+    public async Task Schema_not_found_is_the_only_registry_error_that_counts_as_a_record_error(
+        int status, int code, bool isSkipped)
     {
         await using var registry = await MockHttpServer.StartAsync(context =>
         {

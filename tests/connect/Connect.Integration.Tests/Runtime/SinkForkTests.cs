@@ -11,7 +11,9 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 /// </summary>
 public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
-    /// <summary>The amount added to the offsets that the sink sees, for records from the start of the fork on.</summary>
+    /// <summary>
+    /// The amount added to the offsets that the sink sees, for records from the start of the fork on.
+    /// </summary>
     private const long Shift = 180_000_000_000_000_000;
 
     [Theory]

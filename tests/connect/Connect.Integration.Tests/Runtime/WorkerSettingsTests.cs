@@ -37,7 +37,8 @@ public sealed class WorkerSettingsTests
     [InlineData("None", "linger.ms, sasl.mechanism")]
     [InlineData("org.apache.kafka.connect.connector.policy.PrincipalConnectorClientConfigOverridePolicy", "linger.ms")]
     [InlineData("Allowlist", "sasl.mechanism")]
-    public void The_override_policy_determines_which_client_settings_a_connector_may_override(string? policy, string rejected)
+    public void The_override_policy_determines_which_client_settings_a_connector_may_override(
+        string? policy, string rejected)
     {
         var worker = new Dictionary<string, string?>
         {

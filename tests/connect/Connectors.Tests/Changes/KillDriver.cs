@@ -6,12 +6,14 @@ namespace Milena.Connectors.Tests.Changes;
 /// Polls a started source into a <see cref="TopicReplay"/>, and kills it as a crash of its worker would.
 /// </summary>
 /// <param name="isExactlyOnce">
-/// True to restart from the offset of the last delivered record. False to restart from a random, possibly earlier offset.
+/// True to restart from the offset of the last delivered record. False to restart from a random, possibly earlier
+/// offset.
 /// </param>
 internal sealed class KillDriver(Capture capture, Random random, bool isExactlyOnce)
 {
     /// <summary>
-    /// The offsets from which the next task may start: the last one confirmed to the task as stored, and all later ones.
+    /// The offsets from which the next task may start: the last one confirmed to the task as stored, and all later
+    /// ones.
     /// </summary>
     private readonly List<IReadOnlyDictionary<string, object?>?> _offsets = [capture.Offset];
 
@@ -57,7 +59,9 @@ internal sealed class KillDriver(Capture capture, Random random, bool isExactlyO
         PollLoop.RunAsync(
             PollAsync, _ => !findDifferences().Any(), () => capture.Notes.Values.Concat(findDifferences().Take(5)));
 
-    /// <summary>Polls with a short timeout, because an idle task's normal wait would slow down tests with many steps.</summary>
+    /// <summary>
+    /// Polls with a short timeout, because an idle task's normal wait would slow down tests with many steps.
+    /// </summary>
     private async Task<IReadOnlyList<SourceRecord>> TakeAsync()
     {
         using var idle = new CancellationTokenSource(TimeSpan.FromMilliseconds(100));

@@ -85,7 +85,9 @@ internal sealed class TopicReplay
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 
-    /// <summary>For a table without a key, returns the synthetic key of the row matching the old values, or a new key.</summary>
+    /// <summary>
+    /// For a table without a key, returns the synthetic key of the row matching the old values, or a new key.
+    /// </summary>
     private string FindRow(Dictionary<string, Dictionary<string, string>> rows, Struct? before)
     {
         var old = before is null ? null : FieldsOf(before);

@@ -88,7 +88,8 @@ public sealed partial class ClickHouseSinkTests
             var cells = columns.ConvertAll(column => column.Kind.Next(random));
             // In about a third of the rows, replace one cell with a value that does not fit its column.
             var invalidColumn = random.Next(columns.Count * 3);
-            if (invalidColumn < columns.Count && columns[invalidColumn].Kind.Mismatches is { Length: > 0 } invalidValues)
+            if (invalidColumn < columns.Count
+                && columns[invalidColumn].Kind.Mismatches is { Length: > 0 } invalidValues)
             {
                 cells[invalidColumn] = (Pick(random, invalidValues), []);
                 invalidIds.Add(id);

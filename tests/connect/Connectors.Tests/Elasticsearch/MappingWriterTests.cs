@@ -34,6 +34,7 @@ public class MappingWriterTests
     [InlineData(10_000, "10000")]
     [InlineData(-604_800_000, "\"-00604800000\"")]
     [InlineData(-10_000_000_000, "-10000000000")]
-    public void Epoch_milliseconds_are_formatted_so_that_they_cannot_be_parsed_as_a_year(long milliseconds, string json) =>
+    public void Epoch_milliseconds_are_formatted_so_that_they_cannot_be_parsed_as_a_year(
+        long milliseconds, string json) =>
         Assert.Equal(json, DocumentValues.Json(compactsMaps: true).ToText(LogicalTypes.TimestampSchema, milliseconds));
 }

@@ -42,7 +42,8 @@ public sealed partial class OpenSearchSinkTests
             if (place is "added later" or "in a struct")
             {
                 // Create the mapping from a smaller schema first, so that the sink must add the fields later.
-                await sink.PutAsync(new SinkRecord(new RecordOrigin(topic, 1, 0), null, -1, initialSchema, new Struct(initialSchema)));
+                await sink.PutAsync(
+                    new SinkRecord(new RecordOrigin(topic, 1, 0), null, -1, initialSchema, new Struct(initialSchema)));
             }
 
             await sink.PutAsync([.. samples.Select((sample, offset) =>
@@ -68,7 +69,9 @@ public sealed partial class OpenSearchSinkTests
             var suffix = place == "in a map" ? ".k.k" : "";
             var fieldPaths = samples.Select(sample => $"{prefix}{sample.Name}{suffix}");
             var faults = FindFaults(
-                topic, [.. samples.Zip(fieldPaths, (sample, path) => (path, sample.Schema, sample.Value))], sink.Rejected);
+                topic,
+                [.. samples.Zip(fieldPaths, (sample, path) => (path, sample.Schema, sample.Value))],
+                sink.Rejected);
             Assert.True(faults.Count == 0, $"Seed {seed}:\n{string.Join('\n', faults.Take(20))}");
         }
     }

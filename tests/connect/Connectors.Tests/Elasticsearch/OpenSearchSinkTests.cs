@@ -2,7 +2,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Elasticsearch;
 
-/// <summary>Runs the shared sink tests against a real OpenSearch server, and adds tests that a mock cannot cover.</summary>
+/// <summary>
+/// Runs the shared sink tests against a real OpenSearch server, and adds tests that a mock cannot cover.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed partial class OpenSearchSinkTests(OpenSearchServer server)
     : SearchSinkTests, IClassFixture<OpenSearchServer>

@@ -5,7 +5,9 @@ using Milena.Connectors.Tests.Http;
 
 namespace Milena.Connectors.Tests.Elasticsearch;
 
-/// <summary>An HTTP endpoint in front of a real or mock search engine. It records requests and can fail bulk requests.</summary>
+/// <summary>
+/// An HTTP endpoint in front of a real or mock search engine. It records requests and can fail bulk requests.
+/// </summary>
 internal abstract class SearchEngine : IAsyncDisposable
 {
     private TestService _service = null!;

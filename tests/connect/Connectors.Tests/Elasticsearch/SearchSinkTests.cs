@@ -282,7 +282,11 @@ public abstract class SearchSinkTests : IAsyncLifetime
             (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(VersionedRecord(0, 9L)))).Message,
             StringComparison.Ordinal);
         Engine.Create("shop", "{}");
-        await sink.PutAsync(VersionedRecord(0, 9L), VersionedRecord(1, "8"), VersionedRecord(2, "new"), Record("orders", 3, "a", ("n", 3L)));
+        await sink.PutAsync(
+            VersionedRecord(0, 9L),
+            VersionedRecord(1, "8"),
+            VersionedRecord(2, "new"),
+            Record("orders", 3, "a", ("n", 3L)));
         await sink.FlushAsync();
 
         Assert.Equal("""{"n":0}""", Engine.SourceOf("shop", "a"));

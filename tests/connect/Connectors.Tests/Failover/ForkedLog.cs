@@ -61,7 +61,8 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
             var origin = new RecordOrigin("orders", 0, _history.ToSinkOffset(offset));
             var value = new Struct(Order) { ["id"] = (long)_ids[offset] };
             var record =
-                new SinkRecord(origin, Schema.String, $"{_ids[offset] % KeyCount}", Order, value, DateTimeOffset.UnixEpoch);
+                new SinkRecord(
+                    origin, Schema.String, $"{_ids[offset] % KeyCount}", Order, value, DateTimeOffset.UnixEpoch);
             await task.PutAsync([record with { History = _history }], default);
         }
 

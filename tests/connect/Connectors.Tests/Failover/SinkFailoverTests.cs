@@ -83,7 +83,8 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
             await log.RunTaskAsync(committed);
             if (target.Promise == Promise.AtLeastOnce)
             {
-                // Time-rotated objects are not closed at a fork, so only a task that starts there completes the last one.
+                // Time-rotated objects are not closed at a fork, so only a task that starts there completes the last
+                // one.
                 await log.RunTaskAsync(start);
             }
         }

@@ -28,7 +28,8 @@ public class AmbiguousFileTests
     [InlineData("Artikel,n\nTee,\"1,799\"\n", null, "Artikel=Tee n=1799", "as thousands: csv.decimal.char")]
     [InlineData("id;n\n1;1,250\n2;0,500\n", "FLOAT64", "n=1.25|n=0.5", "")]
     [InlineData("id;n\n1.5;1,250\n2.5;2,5\n", Decimal, "n=1.250|n=2.500", "")]
-    public Task The_decimal_separator_is_inferred_from_the_whole_file(string text, string? type, string records, string notice) =>
+    public Task The_decimal_separator_is_inferred_from_the_whole_file(
+        string text, string? type, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(type is null ? [] : [SchemaOf(("n", type))]), text, records, notice);
 
     [Fact]
@@ -116,7 +117,9 @@ public class AmbiguousFileTests
     public Task A_schema_field_missing_from_every_json_object_is_reported(string text, string records, string notice) =>
         CheckAsync(CreateJsonSource(SchemaOf(("id", "INT64"), ("unit_price", "FLOAT64"))), text, records, notice);
 
-    /// <remarks>An offset without a "rules" entry comes from an older version, whose parsing rules must still apply.</remarks>
+    /// <remarks>
+    /// An offset without a "rules" entry comes from an older version, whose parsing rules must still apply.
+    /// </remarks>
     [Theory]
     [InlineData("product,36,38,40\nHat,5,0,7\nCap,1,1,2\n",
         "column01=Hat column02=5 column03=0 column04=7|column01=Cap column02=1 column03=1 column04=2")]
@@ -125,7 +128,8 @@ public class AmbiguousFileTests
         "column01=2 id=Cake item=4 price=20|column01=3 id=Pie item=5 price=10")]
     [InlineData("id;n\n1;1,00\n2;850,00-\n3;2,50\n", "id=2 n=850,00-|id=3 n=2,50")]
     [InlineData("n;p\n1;1,5\n974 760 673;2,5\n5;3,5\n", "n=974760673 p=2.5|n=5 p=3.5")]
-    public async Task A_file_partly_read_before_an_upgrade_is_finished_with_the_old_parsing_rules(string text, string rest)
+    public async Task A_file_partly_read_before_an_upgrade_is_finished_with_the_old_parsing_rules(
+        string text, string rest)
     {
         await using var source = FolderSource.OfCsv(("batch.size", "1"));
         var modified = new DateTimeOffset(File.GetLastWriteTimeUtc(source.Write("a.csv", text)))

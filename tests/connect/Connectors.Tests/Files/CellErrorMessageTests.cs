@@ -37,7 +37,8 @@ public sealed class CellErrorMessageTests
     [Theory]
     [InlineData(Float32, "1e300", "is 1e300, which is no float32")]
     [InlineData("""{"type": "FLOAT64"}""", "-1e999", "is -1e999, which is no float64")]
-    public Task An_out_of_range_JSON_number_is_rejected_instead_of_becoming_infinity(string type, string number, string notice) =>
+    public Task An_out_of_range_JSON_number_is_rejected_instead_of_becoming_infinity(
+        string type, string number, string notice) =>
         AssertReportedAsync(
             FolderSource.Of<SpoolDirJsonSourceConnector>(SchemaOf(type)), "a.json", $$"""{"n": {{number}}}""", notice);
 

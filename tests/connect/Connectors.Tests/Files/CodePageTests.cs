@@ -96,7 +96,8 @@ public sealed class CodePageTests
     [InlineData(
         "windows-1252", "Name;Ort\rMüller;Köln\rBär;Zürich\r", "Name=Bär Ort=Zürich", "is read as windows-1252")]
     [InlineData("windows-1252", "id;name\n1;Anna\n2;Zoë", "id=2 name=Zoë", "is read as windows-1252")]
-    public async Task Line_endings_do_not_mislead_encoding_detection(string page, string text, string last, string notice)
+    public async Task Line_endings_do_not_mislead_encoding_detection(
+        string page, string text, string last, string notice)
     {
         await using var source = await FolderSource.OfCsv().StartAsync();
         source.Write("a.csv", text, CodePagesEncodingProvider.Instance.GetEncoding(page));

@@ -8,7 +8,9 @@ using Milena.Connectors.Files;
 
 namespace Milena.Connectors.Tests.Files;
 
-/// <summary>Runs a source connector on a temporary folder as a worker would, keeping its offsets across restarts.</summary>
+/// <summary>
+/// Runs a source connector on a temporary folder as a worker would, keeping its offsets across restarts.
+/// </summary>
 internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsyncDisposable
 {
     private readonly Func<SourceConnector> _create;

@@ -146,7 +146,9 @@ public class GuessedTypeTests
         return ([.. records.Select(record => (Struct)record.Value!)], source.Reported.GetValueOrDefault("a.csv", ""));
     }
 
-    /// <summary>Draws from a few values in one or two formats, so that cells often differ only in their formatting.</summary>
+    /// <summary>
+    /// Draws from a few values in one or two formats, so that cells often differ only in their formatting.
+    /// </summary>
     private static string[] GenerateColumn(Random random, int count)
     {
         var kind = random.Next(7);
@@ -155,7 +157,9 @@ public class GuessedTypeTests
         return [.. Enumerable.Range(0, count).Select(_ => writers[random.Next(4) / 3]())];
     }
 
-    /// <param name="kind">0 to 2: numbers; 3: numbers that may have exponents; 4: dates; 5: booleans; 6: edge cases.</param>
+    /// <param name="kind">
+    /// 0 to 2: numbers; 3: numbers that may have exponents; 4: dates; 5: booleans; 6: edge cases.
+    /// </param>
     private static Func<string> CreateCellGenerator(Random random, int kind)
     {
         var format = Pick(
@@ -178,7 +182,8 @@ public class GuessedTypeTests
         string GenerateNumber()
         {
             var fraction = kind == 3 ? 0.0015 : 0.5;
-            var text = Pick(random, 1, 3.1, 3.9, 31, 1500, 1500.25, -2.5, 1234567, fraction).ToString(format, Invariant);
+            var text = Pick(random, 1, 3.1, 3.9, 31, 1500, 1500.25, -2.5, 1234567, fraction)
+                .ToString(format, Invariant);
             return text.Length > 0 ? text : "0";
         }
     }
@@ -192,11 +197,13 @@ public class GuessedTypeTests
             DateOnly => DateFormats.Any(
                 format => MatchesCells(value => ((DateOnly)value).ToDateTime(default).ToString(format, Invariant))),
             // Timestamps in a topic have only millisecond precision.
-            DateTime => DateFormats.Any(format => Enumerable.Range(0, 2).Any(hours => MatchesCells(value => DateTimeOffset
-                .FromUnixTimeMilliseconds(((WideTime)(DateTime)value).Milliseconds)
-                .ToOffset(TimeSpan.FromHours(hours))
-                .ToString(format, Invariant)))),
-            _ => NumberFormats.Any(format => MatchesCells(value => FormatNumber(value, format))) || MatchesCellsWithExponents(),
+            DateTime => DateFormats.Any(
+                format => Enumerable.Range(0, 2).Any(hours => MatchesCells(value => DateTimeOffset
+                    .FromUnixTimeMilliseconds(((WideTime)(DateTime)value).Milliseconds)
+                    .ToOffset(TimeSpan.FromHours(hours))
+                    .ToString(format, Invariant)))),
+            _ => NumberFormats.Any(format => MatchesCells(value => FormatNumber(value, format)))
+                || MatchesCellsWithExponents(),
         };
 
         bool MatchesCells(Func<object, string> write) => cells.SequenceEqual(values.Select(value => write(value!)));
@@ -218,7 +225,8 @@ public class GuessedTypeTests
                 && NumberFormats.Any(format => parts[false].All(pair => FormatNumber(pair.Value, format) == pair.Cell))
                 && ExponentFormats.Any(format => parts[true].All(pair => FormatNumber(pair.Value, format) == pair.Cell))
                 && parts[true].Select(pair => Math.Abs((double)pair.Value))
-                    .All(size => plainMagnitudes.TrueForAll(other => other < size) || plainMagnitudes.TrueForAll(other => other > size));
+                    .All(size => plainMagnitudes.TrueForAll(other => other < size)
+                        || plainMagnitudes.TrueForAll(other => other > size));
         }
     }
 }

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Milena.Connectors.Tests.Files;
 
-/// <summary>A random table of typed values, before any formatting. Cells are strings, longs, decimals, dates, booleans or null.</summary>
+/// <summary>
+/// A random table of typed values, before any formatting. Cells are strings, longs, decimals, dates, booleans or null.
+/// </summary>
 internal sealed record RandomTable(IReadOnlyList<RandomTable.Column> Columns, IReadOnlyList<object?[]> Rows)
 {
     private static readonly string[] People =

@@ -13,7 +13,11 @@ public class SampleDataTests
     {
         (string, string)[] settings =
         [
-            ("kafka.topic", "samples"), ("quickstart", kind), ("max.interval", "0"), ("iterations", "1500"), ("random.seed", "7")
+            ("kafka.topic", "samples"),
+            ("quickstart", kind),
+            ("max.interval", "0"),
+            ("iterations", "1500"),
+            ("random.seed", "7")
         ];
         await using var source = await FolderSource.Of<DatagenConnector>(settings).StartAsync();
         await using var other = await FolderSource.Of<DatagenConnector>(settings).StartAsync();
@@ -40,7 +44,10 @@ public class SampleDataTests
     public async Task Any_field_can_be_the_key()
     {
         await using var source = await FolderSource.Of<DatagenConnector>(
-            ("kafka.topic", "samples"), ("quickstart", "USERS"), ("schema.keyfield", "regionid"), ("max.interval", "1")).StartAsync();
+            ("kafka.topic", "samples"),
+            ("quickstart", "USERS"),
+            ("schema.keyfield", "regionid"),
+            ("max.interval", "1")).StartAsync();
 
         var record = Assert.Single(await source.PollAsync());
 
@@ -75,13 +82,17 @@ public class SampleDataTests
             records,
             record =>
                 Assert.Matches(
-                    @"^id=1[05] code=x-[A-Z]{2}\d{3} city=Oslo (size=3 )?price=[12]\.\d\d tags=\[\w+, \w+\] at=day=", Rows.Of(record.Value)));
+                    @"^id=1[05] code=x-[A-Z]{2}\d{3} city=Oslo (size=3 )?price=[12]\.\d\d tags=\[\w+, \w+\] at=day=",
+                    Rows.Of(record.Value)));
         Assert.Equal(2, records.Select(record => ((Struct)record.Value!)["size"]).Distinct().Count());
     }
 
     [Theory]
     [InlineData("schema.string", "{", "schema.string")]
-    [InlineData("schema.string", """{"type": "record", "name": "a", "fields": [{"name": "b", "type": "c"}]}""", "schema.string")]
+    [InlineData(
+        "schema.string",
+        """{"type": "record", "name": "a", "fields": [{"name": "b", "type": "c"}]}""",
+        "schema.string")]
     [InlineData("schema.filename", "/nowhere.avsc", "schema.filename")]
     [InlineData("schema.keyfield", "nothing", "schema.keyfield")]
     public async Task Wrong_schemas_are_refused(string name, string value, string expected)
@@ -89,7 +100,8 @@ public class SampleDataTests
         var connector = new DatagenConnector();
 
         var problems = await connector.FindProblemsAsync(
-            connector.Config.Parse(new Dictionary<string, string?> { ["kafka.topic"] = "samples", [name] = value }), default);
+            connector.Config.Parse(new Dictionary<string, string?> { ["kafka.topic"] = "samples", [name] = value }),
+            default);
 
         Assert.Equal(expected, Assert.Single(problems).Name);
     }

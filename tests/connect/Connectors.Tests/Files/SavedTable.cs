@@ -64,7 +64,9 @@ internal sealed class SavedTable
             UnitsLine = WriteRow(table.Columns.Select((column, i) => i > 0 && column.IsNumber ? "kg" : ""));
         }
 
-        var placeholderAt = OneIn(8) ? (Row: random.Next(table.Rows.Count), Column: random.Next(1, width)) : (Row: -1, Column: 0);
+        var placeholderAt = OneIn(8)
+            ? (Row: random.Next(table.Rows.Count), Column: random.Next(1, width))
+            : (Row: -1, Column: 0);
         for (var row = 0; row < table.Rows.Count; row++)
         {
             var cells = table.Rows[row].Select(FormatCell).ToArray();

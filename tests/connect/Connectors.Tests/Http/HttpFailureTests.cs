@@ -154,7 +154,8 @@ public class HttpFailureTests
     [InlineData("http://a/", "http://b/", false)]
     [InlineData("http://a/", "http://a:81/", false)]
     [InlineData("http://a:81/", "https://a/", false)]
-    public void Addresses_are_the_same_service_only_for_the_same_origin_or_an_upgrade_to_https(string known, string other, bool isOne) =>
+    public void Addresses_are_the_same_service_only_for_the_same_origin_or_an_upgrade_to_https(
+        string known, string other, bool isOne) =>
         Assert.Equal(isOne, Addresses.AreSameService(new Uri(known), new Uri(other)));
 
     [Theory]

@@ -70,7 +70,8 @@ public class HttpSinkTests
         ">")]
     [InlineData("{\"a\":1}\t\"x\"\n", "batching.enabled", "true", "batch.separator", "\\t")]
     [InlineData("[{\"a\":1},\"x\"]", "batch.json.as.array", "true")]
-    public async Task Batching_combines_the_records_of_a_partition_into_one_request(string body, params string[] settings)
+    public async Task Batching_combines_the_records_of_a_partition_into_one_request(
+        string body, params string[] settings)
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse(""));
         await using var sink = await StartAsync(
@@ -198,7 +199,8 @@ public class HttpSinkTests
     [InlineData(401, "responded with 401 Unauthorized")]
     [InlineData(404, "responded with 404 Not Found")]
     [InlineData(301, "set the new address in http.url")]
-    public async Task An_error_unrelated_to_the_record_fails_the_task_without_rejecting_records(int status, string message)
+    public async Task An_error_unrelated_to_the_record_fails_the_task_without_rejecting_records(
+        int status, string message)
     {
         await using var service =
             await TestService.StartAsync(_ => new TestResponse("", status, null, ("Location", "/new")));

@@ -152,7 +152,8 @@ public class HttpSourceTests
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse("[]"));
         await using var source =
-            await CreateSource(service.Address, ("http.request.params", "since=${offset.timestamp}&max=5")).StartAsync();
+            await CreateSource(service.Address, ("http.request.params", "since=${offset.timestamp}&max=5"))
+                .StartAsync();
         await source.PollAsync();
         Assert.Equal("/items?max=5", Assert.Single(service.Requests).Path);
     }
@@ -224,7 +225,8 @@ public class HttpSourceTests
             ? new TestResponse(compressed.ToArray(), 200, "application/json", ("Content-Encoding", way))
             : new TestResponse(Encoding.GetEncoding(way).GetBytes(Text), 200, $"application/json; charset={way}"));
         await using var source =
-            await CreateSource(service.Address, ("http.response.record.mapper", "StringKvSourceRecordMapper")).StartAsync();
+            await CreateSource(service.Address, ("http.response.record.mapper", "StringKvSourceRecordMapper"))
+                .StartAsync();
         Assert.Equal("""{"name":"Åse"}""", Assert.Single(await source.ReadAsync(1)).Value);
     }
 

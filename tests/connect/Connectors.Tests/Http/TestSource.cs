@@ -67,7 +67,9 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
         await StartAsync();
     }
 
-    /// <summary>Polls until at least <paramref name="count"/> records are read, and acknowledges their delivery.</summary>
+    /// <summary>
+    /// Polls until at least <paramref name="count"/> records are read, and acknowledges their delivery.
+    /// </summary>
     public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count) =>
         await PollLoop.RunAsync(PollAsync, records => records.Count >= count, () => Reported.Values);
 

@@ -145,7 +145,8 @@ public class WebhookTests
     [InlineData("github", false)]
     [InlineData("stripe", true)]
     [InlineData("stripe", false)]
-    public async Task Only_requests_with_the_correct_secret_or_signature_are_accepted(string signature, bool knowsSecret)
+    public async Task Only_requests_with_the_correct_secret_or_signature_are_accepted(
+        string signature, bool knowsSecret)
     {
         await using var source = await StartAsync(("webhook.secret", "right"), ("webhook.signature", signature));
         var secret = knowsSecret ? "right" : "wrong";

@@ -8,7 +8,9 @@ namespace Milena.Connectors.Tests.Jdbc;
 internal sealed record ColumnSample(string Type, IReadOnlyList<(string Sql, object? Value)> Values);
 
 /// <summary>Generates boundary values and random values for the column types of one database.</summary>
-/// <remarks>Random dates are written as offsets from 1970, so that the database's calendar arithmetic checks the connector's.</remarks>
+/// <remarks>
+/// Random dates are written as offsets from 1970, so that the database's calendar arithmetic checks the connector's.
+/// </remarks>
 internal sealed class ColumnSamples(string kind, int seed)
 {
     public const long DayMs = 86_400_000;
@@ -20,7 +22,9 @@ internal sealed class ColumnSamples(string kind, int seed)
 
     private readonly Random _random = new(seed);
 
-    /// <summary>Returns samples of every column type. The expected values assume <c>db.timezone=Europe/Oslo</c>.</summary>
+    /// <summary>
+    /// Returns samples of every column type. The expected values assume <c>db.timezone=Europe/Oslo</c>.
+    /// </summary>
     public IReadOnlyList<ColumnSample> All() => kind switch
     {
         "postgresql" =>
@@ -38,7 +42,8 @@ internal sealed class ColumnSamples(string kind, int seed)
                 ("'0044-03-15 BC'", -735_160), ("'5874897-12-31'", 2_145_042_905),
                 .. Days(FirstWideDay, LastWideDay).Select(day => ($"DATE '1970-01-01' + {day}", DateOf(day)))]),
             Times("TIME"),
-            Sample("TIMESTAMPTZ", Moments(FirstWideDay, LastWideDay, ms => $"({PostgreSqlTime(ms)}) AT TIME ZONE 'UTC'")),
+            Sample(
+                "TIMESTAMPTZ", Moments(FirstWideDay, LastWideDay, ms => $"({PostgreSqlTime(ms)}) AT TIME ZONE 'UTC'")),
             Sample("TIMESTAMP", [.. WallClocks(), ("'20000-01-01 01:00:00'", 568_971_820_800_000L)]),
             Sample("UUID", ("'6f1ff5ba-0000-4000-8000-000000000001'", "6f1ff5ba-0000-4000-8000-000000000001")),
             Sample("JSONB", ("'{\"a\": [1e2, null]}'", "{\"a\": [100, null]}")),
@@ -58,23 +63,33 @@ internal sealed class ColumnSamples(string kind, int seed)
             Decimals("DECIMAL(65,0)", 65, 0), Decimals("DECIMAL(65,30)", 65, 30), Decimals("DECIMAL(4,4)", 4, 4),
             Floats("FLOAT"), Doubles("DOUBLE"), Texts("LONGTEXT", "a\0b"), Bytes("LONGBLOB"),
             Sample("DATE", [
-                ("'0000-12-30'", FirstDay - 2), .. Days(FirstDay, LastDay).Select(day => ($"DATE '1970-01-01' + INTERVAL {day} DAY", DateOf(day)))]),
+                ("'0000-12-30'", FirstDay - 2),
+                .. Days(FirstDay, LastDay).Select(day => ($"DATE '1970-01-01' + INTERVAL {day} DAY", DateOf(day)))]),
             Sample("YEAR", ("1901", new DateOnly(1901, 1, 1)), ("2155", new DateOnly(2155, 1, 1))),
             Times("TIME(6)"),
-            Sample("TIMESTAMP(3)", Moments(1, 24_854, ms => $"TIMESTAMP '1970-01-01 00:00:00' + INTERVAL {ms}000 MICROSECOND")),
+            Sample(
+                "TIMESTAMP(3)",
+                Moments(1, 24_854, ms => $"TIMESTAMP '1970-01-01 00:00:00' + INTERVAL {ms}000 MICROSECOND")),
             Sample("DATETIME(6)", WallClocks()),
             Sample("BIT(1)", ("0", (sbyte)0), ("1", (sbyte)1)),
             Sample("BIT(64)", ("0xffffffffffffffff", Enumerable.Repeat(byte.MaxValue, 8).ToArray())),
             Sample("ENUM('a', '1')", ("'a'", "a"), ("'1'", "1")),
             // MariaDB stores JSON text verbatim, whereas MySQL normalizes it.
-            Sample("JSON", ("'{\"a\": [1e2, null]}'", kind == "mysql" ? "{\"a\": [100.0, null]}" : "{\"a\": [1e2, null]}")),
+            Sample(
+                "JSON",
+                ("'{\"a\": [1e2, null]}'", kind == "mysql" ? "{\"a\": [100.0, null]}" : "{\"a\": [1e2, null]}")),
         ],
         _ =>
         [
             Sample("BOOLEAN", ("1", true), ("0", false)),
             Integers("INTEGER", long.MinValue, long.MaxValue, number => number),
             Decimals("DECIMAL(15,4)", 15, 4),
-            Sample("REAL", ("0.5", 0.5), ("9e999", double.PositiveInfinity), ("-9e999", double.NegativeInfinity), ("16777215", 16777215d)),
+            Sample(
+                "REAL",
+                ("0.5", 0.5),
+                ("9e999", double.PositiveInfinity),
+                ("-9e999", double.NegativeInfinity),
+                ("16777215", 16777215d)),
             Texts("TEXT", "a\0b"), Bytes("BLOB"),
             Sample("DATE", [
                 ("'-0043-03-15'", -735_160), ("'+20000-01-01'", 6_585_322),
@@ -84,7 +99,9 @@ internal sealed class ColumnSamples(string kind, int seed)
         ],
     };
 
-    /// <summary>Boundary values of Connect's types, for tables that the sink creates. Not every database can store all of them.</summary>
+    /// <summary>
+    /// Boundary values of Connect's types, for tables that the sink creates. Not every database can store all of them.
+    /// </summary>
     public IReadOnlyList<(Schema Schema, IReadOnlyList<object> Values)> GetRecordSamples() =>
     [
         (Schema.Int8, [sbyte.MinValue, sbyte.MaxValue]),
@@ -99,18 +116,25 @@ internal sealed class ColumnSamples(string kind, int seed)
         (Schema.Bytes, ValuesOf(Bytes(""))),
         (LogicalTypes.DateSchema, [FirstDay - 2, .. Days(FirstWideDay, LastWideDay).Select(DateOf)]),
         (LogicalTypes.TimeSchema, ValuesOf(Times(""))),
-        (LogicalTypes.TimestampSchema, [-62_135_769_600_000L, .. Moments(FirstWideDay, LastWideDay, _ => "").Select(moment => moment.Value!)]),
+        (LogicalTypes.TimestampSchema,
+            [-62_135_769_600_000L, .. Moments(FirstWideDay, LastWideDay, _ => "").Select(moment => moment.Value!)]),
     ];
 
-    private static ColumnSample Sample(string type, params IEnumerable<(string Sql, object? Value)> values) => new(type, [("NULL", null), .. values]);
+    private static ColumnSample Sample(string type, params IEnumerable<(string Sql, object? Value)> values) =>
+        new(type, [("NULL", null), .. values]);
 
-    private static object[] ValuesOf(ColumnSample sample) => [.. sample.Values.Select(entry => entry.Value).OfType<object>()];
+    private static object[] ValuesOf(ColumnSample sample) =>
+        [.. sample.Values.Select(entry => entry.Value).OfType<object>()];
 
-    private static object DateOf(int day) => day is >= FirstDay and <= LastDay ? DateOnly.FromDayNumber(day - FirstDay) : day;
+    private static object DateOf(int day) =>
+        day is >= FirstDay and <= LastDay ? DateOnly.FromDayNumber(day - FirstDay) : day;
 
-    private static string PostgreSqlTime(long ms) => $"DATE '1970-01-01' + {ms / DayMs} + INTERVAL '{ms % DayMs} milliseconds'";
+    private static string PostgreSqlTime(long ms) =>
+        $"DATE '1970-01-01' + {ms / DayMs} + INTERVAL '{ms % DayMs} milliseconds'";
 
-    /// <summary>Oslo local times with their UTC values: summer, winter, the repeated hour in autumn, and the end of 9999.</summary>
+    /// <summary>
+    /// Oslo local times with their UTC values: summer, winter, the repeated hour in autumn, and the end of 9999.
+    /// </summary>
     private static (string Sql, object? Value)[] WallClocks() =>
     [
         ("'2024-07-01 12:00:00.123'", new DateTime(2024, 7, 1, 10, 0, 0, 123)),
@@ -122,7 +146,10 @@ internal sealed class ColumnSamples(string kind, int seed)
     private IEnumerable<T> DrawValues<T>(Func<T> draw) => Enumerable.Range(0, RandomValues).Select(_ => draw());
 
     private ColumnSample Integers(string type, long min, long max, Func<long, object> convert) =>
-        Sample(type, new[] { min, max, 0 }.Concat(DrawValues(() => _random.NextInt64(min, max))).Select(number => ($"{number}", (object?)convert(number))));
+        Sample(
+            type,
+            new[] { min, max, 0 }.Concat(DrawValues(() => _random.NextInt64(min, max)))
+                .Select(number => ($"{number}", (object?)convert(number))));
 
     private ColumnSample Decimals(string type, int precision, int scale)
     {
@@ -133,20 +160,25 @@ internal sealed class ColumnSamples(string kind, int seed)
             .Select(number => ($"'{number}'", (object?)number)));
     }
 
-    private ColumnSample Floats(string type, params float[] more) => Sample(type, new[] { 16_777_215f, 0.1f, float.MaxValue, float.MinValue }
-        .Concat(more)
-        .Concat(DrawValues(() => float.ScaleB(_random.NextSingle(), _random.Next(-100, 100))))
-        .Select(number => (string.Create(CultureInfo.InvariantCulture, $"'{(double)number}'"), (object?)number)));
+    private ColumnSample Floats(string type, params float[] more) =>
+        Sample(type, new[] { 16_777_215f, 0.1f, float.MaxValue, float.MinValue }
+            .Concat(more)
+            .Concat(DrawValues(() => float.ScaleB(_random.NextSingle(), _random.Next(-100, 100))))
+            .Select(number => (string.Create(CultureInfo.InvariantCulture, $"'{(double)number}'"), (object?)number)));
 
-    private ColumnSample Doubles(string type, params double[] more) => Sample(type, new[] { 0.1 + 0.2, double.MaxValue, double.MinValue }
-        .Concat(more)
-        .Concat(DrawValues(() => double.ScaleB(_random.NextDouble(), _random.Next(-1000, 1000))))
-        .Select(number => (string.Create(CultureInfo.InvariantCulture, $"'{number}'"), (object?)number)));
+    private ColumnSample Doubles(string type, params double[] more) =>
+        Sample(type, new[] { 0.1 + 0.2, double.MaxValue, double.MinValue }
+            .Concat(more)
+            .Concat(DrawValues(() => double.ScaleB(_random.NextDouble(), _random.Next(-1000, 1000))))
+            .Select(number => (string.Create(CultureInfo.InvariantCulture, $"'{number}'"), (object?)number)));
 
     private ColumnSample Texts(string type, params string[] more) =>
         Sample(type, new[] { "", " ", @"C:\temp\", "it's \"so\"\r\n", "\uFEFFmark", "😀", "@p0 ? $1" }
             .Concat(more)
-            .Concat(DrawValues(() => string.Concat(_random.GetItems<string>(["\\", "'", "\"", "%", "ø", "😀", "\n", "\u001a", " "], 12))))
+            .Concat(
+                DrawValues(
+                    () => string.Concat(
+                        _random.GetItems<string>(["\\", "'", "\"", "%", "ø", "😀", "\n", "\u001a", " "], 12))))
             .Select(text => (ToTextLiteral(text), (object?)text)));
 
     private string ToTextLiteral(string text)
@@ -155,9 +187,14 @@ internal sealed class ColumnSamples(string kind, int seed)
         return kind == "postgresql" ? $"convert_from('\\x{hex}', 'UTF8')" : $"CAST(x'{hex}' AS CHAR)";
     }
 
-    private ColumnSample Bytes(string type) => Sample(type, new byte[][] { [], [0], [.. Enumerable.Range(0, 256).Select(number => (byte)number)] }
-        .Concat(DrawValues(() => _random.GetItems<byte>([0, 0x22, 0x27, 0x5c, 0xff], 12)))
-        .Select(bytes => (kind == "postgresql" ? $"'\\x{Convert.ToHexString(bytes)}'" : $"x'{Convert.ToHexString(bytes)}'", (object?)bytes)));
+    private ColumnSample Bytes(string type) =>
+        Sample(type, new byte[][] { [], [0], [.. Enumerable.Range(0, 256).Select(number => (byte)number)] }
+            .Concat(DrawValues(() => _random.GetItems<byte>([0, 0x22, 0x27, 0x5c, 0xff], 12)))
+            .Select(
+                bytes => (kind == "postgresql"
+                    ? $"'\\x{Convert.ToHexString(bytes)}'"
+                    : $"x'{Convert.ToHexString(bytes)}'",
+                    (object?)bytes)));
 
     private ColumnSample Times(string type) => Sample(type, [
         ("'24:00:00.000'", (int)DayMs),
@@ -165,10 +202,11 @@ internal sealed class ColumnSamples(string kind, int seed)
             .Select(ms => new TimeOnly(ms * TimeSpan.TicksPerMillisecond))
             .Select(time => (string.Create(CultureInfo.InvariantCulture, $"'{time:HH:mm:ss.fff}'"), (object?)time))]);
 
-    private IEnumerable<int> Days(int first, int last) => new[] { first, last, FirstDay - 1, FirstDay, LastDay, LastDay + 1, 0, -1 }
-        .Concat(DrawValues(() => _random.Next(first, last)))
-        .Concat(DrawValues(() => _random.Next(first, Math.Min(last, LastDay))))
-        .Where(day => day >= first && day <= last);
+    private IEnumerable<int> Days(int first, int last) =>
+        new[] { first, last, FirstDay - 1, FirstDay, LastDay, LastDay + 1, 0, -1 }
+            .Concat(DrawValues(() => _random.Next(first, last)))
+            .Concat(DrawValues(() => _random.Next(first, Math.Min(last, LastDay))))
+            .Where(day => day >= first && day <= last);
 
     /// <summary>
     /// Generates UTC instants. The three constants are the two instants at which it was 02:30 in Oslo on 2024-10-27,

@@ -56,7 +56,8 @@ public class ColumnValueTests(DatabaseServers servers)
 
         Assert.Equal(
             [
-                true, (short)-5, long.MaxValue, BigDecimal.Parse(LongDecimal), BigDecimal.Parse("0.5").WithScale(38), 1.5f,
+                true, (short)-5, long.MaxValue, BigDecimal.Parse(LongDecimal), BigDecimal.Parse("0.5").WithScale(38),
+                1.5f,
                 "Ærøskøbing",
                 "6f1ff5ba-0000-4000-8000-000000000001", "{\"a\": 1}", "{x,y}", new DateOnly(2024, 2, 29),
                 new TimeOnly(23, 59, 58),
@@ -79,7 +80,8 @@ public class ColumnValueTests(DatabaseServers servers)
         var born = new DateTime(2024, 2, 29, 12, 0, 0, 123);
         Assert.Equal(
             [
-                long.MaxValue, LongDecimal, BigDecimal.Parse("12.50"), 1.5, "Ærøskøbing", new DateOnly(2024, 2, 29), born,
+                long.MaxValue, LongDecimal, BigDecimal.Parse("12.50"), 1.5, "Ærøskøbing", new DateOnly(2024, 2, 29),
+                born,
                 born, null,
             ],
             Fields(row, "big", "number", "price", "part", "name", "day", "born", "java", "gone"));

@@ -112,7 +112,9 @@ public sealed class DatabaseFilesTests : IDisposable
         _connector.Config.Parse(
             new Dictionary<string, string?> { [Database.Url] = url, [Database.DialectName] = dialect });
 
-    /// <summary>A driver that quotes values in braces, which the standard connection string parser does not support.</summary>
+    /// <summary>
+    /// A driver that quotes values in braces, which the standard connection string parser does not support.
+    /// </summary>
     private sealed class OdbcDialect : DatabaseDialect
     {
         public override string Name => "ODBC";

@@ -39,7 +39,8 @@ public sealed class DatabasePackageTests : IDisposable
         "",
         "")]
     [InlineData("thin:@(DESCRIPTION=(ADDRESS=(HOST=asgard)))", "(DESCRIPTION=(ADDRESS=(HOST=asgard)))", "", "")]
-    public void An_Oracle_url_is_parsed_into_data_source_user_and_password(string url, string source, string user, string password)
+    public void An_Oracle_url_is_parsed_into_data_source_user_and_password(
+        string url, string source, string user, string password)
     {
         var database = ParseDatabaseUrl($"jdbc:oracle:{url}");
 
@@ -56,7 +57,8 @@ public sealed class DatabasePackageTests : IDisposable
         "jdbc:firebirdsql://asgard:3051//data/shop.fdb?user=thor&password=hammer", "Firebird at asgard//data/shop.fdb")]
     [InlineData("jdbc:firebird:asgard/3051:shop", "Firebird at asgard/shop")]
     [InlineData("jdbc:duckdb:/data/./shop.duckdb", "DuckDB at /data/shop.duckdb")]
-    public void Messages_name_the_database(string url, string where) => Assert.Equal(where, ParseDatabaseUrl(url).Where);
+    public void Messages_name_the_database(string url, string where) =>
+        Assert.Equal(where, ParseDatabaseUrl(url).Where);
 
     [Fact]
     public void A_native_connection_string_is_accepted_with_a_dialect_name() => Assert.Equal(
@@ -74,7 +76,8 @@ public sealed class DatabasePackageTests : IDisposable
     [InlineData("jdbc:duckdb:/data/shop.duckdb?nonsense=1", "nonsense")]
     [InlineData("jdbc:db2://asgard/shop", "jdbc:sqlite:, jdbc:bare:")]
     public void An_invalid_url_is_rejected_with_a_reason(string url, string expected) =>
-        Assert.Contains(expected, Assert.Throws<ConfigException>(() => ParseDatabaseUrl(url)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            expected, Assert.Throws<ConfigException>(() => ParseDatabaseUrl(url)).Message, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("jdbc:oracle:thin:thor/hammer@//127.0.0.1:PORT/shop")]
@@ -143,7 +146,8 @@ public sealed class DatabasePackageTests : IDisposable
     [InlineData("float(126)", "best_fit_eager_double", SchemaType.Bytes)]
     [InlineData("number(10,2)", "best_fit", SchemaType.Float64)]
     [InlineData("number(18,0)", "best_fit", SchemaType.Int64)]
-    public void Best_fit_mapping_applies_only_to_Oracle_numbers_with_a_declared_scale(string type, string mapping, SchemaType expected)
+    public void Best_fit_mapping_applies_only_to_Oracle_numbers_with_a_declared_scale(
+        string type, string mapping, SchemaType expected)
     {
         var config = new JdbcSourceConnector().Config.Parse(
             new Dictionary<string, string?>
@@ -172,7 +176,8 @@ public sealed class DatabasePackageTests : IDisposable
         var table = new TableName(null, null, "T");
         var column = new Column("C", type, IsNullable: true);
 
-        new ColumnWriter(ParseDatabaseUrl(Url).Dialect, table, column, Schema.String, SinkSettings.From(Config(Url)).Clock, status)
+        new ColumnWriter(
+            ParseDatabaseUrl(Url).Dialect, table, column, Schema.String, SinkSettings.From(Config(Url)).Clock, status)
             .Set(parameter, value);
 
         Assert.Matches(expected ?? "^$", string.Concat(status.Reported.Values));

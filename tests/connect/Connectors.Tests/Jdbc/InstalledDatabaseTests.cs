@@ -140,7 +140,8 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         database.Run("CREATE TABLE sales (id INT PRIMARY KEY, item VARCHAR(20) NOT NULL)");
         SinkRecord[] records =
             [
-                SaleRecord(0, 1, "nail"), SaleRecord(1, 1, "twice"), SaleRecord(2, 2, "saw"), Tombstone(3, 9), SaleRecord(4, 3, null),
+                SaleRecord(0, 1, "nail"), SaleRecord(1, 1, "twice"), SaleRecord(2, 2, "saw"), Tombstone(3, 9),
+                SaleRecord(4, 3, null),
                 SaleRecord(5, 4, "axe"), Tombstone(6, 9),
             ];
         await using (var strict = await TestSink.StartAsync(database, ("milena.exactly.once", "true")))

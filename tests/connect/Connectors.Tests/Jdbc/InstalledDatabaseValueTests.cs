@@ -6,7 +6,9 @@ using Milena.Data.Integration.Tests.RoundTrips;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>With each installable dialect, a value either round-trips unchanged or is rejected with an error that identifies it.</summary>
+/// <summary>
+/// With each installable dialect, a value either round-trips unchanged or is rejected with an error that identifies it.
+/// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public class InstalledDatabaseValueTests(DatabaseServers servers)
@@ -25,7 +27,9 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
             .ToList();
         var cells = shapes.SelectMany(
             (shape, at) => Samples.Of(shape, seed: 1).Select(value => (Column: $"c{at}", Shape: shape, Value: value!)))
-            .Where(cell => cell.Value is not Samples.UnpairedSurrogateText && !IsKnownToBeAltered(kind, cell.Shape, cell.Value))
+            .Where(
+                cell => cell.Value is not Samples.UnpairedSurrogateText
+                    && !IsKnownToBeAltered(kind, cell.Shape, cell.Value))
             .ToList();
         var fields = shapes.Select((shape, at) => new Field($"c{at}", SchemaOf(shape).Optional()));
         var schema = Schema.OfStruct("thing", [new("id", Schema.Int32), .. fields]);
@@ -242,7 +246,9 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
         _ => value,
     };
 
-    /// <summary>Converts a value that was read back to the sample's type, because the column's type may be wider.</summary>
+    /// <summary>
+    /// Converts a value that was read back to the sample's type, because the column's type may be wider.
+    /// </summary>
     private static object? NarrowToShape(Shape shape, object? read) => (shape.Kind, read) switch
     {
         (Kind.Boolean, BigDecimal number) => number.Unscaled.IsOne,

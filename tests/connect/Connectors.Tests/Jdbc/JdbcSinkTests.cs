@@ -227,7 +227,8 @@ public class JdbcSinkTests(DatabaseServers servers)
         await using (var withoutAutoEvolve = await TestSink.StartAsync(database))
         {
             await withoutAutoEvolve.PutAsync(Record(0, 1, "a"));
-            Assert.Contains("auto.evolve=true", Assert.Single(withoutAutoEvolve.Rejected).Cause, StringComparison.Ordinal);
+            Assert.Contains(
+                "auto.evolve=true", Assert.Single(withoutAutoEvolve.Rejected).Cause, StringComparison.Ordinal);
         }
 
         await using var sink = await TestSink.StartAsync(database, ("auto.evolve", "true"));

@@ -118,7 +118,8 @@ public class JdbcSourceTests(DatabaseServers servers)
     [InlineData("postgresql", false)]
     [InlineData("sqlite", true)]
     [InlineData("sqlite", false)]
-    public async Task Rows_with_equal_timestamps_across_a_batch_boundary_are_neither_lost_nor_repeated(string kind, bool hasKey)
+    public async Task Rows_with_equal_timestamps_across_a_batch_boundary_are_neither_lost_nor_repeated(
+        string kind, bool hasKey)
     {
         var database = servers.Create(kind);
         var rows = string.Join(
@@ -231,7 +232,8 @@ public class JdbcSourceTests(DatabaseServers servers)
         var database = servers.Create(kind);
         var rows = string.Join(", ", Enumerable.Range(1, 5000).Select(id => $"({id})"));
         database.Run(
-            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)", $"INSERT INTO sales (amount) VALUES {rows}");
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)",
+            $"INSERT INTO sales (amount) VALUES {rows}");
         await using var source = await new TestSource(database.Url, ("batch.max.rows", "100")).StartAsync();
         var read = new List<SourceRecord>(await source.PollAsync());
 
@@ -344,7 +346,8 @@ public class JdbcSourceTests(DatabaseServers servers)
     {
         var database = servers.Create("postgresql");
         database.Run(
-            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)", "INSERT INTO sales (amount) VALUES (1)");
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)",
+            "INSERT INTO sales (amount) VALUES (1)");
         await using var source = await new TestSource(database.Url, ("connection.backoff.ms", "50")).StartAsync();
         Assert.Equal([1], Amounts(await source.ReadAsync(1)));
 

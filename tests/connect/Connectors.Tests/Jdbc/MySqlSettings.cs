@@ -5,7 +5,10 @@ namespace Milena.Connectors.Tests.Jdbc;
 /// </summary>
 internal sealed class MySqlSettings : IDisposable
 {
-    /// <summary>A time zone with only Oslo's 2024 transitions. The constructor defines it, because a new server has no named zones.</summary>
+    /// <summary>
+    /// A time zone with only Oslo's 2024 transitions. The constructor defines it, because a new server has no named
+    /// zones.
+    /// </summary>
     public const string Oslo = "Oslo";
 
     private readonly TestDatabase _database;

@@ -8,7 +8,8 @@ namespace Milena.Connectors.Tests.Jdbc;
 [Trait("Set", "Full")]
 public sealed class NullableTimestampTests(DatabaseServers servers)
 {
-    private const string AutoUpdatedTimestampColumn = "updated_at TIMESTAMP NULL DEFAULT CURRENT_TIMESTAMP ON UPDATE CURRENT_TIMESTAMP";
+    private const string AutoUpdatedTimestampColumn =
+        "updated_at TIMESTAMP NULL DEFAULT CURRENT_TIMESTAMP ON UPDATE CURRENT_TIMESTAMP";
 
     public static TheoryData<string, int> Seeds
     {
@@ -30,7 +31,8 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         var random = new Random(seed);
-        database.Run($"CREATE TABLE sales (id {database.AutoIncrementKey}, n INT, updated_at {database.TimestampType})");
+        database.Run(
+            $"CREATE TABLE sales (id {database.AutoIncrementKey}, n INT, updated_at {database.TimestampType})");
         // Otherwise the source's open query would lock out this test's writes.
         database.Run(kind == "sqlite" ? ["PRAGMA journal_mode = WAL"] : []);
         await using var source =

@@ -55,7 +55,8 @@ public class RecreatedTableTests(DatabaseServers servers)
         await source.ReadAsync(2);
         if (database.IsMySql)
         {
-            // MySQL records a table's creation time in whole seconds. Wait, so that the new table gets a different time.
+            // MySQL records a table's creation time in whole seconds. Wait, so that the new table gets a different
+            // time.
             const string IsOlder =
                 "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND CREATE_TIME < NOW() - INTERVAL 1 SECOND";
             await source.ReadNothingUntilAsync(() => database.Query(IsOlder) is ["1"]);
@@ -100,7 +101,8 @@ public class RecreatedTableTests(DatabaseServers servers)
     [InlineData("BIGSERIAL", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
     [InlineData(
         "BIGINT GENERATED ALWAYS AS IDENTITY", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
-    public async Task A_table_truncated_with_RESTART_IDENTITY_is_read_from_the_beginning(string counter, string partitions)
+    public async Task A_table_truncated_with_RESTART_IDENTITY_is_read_from_the_beginning(
+        string counter, string partitions)
     {
         var database = servers.Create("postgresql");
         database.Run(
@@ -134,7 +136,8 @@ public class RecreatedTableTests(DatabaseServers servers)
     [InlineData("postgresql", "UPDATE sales SET amount = 9 WHERE id = 2", "VACUUM FULL sales")]
     [InlineData("postgresql", "DELETE FROM sales WHERE id = 2", "VACUUM FULL sales")]
     [InlineData("sqlite", "UPDATE sales SET amount = 9 WHERE id = 2", "CREATE INDEX amounts ON sales (amount)")]
-    public async Task Table_maintenance_after_a_change_to_the_last_row_does_not_repeat_rows(string kind, string change, string upkeep)
+    public async Task Table_maintenance_after_a_change_to_the_last_row_does_not_repeat_rows(
+        string kind, string change, string upkeep)
     {
         var database = Create(kind);
         await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();

@@ -4,7 +4,9 @@ using Milena.Connectors.Jdbc;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>No SQL Server is available, so these tests run the dialect's query on a SQLite imitation of its system catalog.</summary>
+/// <summary>
+/// No SQL Server is available, so these tests run the dialect's query on a SQLite imitation of its system catalog.
+/// </summary>
 public class SqlServerColumnTests
 {
     [Fact]

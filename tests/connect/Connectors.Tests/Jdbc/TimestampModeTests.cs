@@ -80,7 +80,8 @@ public class TimestampModeTests(DatabaseServers servers)
     [InlineData("mariadb", "-05:00")]
     [InlineData("mysql", "+09:00")]
     [InlineData("mysql", "-05:00")]
-    public async Task Local_DATETIME_and_UTC_TIMESTAMP_columns_can_be_combined_to_detect_changes(string kind, string zone)
+    public async Task Local_DATETIME_and_UTC_TIMESTAMP_columns_can_be_combined_to_detect_changes(
+        string kind, string zone)
     {
         var database = servers.Create(kind);
         using var server = new MySqlSettings(database, zone);

@@ -73,7 +73,8 @@ public class TypeRoundTripTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Runs))]
-    public async Task Record_values_round_trip_through_an_auto_created_table_or_are_rejected_with_their_column_name(string kind, int seed)
+    public async Task Record_values_round_trip_through_an_auto_created_table_or_are_rejected_with_their_column_name(
+        string kind, int seed)
     {
         var database = servers.Create(kind);
         var samples = new ColumnSamples(kind, seed).GetRecordSamples();

@@ -101,7 +101,9 @@ internal sealed class Mosquitto : IDisposable
         await client.DisconnectAsync();
     }
 
-    /// <summary>Subscribes to the filter, and returns a listener that records the messages received from now on.</summary>
+    /// <summary>
+    /// Subscribes to the filter, and returns a listener that records the messages received from now on.
+    /// </summary>
     public async Task<Listener> ListenAsync(string filter)
     {
         var listener = new Listener(await ConnectAsync());

@@ -224,7 +224,9 @@ public class MqttSourceTests
     private static RunningSource Source(Mosquitto broker, params (string Name, string Value)[] settings) =>
         new(() => new MqttSourceConnector(), [("mqtt.server.uri", broker.Address), .. settings]);
 
-    /// <summary>Waits until a probe message is received. Messages published before the source subscribes would be lost.</summary>
+    /// <summary>
+    /// Waits until a probe message is received. Messages published before the source subscribes would be lost.
+    /// </summary>
     private static async Task WaitForSubscriptionAsync(Mosquitto broker, RunningSource source, string topic)
     {
         await broker.UntilLoggedAsync("SUBSCRIBE from");

@@ -7,7 +7,8 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Tests.Mqtt;
 
 /// <summary>
-/// Runs a source connector like a worker. Polled records are marked as delivered before the next poll, unless <see cref="HoldsBack"/> is set.
+/// Runs a source connector like a worker. Polled records are marked as delivered before the next poll, unless
+/// <see cref="HoldsBack"/> is set.
 /// </summary>
 internal sealed class RunningSource(Func<SourceConnector> create, params (string Name, string Value)[] settings)
     : IConnectorContext, ISourceTaskContext, IAsyncDisposable
@@ -88,7 +89,9 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
     public Task<List<SourceRecord>> ReadUntilAsync(Func<List<SourceRecord>, bool> isDone) =>
         PollLoop.RunAsync(PollAsync, isDone, () => Reported.Values);
 
-    /// <summary>Marks the oldest <paramref name="count"/> in-flight records as delivered and stores their offsets.</summary>
+    /// <summary>
+    /// Marks the oldest <paramref name="count"/> in-flight records as delivered and stores their offsets.
+    /// </summary>
     public async Task ArriveAsync(int count)
     {
         foreach (var group in _inFlight.Take(count).GroupBy(entry => entry.Task))

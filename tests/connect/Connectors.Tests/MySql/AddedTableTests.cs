@@ -5,7 +5,9 @@ using Milena.Connectors.Tests.Jdbc;
 
 namespace Milena.Connectors.Tests.MySql;
 
-/// <summary>Tests incremental snapshots. <see cref="MySqlReplayTests"/> covers them with random keys and changes.</summary>
+/// <summary>
+/// Tests incremental snapshots. <see cref="MySqlReplayTests"/> covers them with random keys and changes.
+/// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public sealed class AddedTableTests(DatabaseServers servers)
@@ -82,7 +84,9 @@ public sealed class AddedTableTests(DatabaseServers servers)
         await db.ExpectAsync("r 0|missed");
     }
 
-    /// <summary>The keys contain characters that collations pad, ignore or expand, and bytes that aren't valid characters.</summary>
+    /// <summary>
+    /// The keys contain characters that collations pad, ignore or expand, and bytes that aren't valid characters.
+    /// </summary>
     [SkippableTheory]
     [InlineData("mariadb", "CHAR(4) COLLATE utf8mb4_unicode_nopad_ci")]
     [InlineData("mariadb", "CHAR(4) COLLATE latin1_nopad_bin")]

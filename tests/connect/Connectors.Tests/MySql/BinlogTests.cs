@@ -141,7 +141,8 @@ public sealed class BinlogTests(DatabaseServers servers)
         else
         {
             Assert.Matches(
-                "cannot be known: the table was changed later.*binlog_row_metadata=FULL", await db.ExpectFailureAsync());
+                "cannot be known: the table was changed later.*binlog_row_metadata=FULL",
+                await db.ExpectFailureAsync());
         }
     }
 

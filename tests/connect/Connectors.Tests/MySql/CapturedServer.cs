@@ -59,7 +59,9 @@ internal sealed class CapturedServer : Capture
         return records;
     }
 
-    /// <summary>Reads and formats all records up to and including <paramref name="last"/>. Requires <c>max.batch.size=1</c>.</summary>
+    /// <summary>
+    /// Reads and formats all records up to and including <paramref name="last"/>. Requires <c>max.batch.size=1</c>.
+    /// </summary>
     public async Task<List<string>> ReadUntilAsync(string last)
     {
         var shown = new List<string>();
@@ -82,7 +84,8 @@ internal sealed class CapturedServer : Capture
         await ExpectAsync("r 0|old");
     }
 
-    public async Task<string> ExpectFailureAsync() => (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(1))).Message;
+    public async Task<string> ExpectFailureAsync() =>
+        (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(1))).Message;
 
     protected override SourceConnector CreateConnector() =>
         IsMariaDb ? new MariaDbConnector() : new Connectors.MySql.MySqlConnector();

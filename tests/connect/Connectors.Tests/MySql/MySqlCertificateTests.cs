@@ -17,7 +17,8 @@ public sealed class MySqlCertificateTests
         using var clientCertificate = certificates.Issue("CN=client");
         var pem = certificates.Write("server.pem", TestCertificates.PemOf(serverCertificate));
         var store = Path.Combine(certificates.Folder, "client.p12");
-        await File.WriteAllBytesAsync(store, clientCertificate.Export(X509ContentType.Pkcs12, TestCertificates.Password));
+        await File.WriteAllBytesAsync(
+            store, clientCertificate.Export(X509ContentType.Pkcs12, TestCertificates.Password));
         using var server =
             new MySqlServer(kind, $"--ssl-ca={certificates.Authority}", $"--ssl-cert={pem}", $"--ssl-key={pem}");
         await using var db = new CapturedServer(

@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.MySql;
 
 /// <summary>
-/// Runs random DML and DDL during and after the snapshot, and kills the task at random. Replaying the topics must reproduce the tables.
+/// Runs random DML and DDL during and after the snapshot, and kills the task at random. Replaying the topics must
+/// reproduce the tables.
 /// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]

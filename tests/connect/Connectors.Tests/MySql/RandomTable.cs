@@ -4,12 +4,14 @@ using System.Text;
 namespace Milena.Connectors.Tests.MySql;
 
 /// <summary>
-/// Generates a table with random columns, key and indexes, and random statements for it. The <c>uid</c> column identifies each row.
+/// Generates a table with random columns, key and indexes, and random statements for it. The <c>uid</c> column
+/// identifies each row.
 /// </summary>
 internal sealed class RandomTable
 {
     /// <summary>
-    /// Column types, each with sample SQL values and an expression that formats the column (<c>$</c>) as it appears in a record.
+    /// Column types, each with sample SQL values and an expression that formats the column (<c>$</c>) as it appears in
+    /// a record.
     /// </summary>
     private static readonly (string Type, string[] Values, string Shown)[] Types =
     [
@@ -35,7 +37,8 @@ internal sealed class RandomTable
     ];
 
     /// <summary>
-    /// Key definitions, each with a function that maps a number to key values. The keys sort differently from the numbers.
+    /// Key definitions, each with a function that maps a number to key values. The keys sort differently from the
+    /// numbers.
     /// </summary>
     private static readonly (string Columns, string Constraint, Func<int, (string, string)> Values)[] Keys =
     [
@@ -99,7 +102,9 @@ internal sealed class RandomTable
         return text.ToString();
     }
 
-    /// <summary>Returns a random DML statement. It has no effect if its target rows were deleted or never committed.</summary>
+    /// <summary>
+    /// Returns a random DML statement. It has no effect if its target rows were deleted or never committed.
+    /// </summary>
     public string Change()
     {
         var uid = _rows.Count == 0 ? 0 : _rows[_random.Next(_rows.Count)];

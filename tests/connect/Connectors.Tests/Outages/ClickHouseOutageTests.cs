@@ -90,7 +90,8 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
 
         Assert.Equal(
             2,
-            await sink.PutWithRetriesAsync([.. Enumerable.Range(0, 300).Select(id => target.Record(id, isBad: false))]));
+            await sink.PutWithRetriesAsync(
+                [.. Enumerable.Range(0, 300).Select(id => target.Record(id, isBad: false))]));
 
         Assert.Equal(
             Enumerable.Range(0, 300).Select(id => $$"""{"id":{{id}}}"""), written.Values.SelectMany(rows => rows));

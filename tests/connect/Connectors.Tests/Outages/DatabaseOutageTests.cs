@@ -178,7 +178,9 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
         // Connect as another user, because root can write even to a read-only server.
         public MySql(TestDatabase database, FaultyLink link, (string, string) setting)
             : base(
-                database, GetProxiedUrl(link, database).Replace("user=root", "user=sink", StringComparison.Ordinal), setting)
+                database,
+                GetProxiedUrl(link, database).Replace("user=root", "user=sink", StringComparison.Ordinal),
+                setting)
         {
             _link = link;
             database.Run(Table, "CREATE USER IF NOT EXISTS sink@'127.0.0.1'", "GRANT ALL ON * TO sink@'127.0.0.1'");
@@ -209,7 +211,8 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
 
             // SQLite reports a full disk when a table runs out of row IDs.
             Outage.Full =>
-                BeginSqlOutage($"UPDATE sqlite_sequence SET seq = {long.MaxValue}", "UPDATE sqlite_sequence SET seq = 0"),
+                BeginSqlOutage(
+                    $"UPDATE sqlite_sequence SET seq = {long.MaxValue}", "UPDATE sqlite_sequence SET seq = 0"),
             Outage.Slow => LockDatabase(),
             Outage.Gone =>
                 new ActiveOutage(() => Task.CompletedTask, [("connection.url", $"{Url}.unmounted/orders.db")]),

@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.Outages;
 
 /// <summary>
-/// Sends good and bad records to a sink before, during and after an outage. Retries and restarts the task like a worker that tolerates errors.
+/// Sends good and bad records to a sink before, during and after an outage. Retries and restarts the task like a worker
+/// that tolerates errors.
 /// </summary>
 internal sealed class OutageScenario(SinkTarget target)
 {

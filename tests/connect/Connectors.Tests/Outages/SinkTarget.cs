@@ -37,7 +37,8 @@ internal abstract class SinkTarget
     public abstract IEnumerable<(string Name, string Value)> Settings { get; }
 
     /// <summary>
-    /// Creates a record whose ID equals its offset. A bad record has a string in <c>number</c>, which the server rejects.
+    /// Creates a record whose ID equals its offset. A bad record has a string in <c>number</c>, which the server
+    /// rejects.
     /// </summary>
     public virtual SinkRecord Record(int id, bool isBad) => new(
         new RecordOrigin("orders", 0, id),

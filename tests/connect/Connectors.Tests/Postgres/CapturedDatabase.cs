@@ -36,7 +36,8 @@ internal sealed class CapturedDatabase : Capture
     public string Slot { get; }
 
     /// <summary>
-    /// Polls until the server is streaming changes. Waiting for an active slot isn't enough: a slot is already active while it's being created, and misses commits made during that time.
+    /// Polls until the server is streaming changes. Waiting for an active slot isn't enough: a slot is already active
+    /// while it's being created, and misses commits made during that time.
     /// </summary>
     public Task WaitForStreamingAsync() => WaitForAsync(
         $"SELECT state FROM pg_stat_replication JOIN pg_replication_slots ON pid = active_pid WHERE slot_name = '{Slot}'",
@@ -58,7 +59,9 @@ internal sealed class CapturedDatabase : Capture
         command.ExecuteNonQuery();
     }
 
-    /// <summary>Stops the connector and drops its replication slot, because the server has a limited number of slots.</summary>
+    /// <summary>
+    /// Stops the connector and drops its replication slot, because the server has a limited number of slots.
+    /// </summary>
     public async Task DropSlotAsync()
     {
         await DisposeAsync();

@@ -67,7 +67,8 @@ internal sealed class RandomTables : IDisposable
         }
         else if (table.HasChild)
         {
-            TryExecute($"CREATE TABLE {name}_child ({key}) INHERITS ({name}); {BuildInsert(table, $"{name}_child", 0, 10)}");
+            TryExecute(
+                $"CREATE TABLE {name}_child ({key}) INHERITS ({name}); {BuildInsert(table, $"{name}_child", 0, 10)}");
         }
 
         TryExecute(BuildInsert(table, name, 0, _random.Next(80)));
@@ -103,8 +104,9 @@ internal sealed class RandomTables : IDisposable
         switch (_random.Next(12))
         {
             case 0:
-                TryExecute($"ALTER TABLE {name} ALTER {table.NumberColumn} TYPE {(_random.Next(2) == 0 ? "BIGINT" : "INT")} "
-                    + $"USING {table.NumberColumn} + {_random.Next(2)}");
+                TryExecute(
+                    $"ALTER TABLE {name} ALTER {table.NumberColumn} TYPE {(_random.Next(2) == 0 ? "BIGINT" : "INT")} "
+                        + $"USING {table.NumberColumn} + {_random.Next(2)}");
                 break;
             case 1:
                 TryExecute($"VACUUM FULL {name}");
@@ -134,9 +136,10 @@ internal sealed class RandomTables : IDisposable
             case 9 when table.IsPartitioned:
                 var partition = $"{name}_p{_nameCounter}";
                 var first = _nameCounter * 1000;
-                TryExecute($"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {BuildInsert(table, "staged", first, 20)}; "
-                    + $"ALTER TABLE staged RENAME TO {partition}; "
-                    + $"ALTER TABLE {name} ATTACH PARTITION {partition} FOR VALUES FROM ({first}) TO ({first + 1000})");
+                TryExecute(
+                    $"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {BuildInsert(table, "staged", first, 20)}; "
+                        + $"ALTER TABLE staged RENAME TO {partition}; "
+                        + $"ALTER TABLE {name} ATTACH PARTITION {partition} FOR VALUES FROM ({first}) TO ({first + 1000})");
                 break;
             case 10 when table is { IsPartitioned: false, HasChild: false, Key: [("INT", _)] }:
                 TryExecute($"ALTER TABLE {name} ALTER {table.KeyNames[0]} TYPE BIGINT");

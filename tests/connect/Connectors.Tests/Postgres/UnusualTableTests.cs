@@ -265,7 +265,8 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("TIMESTAMP", "294276-12-31 00:00:00", "time.precision.mode")]
     [InlineData("INTERVAL", "P178000000Y", "interval.handling.mode")]
-    public async Task A_time_that_overflows_int64_microseconds_fails_with_a_suggested_fix(string type, string value, string fix)
+    public async Task A_time_that_overflows_int64_microseconds_fails_with_a_suggested_fix(
+        string type, string value, string fix)
     {
         await using var database = new CapturedDatabase(servers);
         database.Run($"CREATE TABLE t (a {type})", $"INSERT INTO t VALUES ('{value}')");

@@ -42,7 +42,10 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
     [Fact]
     public async Task An_upload_that_Google_refuses_is_aborted()
     {
-        var mock = new GcsMock { AfterRequest = request => request.Method == "PUT" ? GcsMock.Error(403, "Forbidden") : null };
+        var mock = new GcsMock
+        {
+            AfterRequest = request => request.Method == "PUT" ? GcsMock.Error(403, "Forbidden") : null,
+        };
         using var bucket = (await stores.CreateAsync(mock)).Open("");
         using var content = new MemoryStream(new byte[Bucket.PartBytes + 1]);
         var error = await Assert.ThrowsAsync<StoreException>(() => bucket.PutAsync("large", content, default));

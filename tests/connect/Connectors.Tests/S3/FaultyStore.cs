@@ -20,7 +20,8 @@ internal sealed class FaultyStore : IAsyncDisposable
     public string Url => _server.Address.GetLeftPart(UriPartial.Authority);
 
     /// <summary>
-    /// Called with each request's method and path, including the query. A non-null result is sent as an error instead of forwarding the request.
+    /// Called with each request's method and path, including the query. A non-null result is sent as an error instead
+    /// of forwarding the request.
     /// </summary>
     public Func<string, string, (int Status, string Code)?> Fault { get; set; } = (_, _) => null;
 

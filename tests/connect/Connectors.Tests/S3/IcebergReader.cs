@@ -9,7 +9,9 @@ using Parquet;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>Reads an Iceberg table like a query engine, starting from its version hint. Uses Apache's Avro library.</summary>
+/// <summary>
+/// Reads an Iceberg table like a query engine, starting from its version hint. Uses Apache's Avro library.
+/// </summary>
 internal sealed class IcebergReader(Bucket bucket, string table = "orders")
 {
     private static readonly string? Python = Environment.GetEnvironmentVariable("ICEBERG_PYTHON");

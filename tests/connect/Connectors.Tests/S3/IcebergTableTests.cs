@@ -53,7 +53,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     [InlineData(false)]
     public async Task A_lost_response_to_any_write_for_two_tables_causes_no_loss_or_duplicates(bool dies)
     {
-        // 16 writes follow the store probe: 3 per table for its columns (manifest list, version, hint), 2 data files, and 4 per table for the commit (manifest, manifest list, version, hint).
+        // 16 writes follow the store probe: 3 per table for its columns (manifest list, version, hint), 2 data files,
+        // and 4 per table for the commit (manifest, manifest list, version, hint).
         foreach (var lost in TestProfile.IsNightly ? Enumerable.Range(1, 16) : [2, 11])
         {
             var folder = ("milena.iceberg.dir", $"{lost}/iceberg");
@@ -98,7 +99,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         })));
 
         Assert.Equal(Ids(24), await Table.IdsAsync());
-        // 2 files for the columns (version, manifest list), 3 for each of the 12 commits (also a manifest), and the version hint.
+        // 2 files for the columns (version, manifest list), 3 for each of the 12 commits (also a manifest), and the
+        // version hint.
         Assert.Equal(2 + (12 * 3) + 1, (await _bucket.ListAsync("iceberg/", () => { }, default)).Count);
     }
 

@@ -141,7 +141,8 @@ public sealed class ObjectFormatTests(TestStores stores)
 
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "1"), ("format.class", Parquet));
-        await sink.PutAsync(CreateRecord(0, LogicalTypes.DateSchema, 6_585_322), CreateRecord(1, LogicalTypes.TimeSchema, 86_400_000));
+        await sink.PutAsync(
+            CreateRecord(0, LogicalTypes.DateSchema, 6_585_322), CreateRecord(1, LogicalTypes.TimeSchema, 86_400_000));
         Assert.Matches("20000-01-01.*Avro", Assert.Single(sink.Rejected).Cause);
         Assert.EndsWith(
             "+0000000001.snappy.parquet", Assert.Single(await bucket.KeysAsync()), StringComparison.Ordinal);

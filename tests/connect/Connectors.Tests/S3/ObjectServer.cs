@@ -15,7 +15,8 @@ public sealed class ObjectServer : IDisposable
     private static readonly string? Minio = ServerProcess.FindInstalled("minio");
 
     /// <summary>
-    /// The path of s3rver. It's installed once for all test classes, because concurrent installations into one folder conflict.
+    /// The path of s3rver. It's installed once for all test classes, because concurrent installations into one folder
+    /// conflict.
     /// </summary>
     private static readonly Lazy<string> Program =
         new(() => Path.Combine(Install("s3rver", "3.7.1"), "bin", "s3rver.js"));

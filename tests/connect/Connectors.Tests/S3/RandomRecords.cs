@@ -40,7 +40,11 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
     {
         _isRisky = false;
         var schema = Schema.OfStruct(
-            null, [new Field("id", Schema.Int64), .. GenerateFields("", 0, _random.Next(2) == 0 ? HarmlessNames : RiskyNames)]);
+            null,
+            [
+                new Field("id", Schema.Int64),
+                .. GenerateFields("", 0, _random.Next(2) == 0 ? HarmlessNames : RiskyNames),
+            ]);
         var value = new Struct(schema) { ["id"] = id };
         Fill(value, 1);
         var origin = new RecordOrigin("orders", partition, offset);

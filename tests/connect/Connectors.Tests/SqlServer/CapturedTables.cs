@@ -91,7 +91,8 @@ internal sealed class CapturedTables : Capture, IAsyncDisposable
         return records;
     }
 
-    public async Task<string> ExpectFailureAsync() => (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(1))).Message;
+    public async Task<string> ExpectFailureAsync() =>
+        (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(1))).Message;
 
     async ValueTask IAsyncDisposable.DisposeAsync()
     {

@@ -87,7 +87,8 @@ public sealed class ChangeTableTests
         db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'a'), (2, 'b')");
         db.Commit("INSERT INTO dbo.t (id, a) VALUES (3, 'c')");
         var milenaOffset = (await db.ExpectAsync("c 1|a", "c 2|b", "c 3|c"))[0].SourceOffset;
-        var offset = milenaOffset.Where(pair => pair.Key is "commit_lsn" or "change_lsn" or "event_serial_no").ToDictionary();
+        var offset = milenaOffset.Where(pair => pair.Key is "commit_lsn" or "change_lsn" or "event_serial_no")
+            .ToDictionary();
 
         await db.RestartAsync(offset);
         await db.ExpectAsync("c 1|a", "c 2|b", "c 3|c");

@@ -5,8 +5,8 @@ using Milena.Connectors.SqlServer;
 namespace Milena.Connectors.Tests.SqlServer;
 
 /// <summary>
-/// A mock of SQL Server. Microsoft's parser checks each statement, and SQLite runs it against a catalog and change tables
-/// that follow Microsoft's documentation. The server's time zone is UTC+2. The capture job never lags.
+/// A mock of SQL Server. Microsoft's parser checks each statement, and SQLite runs it against a catalog and change
+/// tables that follow Microsoft's documentation. The server's time zone is UTC+2. The capture job never lags.
 /// </summary>
 internal sealed class StandIn : IDisposable
 {

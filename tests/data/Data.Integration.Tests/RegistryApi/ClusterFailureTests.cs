@@ -13,7 +13,8 @@ public sealed class ClusterFailureTests(MilenaFixture milena) : IClassFixture<Mi
     [Theory]
     [InlineData(3, "compact", "3 partitions")]
     [InlineData(1, "delete", "cleanup.policy 'delete'")]
-    public async Task An_unsuitable_schemas_topic_returns_an_error_with_the_reason(int partitions, string policy, string reason)
+    public async Task An_unsuitable_schemas_topic_returns_an_error_with_the_reason(
+        int partitions, string policy, string reason)
     {
         var topic = $"_schemas-{Guid.NewGuid():N}";
         await milena.Broker.Client.Admin.CreateTopicAsync(

@@ -114,10 +114,13 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
                 new JsonObject { ["name"] = other, ["subject"] = other, ["version"] = version }),
         };
         await registry.RegisterAsync("A", Record("A"));
-        Assert.Equal(200, (await registry.PostAsync("/subjects/B/versions", CreateBodyWithReference("B", "a:A", "A", -1))).Status);
+        Assert.Equal(
+            200,
+            (await registry.PostAsync("/subjects/B/versions", CreateBodyWithReference("B", "a:A", "A", -1))).Status);
 
         // Version -1 means latest, so the latest A and the latest B would refer to each other.
-        (await registry.PostAsync("/subjects/A/versions", CreateBodyWithReference("A", "b:B", "B", -1))).AssertError(42201);
+        (await registry.PostAsync("/subjects/A/versions", CreateBodyWithReference("A", "b:B", "B", -1)))
+            .AssertError(42201);
         Assert.Equal([1], (await registry.GetAsync("/subjects/A/versions")).Numbers);
         Assert.Equal(200, (await registry.GetAsync("/subjects/B/versions/1?format=resolved")).Status);
     }

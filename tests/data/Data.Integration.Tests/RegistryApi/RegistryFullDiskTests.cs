@@ -76,7 +76,8 @@ public sealed class RegistryFullDiskTests
     }
 
     /// <summary>
-    /// Registers a large schema. On a full disk the producer keeps retrying, so the clock is advanced until it times out.
+    /// Registers a large schema. On a full disk the producer keeps retrying, so the clock is advanced until it times
+    /// out.
     /// </summary>
     private async Task<RegisteredSchema> RegisterOrTimeOutAsync(LocalRegistry registry, int number, Task diskFull)
     {
@@ -117,7 +118,8 @@ public sealed class RegistryFullDiskTests
         new(
             SchemaFormat.Avro,
             RegistryInTest.Record(
-                $"Large{number}", [.. Enumerable.Range(0, LargeSchemaFieldCount).Select(field => $"field{field}:string")]));
+                $"Large{number}",
+                [.. Enumerable.Range(0, LargeSchemaFieldCount).Select(field => $"field{field}:string")]));
 
     private sealed record OnDisk(LocalRegistry Schemas, string Topic) : IAsyncDisposable
     {

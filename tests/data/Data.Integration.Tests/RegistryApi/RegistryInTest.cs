@@ -30,8 +30,8 @@ internal sealed class RegistryInTest : IAsyncDisposable
     }
 
     /// <summary>
-    /// Options with a stopped clock. With the real clock, a read that takes two seconds on a busy machine would fall back
-    /// to the in-memory state and miss the writes of other registries.
+    /// Options with a stopped clock. With the real clock, a read that takes two seconds on a busy machine would fall
+    /// back to the in-memory state and miss the writes of other registries.
     /// </summary>
     public static RegistryOptions WithoutTimeouts =>
         new() { Time = new FakeTimeProvider(), WriteTimeout = Wait.Timeout };
@@ -126,7 +126,9 @@ internal sealed record Response(int Status, string Text, string? MediaType)
 
     public IEnumerable<string> Texts => Json.AsArray().Select(node => (string)node!);
 
-    /// <summary>Asserts the error code and the HTTP status (the code's first three digits). Returns the message.</summary>
+    /// <summary>
+    /// Asserts the error code and the HTTP status (the code's first three digits). Returns the message.
+    /// </summary>
     public string AssertError(int code)
     {
         Assert.Equal((code, code > 999 ? code / 100 : code), ((int?)Json["error_code"], Status));

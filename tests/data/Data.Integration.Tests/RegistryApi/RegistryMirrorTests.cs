@@ -139,7 +139,8 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     [InlineData(9999, 0)]
     [InlineData(0, 9999)]
     [InlineData(5, 4)]
-    public void New_ids_never_collide_with_uncopied_source_ids_even_if_the_source_had_a_mirror(int? sourceSlot, int ownSlot)
+    public void New_ids_never_collide_with_uncopied_source_ids_even_if_the_source_had_a_mirror(
+        int? sourceSlot, int ownSlot)
     {
         var source = new RegistryOptions { IdentitySlot = () => sourceSlot };
         var own = new RegistryOptions { IdentitySlot = () => ownSlot };

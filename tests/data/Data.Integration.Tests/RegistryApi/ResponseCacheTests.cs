@@ -100,7 +100,8 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
     public async Task Requests_that_differ_do_not_share_a_response()
     {
         await AssertCacheMissThenHitAsync("/subjects/users/versions", IntSchemaBody);
-        Assert.Equal("""{"id":1}""", (await SendAsync("/subjects/users/versions", IntSchemaBody, agent: "Java/1.8")).Text);
+        Assert.Equal(
+            """{"id":1}""", (await SendAsync("/subjects/users/versions", IntSchemaBody, agent: "Java/1.8")).Text);
         Assert.Equal(2, (int?)(await SendAsync("/subjects/users/versions", """{"schema":"\"long\""}""")).Json["id"]);
         await AssertCacheMissThenHitAsync("/schemas/ids/1");
         Assert.Equal(2, (int?)(await SendAsync("/schemas/ids/1?fetchMaxId=true")).Json["maxId"]);

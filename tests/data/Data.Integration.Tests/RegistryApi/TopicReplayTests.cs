@@ -6,8 +6,8 @@ using Milena.SchemaRegistry.Storage;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// Each record carries the offset at which its writer expected it. A record at any other offset lost a race with another
-/// writer and is ignored.
+/// Each record carries the offset at which its writer expected it. A record at any other offset lost a race with
+/// another writer and is ignored.
 /// </summary>
 public sealed class TopicReplayTests
 {

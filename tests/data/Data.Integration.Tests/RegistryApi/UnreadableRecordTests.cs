@@ -5,8 +5,8 @@ using Milena.SchemaRegistry.Storage;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// An incomplete record must be treated like invalid JSON. Any other exception would stop the topic reader and block all
-/// later changes until the node restarts.
+/// An incomplete record must be treated like invalid JSON. Any other exception would stop the topic reader and block
+/// all later changes until the node restarts.
 /// </summary>
 public sealed class UnreadableRecordTests
 {

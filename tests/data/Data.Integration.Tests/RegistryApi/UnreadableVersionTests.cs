@@ -5,7 +5,9 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 
 public sealed class UnreadableVersionTests
 {
-    /// <summary>A topic may hold schemas with deleted references, or invalid schemas that an older registry accepted.</summary>
+    /// <summary>
+    /// A topic may hold schemas with deleted references, or invalid schemas that an older registry accepted.
+    /// </summary>
     [Fact]
     public void An_unparsable_old_version_does_not_block_a_new_registration()
     {

@@ -54,7 +54,9 @@ public sealed class Http2Tests(MilenaFixture milena) : IClassFixture<MilenaFixtu
             Content = content,
         };
 
-    /// <summary>Request content that flushes each chunk immediately, so the response can be read concurrently.</summary>
+    /// <summary>
+    /// Request content that flushes each chunk immediately, so the response can be read concurrently.
+    /// </summary>
     private sealed class DuplexContent : HttpContent
     {
         private readonly PipeReader _pieces;

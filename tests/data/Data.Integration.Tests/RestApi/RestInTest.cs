@@ -99,7 +99,9 @@ internal sealed record Response(int Status, string Text, string? MediaType, Uri?
         return Text.Length == 0 ? new JsonObject() : Json;
     }
 
-    /// <summary>Asserts the error code and the HTTP status (the code's first three digits). Returns the message.</summary>
+    /// <summary>
+    /// Asserts the error code and the HTTP status (the code's first three digits). Returns the message.
+    /// </summary>
     public string AssertError(int code)
     {
         Assert.Equal((code, code > 999 ? code / 100 : code), ((int?)Json["error_code"], Status));

@@ -9,7 +9,8 @@ internal enum Kind
     Optional, Array, Map,
 
     /// <summary>
-    /// A field V of the inner shape, followed by the sentinel Z (the int 7), which proves that a reader found the end of V.
+    /// A field V of the inner shape, followed by the sentinel Z (the int 7), which proves that a reader found the end
+    /// of V.
     /// </summary>
     Struct,
 }

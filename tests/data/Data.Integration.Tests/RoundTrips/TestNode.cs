@@ -34,8 +34,8 @@ public sealed class TestNode : IAsyncLifetime
     internal string Folder { get; } = Directory.CreateTempSubdirectory("milena-values-").FullName;
 
     /// <summary>
-    /// The APIs under test, in the order in which they write. SQL comes first, because it registers its schema only if the
-    /// topic has none. The command line comes next, because it writes with the latest schema.
+    /// The APIs under test, in the order in which they write. SQL comes first, because it registers its schema only if
+    /// the topic has none. The command line comes next, because it writes with the latest schema.
     /// </summary>
     internal IReadOnlyList<Way> Ways { get; private set; } = [];
 

@@ -44,8 +44,8 @@ internal static partial class Trees
 
     /// <param name="wanted">A value of the shape, with leaves in the reader's notation.</param>
     /// <param name="got">
-    /// The value that was read. Depending on the writer's schema, unions may be wrapped in their branch name, and maps may
-    /// be lists of entries.
+    /// The value that was read. Depending on the writer's schema, unions may be wrapped in their branch name, and maps
+    /// may be lists of entries.
     /// </param>
     public static bool AreSame(Shape shape, object? wanted, object? got)
     {
@@ -75,7 +75,10 @@ internal static partial class Trees
             (_, Dictionary<string, object?> one, Dictionary<string, object?>) =>
                 one.All(
                     member =>
-                        AreSame(shape.Inner is null ? shape : shape.GetMemberShape(member.Key), member.Value, got.At(member.Key))),
+                        AreSame(
+                            shape.Inner is null ? shape : shape.GetMemberShape(member.Key),
+                            member.Value,
+                            got.At(member.Key))),
             // UTF-8 has no unpaired surrogates. Java writes a question mark for one, and .NET the replacement
             // character.
             (_, Samples.UnpairedSurrogateText, _) => got is Samples.UnpairedSurrogateText or "cut ?" or "cut \ufffd",

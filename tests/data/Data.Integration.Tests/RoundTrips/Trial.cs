@@ -7,8 +7,8 @@ using Milena.Operations.Records;
 namespace Milena.Data.Integration.Tests.RoundTrips;
 
 /// <summary>
-/// Tests one data type in one format. Every API (<see cref="Way"/>) writes all sample values to one topic, and then every
-/// API reads all records back.
+/// Tests one data type in one format. Every API (<see cref="Way"/>) writes all sample values to one topic, and then
+/// every API reads all records back.
 /// </summary>
 internal sealed partial class Trial(TestNode node, Cell cell)
 {
@@ -71,7 +71,8 @@ internal sealed partial class Trial(TestNode node, Cell cell)
             var (writer, row) = _written[record.Key];
             if ((writer is not LooseJson || way.ReadsLooseJson) && !IsSkipped(way, writer, row))
             {
-                CheckResult(way, row, writer is LooseJson ? LooseJson.NormalizeNumber(got) : got, writer, isWriting: false);
+                CheckResult(
+                    way, row, writer is LooseJson ? LooseJson.NormalizeNumber(got) : got, writer, isWriting: false);
             }
         }
     }

@@ -7,7 +7,8 @@ public sealed class ValueRoundTripTests(TestNode node) : IClassFixture<TestNode>
 
     [Theory]
     [MemberData(nameof(Types))]
-    public async Task Values_round_trip_between_all_APIs_in_all_formats_or_fail_with_an_error_that_names_them(string type)
+    public async Task Values_round_trip_between_all_APIs_in_all_formats_or_fail_with_an_error_that_names_them(
+        string type)
     {
         var (shape, seed) = Samples.Shapes[type];
         var trials = Enum.GetValues<Format>().Where(format => new Cell(shape, format, "").Exists)

@@ -68,7 +68,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
 
         await topic.SetAsync(PausedSetting, "false");
         Assert.Equal("1234567", string.Concat((await topic.ReceiveAsync(7)).Select(record => record.Value)));
-        await topic.WaitForStatusAsync(node.Node, status => status is { Pending: 1, Overdue: 0, Delivered: 7, Problem: null });
+        await topic.WaitForStatusAsync(
+            node.Node, status => status is { Pending: 1, Overdue: 0, Delivered: 7, Problem: null });
     }
 
     [Theory]
@@ -112,7 +113,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         Assert.Equal("key", (await uncommitted.Take(3).ToListAsync(Wait.Token()))[2].Key);
 
         await topic.SetAsync(PausedSetting, "true");
-        await topic.WaitForStatusAsync(node.Node, status => status.Problem == $"Delivery is paused by {PausedSetting}.");
+        await topic.WaitForStatusAsync(
+            node.Node, status => status.Problem == $"Delivery is paused by {PausedSetting}.");
         await transaction.AbortAsync();
 
         // This read waits for the end of the scheduler's transaction, and finds no tombstone.
@@ -143,7 +145,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await Client.ScheduleAsync(topic.Name, "after", "small", Now);
         await SetMaxMessageBytesAsync(topic.Target, maxBytes: 1000);
         await topic.SetAsync(PausedSetting, "false");
-        var stuck = await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1 && ReportsRejection(status));
+        var stuck =
+            await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1 && ReportsRejection(status));
         Assert.Equal(1, stuck.Overdue);
         Assert.StartsWith("The schedule at offset 1 was rejected.", stuck.Problem, StringComparison.Ordinal);
 
@@ -154,7 +157,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         // the stall from the record's due time, which is a day ago.
         await topic.SetAsync(PausedSetting, "true");
         await Client.ScheduleAsync(topic.Name, "held", "small", Now.AddDays(-1));
-        await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1 && status.Lateness > TimeSpan.FromHours(1));
+        await topic.WaitForStatusAsync(
+            node.Node, status => status.Pending == 1 && status.Lateness > TimeSpan.FromHours(1));
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic.Name });
         var transaction = await producer.BeginTransactionAsync();
         await producer.CancelScheduleByIdAsync(topic.Name, "other");
@@ -176,7 +180,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
 
         await SetMaxMessageBytesAsync(topic.Name, maxBytes: 600);
         await topic.SetAsync(PausedSetting, "false");
-        var stuck = await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1 && ReportsRejection(status));
+        var stuck =
+            await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1 && ReportsRejection(status));
         Assert.Contains(
             "offset 1 was rejected. The schedule topic refuses its tombstone.",
             stuck.Problem,

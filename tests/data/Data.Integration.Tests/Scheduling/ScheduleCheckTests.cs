@@ -36,7 +36,8 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     {
         var topic = await CreateAsync(node.Client);
         await topic.SendAsync(new string('k', 1024), "value", "milena.deliver.after=366d");
-        await AssertRejectedAsync("may have 1024 bytes", topic.SendAsync(new string('k', 1025), "value", DeliverInOneHour));
+        await AssertRejectedAsync(
+            "may have 1024 bytes", topic.SendAsync(new string('k', 1025), "value", DeliverInOneHour));
         await AssertRejectedAsync("needs a key", topic.SendAsync(null, "value", DeliverInOneHour));
         await AssertRejectedAsync("cannot have a delivery time", topic.SendAsync("key", null, DeliverInOneHour));
     }
@@ -57,12 +58,14 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     [InlineData("max.message.bytes", "1000", "max.message.bytes (1000) of the target")]
     [InlineData("cleanup.policy", "compact", "milena.deliver.key needs a value")]
     [InlineData("confluent.value.schema.validation", "true", "names no schema")]
-    public async Task A_schedule_that_violates_the_target_topic_settings_is_rejected(string setting, string value, string reason)
+    public async Task A_schedule_that_violates_the_target_topic_settings_is_rejected(
+        string setting, string value, string reason)
     {
         var topic = await CreateAsync(node.Client);
         await topic.SendAsync("key", new string('v', 1000), DeliverInOneHour, "milena.deliver.key");
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), setting, value);
-        await AssertRejectedAsync(reason, topic.SendAsync("key", new string('v', 1000), DeliverInOneHour, "milena.deliver.key"));
+        await AssertRejectedAsync(
+            reason, topic.SendAsync("key", new string('v', 1000), DeliverInOneHour, "milena.deliver.key"));
     }
 
     [Fact]
@@ -71,7 +74,8 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         var topic = await CreateAsync(node.Client);
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), KeyIndexes.Setting, "true");
         await AssertRejectedAsync(
-            "key index is 4096", topic.SendAsync("key", "value", DeliverInOneHour, $"milena.deliver.key={new string('k', 4097)}"));
+            "key index is 4096",
+            topic.SendAsync("key", "value", DeliverInOneHour, $"milena.deliver.key={new string('k', 4097)}"));
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), KeyIndexes.ConditionalOnlySetting, "true");
         await AssertRejectedAsync("only conditional appends", topic.SendAsync("key", "value", DeliverInOneHour));
     }
@@ -149,7 +153,8 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     [InlineData("settings of its target", "orders", "confluent.value.schema.validation=true")]
     [InlineData("settings of its target", "orders", "milena.key.index=true")]
     [InlineData("dead letters", "orders", "errors.deadletterqueue.group.enable=true")]
-    public Task Creating_a_schedule_topic_with_invalid_settings_is_rejected(string reason, string target, params string[] settings) =>
+    public Task Creating_a_schedule_topic_with_invalid_settings_is_rejected(
+        string reason, string target, params string[] settings) =>
         AssertRejectedAsync(reason, Admin.CreateTopicAsync("new", 1, 1, SettingsFor(target, settings)));
 
     [Fact]

@@ -39,7 +39,8 @@ public sealed class SchedulerFullDiskTests
         await client.ScheduleAsync(topic.Name, "during", "value", Now);
         await client.CancelScheduleAsync(topic.Name, "cancelled");
         var full =
-            await WaitForStatusAsync(status => status.Problem?.Contains("disk is full", StringComparison.Ordinal) is true);
+            await WaitForStatusAsync(
+                status => status.Problem?.Contains("disk is full", StringComparison.Ordinal) is true);
         Assert.Contains(disk.Folder, full.Problem, StringComparison.Ordinal);
         await WaitForStatusAsync(status => status.Stall > full.Stall);
         Assert.Equal("before", Assert.Single(await topic.ReadAllAsync(topic.Target)).Key);

@@ -163,8 +163,8 @@ public sealed class SchedulerModelTests
     }
 
     /// <summary>
-    /// Creates a transport that fails at the given Produce or EndTxn request, either before the request is sent or before
-    /// its response is delivered.
+    /// Creates a transport that fails at the given Produce or EndTxn request, either before the request is sent or
+    /// before its response is delivered.
     /// </summary>
     /// <param name="survives">
     /// Whether the transport keeps working, so that its scheduler competes with the next one for a moment.
@@ -247,7 +247,9 @@ public sealed class SchedulerModelTests
             records => $"{records.Count} records, {records.Count(record => record.HasValue)} with values, {waiting.Count} waiting");
         Assert.Equal(
             waiting,
-            compactedRecords.Where(record => record.HasValue).Select(record => record.Value).Order(StringComparer.Ordinal));
+            compactedRecords.Where(record => record.HasValue)
+                .Select(record => record.Value)
+                .Order(StringComparer.Ordinal));
         await Wait.UntilAsync(
             () => Task.FromResult(readStatus()),
             all => all.Sum(status => status.Pending) == waiting.Count,

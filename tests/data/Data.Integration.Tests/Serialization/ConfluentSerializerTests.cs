@@ -70,7 +70,8 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
         Assert.Equal(bytes, await new AvroSerializer<GeneratedUser>(_confluent).SerializeAsync(user, ValueContext));
         Assert.Equal(
             30,
-            (await new AvroDeserializer<GeneratedUser>(_confluent).DeserializeAsync(bytes, isNull: false, ValueContext)).Age);
+            (await new AvroDeserializer<GeneratedUser>(_confluent).DeserializeAsync(bytes, isNull: false, ValueContext))
+                .Age);
         Assert.Equal("Alice", (await _registry.Avro<GeneratedUser>().ReadAsync(bytes)).Name);
     }
 
@@ -107,7 +108,8 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
         var bytes = await _registry.Json<JsonUser>().WriteAsync(user);
         Assert.Equal(
             "Alice",
-            (await new JsonDeserializer<JsonUser>(_confluent).DeserializeAsync(bytes, isNull: false, ValueContext)).Name);
+            (await new JsonDeserializer<JsonUser>(_confluent).DeserializeAsync(bytes, isNull: false, ValueContext))
+                .Name);
         var confluentBytes = await new JsonSerializer<JsonUser>(_confluent)
             .SerializeAsync(user, new SerializationContext(MessageComponentType.Value, "others", []));
         Assert.Equal("a", Assert.Single((await _registry.Json<JsonUser>().ReadAsync(confluentBytes)).Tags));

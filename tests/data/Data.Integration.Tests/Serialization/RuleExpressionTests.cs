@@ -142,7 +142,8 @@ public sealed class RuleExpressionTests
         RuleBudget.Begin();
         try
         {
-            Assert.Equal(expected, JsonataText.Of(JsonataEvaluator.Evaluate(JsonataParser.Parse(expression), ParseMessage())));
+            Assert.Equal(
+                expected, JsonataText.Of(JsonataEvaluator.Evaluate(JsonataParser.Parse(expression), ParseMessage())));
         }
         catch (JsonataException e)
         {
@@ -205,8 +206,8 @@ public sealed class RuleExpressionTests
     }
 
     /// <summary>
-    /// Leaves only a small budget, because the full one takes seconds to use up. The tests lose nothing by that: work that
-    /// is not charged would run forever with any budget.
+    /// Leaves only a small budget, because the full one takes seconds to use up. The tests lose nothing by that: work
+    /// that is not charged would run forever with any budget.
     /// </summary>
     private static void BeginSmallBudget()
     {

@@ -236,7 +236,8 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
 
     [Theory]
     [MemberData(nameof(Mistakes))]
-    public async Task An_invalid_schema_is_reported_with_its_line_number(string name, string text, string level, string start)
+    public async Task An_invalid_schema_is_reported_with_its_line_number(
+        string name, string text, string level, string start)
     {
         WriteSchemaFile(name, text, level);
         Assert.StartsWith(start, Assert.Single(await CheckAsync()), StringComparison.Ordinal);

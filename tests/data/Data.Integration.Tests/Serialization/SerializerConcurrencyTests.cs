@@ -25,8 +25,10 @@ public sealed class SerializerConcurrencyTests
         Assert.Equal(new Pair(2, 1), await serde.ReadAsync(dataWithSchema2));
         Assert.Equal(new Pair(1, 2), await serde.ReadAsync(dataWithSchema1));
         var interleavingHeaders =
-            new Meanwhile(() => Assert.Equal(new Pair(2, 1), serde.Read(dataWithSchema2, new RecordPart("pairs", isKey: false))));
-        Assert.Equal(new Pair(1, 2), serde.Read(dataWithSchema1, new RecordPart("pairs", isKey: false, interleavingHeaders)));
+            new Meanwhile(
+                () => Assert.Equal(new Pair(2, 1), serde.Read(dataWithSchema2, new RecordPart("pairs", isKey: false))));
+        Assert.Equal(
+            new Pair(1, 2), serde.Read(dataWithSchema1, new RecordPart("pairs", isKey: false, interleavingHeaders)));
         Assert.True(interleavingHeaders.HasRun);
     }
 

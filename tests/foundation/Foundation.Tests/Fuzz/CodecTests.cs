@@ -84,7 +84,8 @@ public sealed class CodecTests(Xunit.Abstractions.ITestOutputHelper output)
         var codec = Codec.All[name];
         foreach (var version in codec.Versions)
         {
-            Fuzzing.RunCases($"{kind} {name} v{version}", cases ?? Fuzzing.Count, random => attempt(codec, version, random));
+            Fuzzing.RunCases(
+                $"{kind} {name} v{version}", cases ?? Fuzzing.Count, random => attempt(codec, version, random));
         }
     }
 

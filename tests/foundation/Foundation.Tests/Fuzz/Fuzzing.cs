@@ -5,9 +5,9 @@ namespace Milena.Foundation.Tests.Fuzz;
 
 /// <summary>Controls the seed and the number of cases of the fuzz tests.</summary>
 /// <remarks>
-/// The environment variables <c>FUZZ_SEED</c> and <c>FUZZ_COUNT</c> (cases per codec and version) override the defaults.
-/// <c>PROFILE=nightly</c> runs a hundred times as many cases with a random seed. A failure reports its seed and case
-/// number, which are enough to reproduce it.
+/// The environment variables <c>FUZZ_SEED</c> and <c>FUZZ_COUNT</c> (cases per codec and version) override the
+/// defaults. <c>PROFILE=nightly</c> runs a hundred times as many cases with a random seed. A failure reports its seed
+/// and case number, which are enough to reproduce it.
 /// </remarks>
 internal static class Fuzzing
 {

@@ -46,7 +46,9 @@ public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
         var isKnown = ApiCatalog.Find(key) is not null;
         Assert.False(!isKnown && RequestDecoder.TryRead(frame, key, version, out _, out _), $"API key {key} was read");
         var tooHighVersion = (short)random.Next(api.MaxVersion + 1, short.MaxValue + 1);
-        Assert.False(RequestDecoder.TryRead(frame, api.Key, tooHighVersion, out _, out _), $"{api.Name} v{tooHighVersion} was read");
+        Assert.False(
+            RequestDecoder.TryRead(frame, api.Key, tooHighVersion, out _, out _),
+            $"{api.Name} v{tooHighVersion} was read");
         Assert.False(
             RequestDecoder.TryRead(frame, api.Key, (short)(-1 - version), out _, out _),
             $"{api.Name} v{-1 - version} was read");

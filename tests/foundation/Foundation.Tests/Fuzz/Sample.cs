@@ -15,7 +15,9 @@ internal enum LengthForm
 /// <summary>The position and encoding of a length or count in a sample, so that a fuzzer can corrupt it.</summary>
 internal readonly record struct LengthMark(int Position, int Bytes, LengthForm Form);
 
-/// <summary>A valid message body with random content. It is built from the spec alone, independently of the codecs under test.</summary>
+/// <summary>
+/// A valid message body with random content. It is built from the spec alone, independently of the codecs under test.
+/// </summary>
 internal sealed class Sample
 {
     private const int MaxElements = 3;
@@ -43,25 +45,32 @@ internal sealed class Sample
 
     public List<LengthMark> Lengths { get; } = [];
 
-    /// <summary>Whether the sample has tags that the spec does not define. Readers skip those, so they do not round-trip.</summary>
+    /// <summary>
+    /// Whether the sample has tags that the spec does not define. Readers skip those, so they do not round-trip.
+    /// </summary>
     public bool HasUnknownTags { get; private set; }
 
     public byte[] Bytes => [.. _bytes];
 
     public static Sample Of(MessageSpec message, short version, Random random) => new(message, version, random);
 
-    /// <summary>Builds a body that consists mostly of one long array of minimal elements, or null if the version has no array.</summary>
+    /// <summary>
+    /// Builds a body that consists mostly of one long array of minimal elements, or null if the version has no array.
+    /// </summary>
     public static Sample? Dense(MessageSpec message, short version, Random random)
     {
         var versions = new Versions(version, version);
         var arrays = message.Fields.Concat(message.Structs.SelectMany(definition => definition.Fields))
-            .Where(field => field.IsArray && field.Versions.Overlaps(versions) && !field.Tagged.Overlaps(versions)).ToList();
+            .Where(field => field.IsArray && field.Versions.Overlaps(versions) && !field.Tagged.Overlaps(versions))
+            .ToList();
         return arrays.Count == 0 ? null : new Sample(message, version, random, arrays[random.Next(arrays.Count)]);
     }
 
     private bool IsVersionIn(Versions versions) => versions.Overlaps(new Versions(_version, _version));
 
-    /// <param name="mustDiffer">Whether to avoid default values. Codecs omit a tagged field that has its default, so it would not round-trip.</param>
+    /// <param name="mustDiffer">
+    /// Whether to avoid default values. Codecs omit a tagged field that has its default, so it would not round-trip.
+    /// </param>
     private void WriteFields(List<FieldSpec> fields, bool mustDiffer)
     {
         foreach (var field in fields.Where(field => IsVersionIn(field.Versions) && !IsVersionIn(field.Tagged)))
@@ -72,7 +81,12 @@ internal sealed class Sample
         if (_flexible)
         {
             WriteTagged(
-                [.. fields.Where(field => _denseArrayField is null && IsVersionIn(field.Tagged) && (mustDiffer || _random.Next(2) == 0)).OrderBy(field => field.Tag)],
+                [
+                    .. fields.Where(
+                        field => _denseArrayField is null
+                            && IsVersionIn(field.Tagged)
+                            && (mustDiffer || _random.Next(2) == 0)).OrderBy(field => field.Tag),
+                ],
                 fields);
         }
     }
@@ -95,7 +109,9 @@ internal sealed class Sample
         }
     }
 
-    /// <summary>Prefixes the output of <paramref name="write"/> with its size, and shifts the length marks inside it.</summary>
+    /// <summary>
+    /// Prefixes the output of <paramref name="write"/> with its size, and shifts the length marks inside it.
+    /// </summary>
     private void WriteSized(Action write)
     {
         var start = _bytes.Count;
@@ -207,7 +223,9 @@ internal sealed class Sample
                     break;
                 }
 
-                var text = string.Concat(Enumerable.Range(0, _random.Next(mustDiffer ? 1 : 0, 6)).Select(_ => Letters[_random.Next(Letters.Length)]));
+                var text = string.Concat(
+                    Enumerable.Range(0, _random.Next(mustDiffer ? 1 : 0, 6))
+                        .Select(_ => Letters[_random.Next(Letters.Length)]));
                 var utf8 = Encoding.UTF8.GetBytes(text == field.Default && mustDiffer ? text + "x" : text);
                 WriteLength(utf8.Length, compact, LengthForm.Int16);
                 _bytes.AddRange(utf8);
@@ -226,7 +244,8 @@ internal sealed class Sample
 
     private void WriteInteger(int bytes, FieldSpec field, bool mustDiffer)
     {
-        // Small numbers are as likely as large ones. A value that must differ is small, since the low bytes of a large one may be the default.
+        // Small numbers are as likely as large ones. A value that must differ is small, since the low bytes of a large
+        // one may be the default.
         long value;
         if (mustDiffer)
         {

@@ -16,7 +16,9 @@ internal static class GeneratorHarness
         .Select(path => MetadataReference.CreateFromFile(path)),
     ];
 
-    /// <summary>Creates a driver that records why each step ran, in <see cref="GeneratorRunResult.TrackedSteps"/>.</summary>
+    /// <summary>
+    /// Creates a driver that records why each step ran, in <see cref="GeneratorRunResult.TrackedSteps"/>.
+    /// </summary>
     public static GeneratorDriver Driver(params IEnumerable<SpecText> specs) => CSharpGeneratorDriver.Create(
         [new SpecGenerator().AsSourceGenerator()],
         specs,
@@ -33,7 +35,9 @@ internal static class GeneratorHarness
     public static IReadOnlyList<Diagnostic> Diagnostics(params IEnumerable<SpecText> specs) =>
         Driver(specs).RunGenerators(Compilation()).GetRunResult().Diagnostics;
 
-    /// <summary>Generates code from a spec, compiles it with the given method body, and returns that body's result.</summary>
+    /// <summary>
+    /// Generates code from a spec, compiles it with the given method body, and returns that body's result.
+    /// </summary>
     public static string Run(string spec, string body)
     {
         var source = $$"""

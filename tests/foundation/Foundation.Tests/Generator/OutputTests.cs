@@ -59,8 +59,8 @@ public sealed class OutputTests
         return $"{Thing.TryRead(new byte[8], 0, out _)} {Thing.TryRead(new byte[9], 0, out _)}";
         """));
 
-    // The input declares 20,001 two-byte elements but has only 40,000 bytes. The reader must reject it up front, based on
-    // the minimum element size.
+    // The input declares 20,001 two-byte elements but has only 40,000 bytes. The reader must reject it up front, based
+    // on the minimum element size.
     [Fact]
     public void An_array_count_that_exceeds_the_input_is_rejected_before_allocating() => Assert.Equal("False True", GeneratorHarness.Run(Spec, """
         var bytes = new byte[8 + 40_000];

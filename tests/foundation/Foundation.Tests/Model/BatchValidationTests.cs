@@ -160,7 +160,8 @@ public sealed class BatchValidationTests
     [Fact]
     public void Header_values_that_clients_must_not_send_are_invalid()
     {
-        // In order: the control bit, a non-zero base offset, a producer ID without epoch and sequence, an unknown codec.
+        // In order: the control bit, a non-zero base offset, a producer ID without epoch and sequence, an unknown
+        // codec.
         Assert.Equal(
             ErrorCode.InvalidRecord, ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 0x20));
         Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => RecordBatchHeader.SetBaseOffset(batch, 1)));

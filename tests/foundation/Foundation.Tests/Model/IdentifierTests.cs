@@ -78,7 +78,8 @@ public sealed class IdentifierTests
     [InlineData("orders-+1")]
     [InlineData("orders-99999999999")]
     [InlineData("or ders-1")]
-    public void Malformed_partition_folder_names_are_rejected(string text) => Assert.False(TopicPartition.TryParse(text, out _));
+    public void Malformed_partition_folder_names_are_rejected(string text) =>
+        Assert.False(TopicPartition.TryParse(text, out _));
 
     [Fact]
     public void Crc32C_matches_the_standard_check_value() => Assert.Equal(0xE3069283, Crc32C.Compute("123456789"u8));

@@ -107,7 +107,8 @@ public sealed class HttpClientFactoryTests
         await using var server = await MockHttpServer.StartAsync(RespondWith("server"));
         await using var proxy = await MockHttpServer.StartAsync(RespondWith("proxy"));
 
-        Assert.Equal("proxy", await GetTextAsync(server.Address, NoProxyOptions with { Proxy = new WebProxy(proxy.Address) }));
+        Assert.Equal(
+            "proxy", await GetTextAsync(server.Address, NoProxyOptions with { Proxy = new WebProxy(proxy.Address) }));
     }
 
     [Theory]

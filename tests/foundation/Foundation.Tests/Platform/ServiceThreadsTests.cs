@@ -33,7 +33,8 @@ public sealed class ServiceThreadsTests
     {
         using var barrier = new Barrier(Environment.ProcessorCount + 40);
 
-        var reachedBarrier = await Task.WhenAll(Enumerable.Range(0, barrier.ParticipantCount).Select(_ => ServiceThreads.Run(WaitAtBarrier)));
+        var reachedBarrier = await Task.WhenAll(
+            Enumerable.Range(0, barrier.ParticipantCount).Select(_ => ServiceThreads.Run(WaitAtBarrier)));
 
         Assert.DoesNotContain(false, reachedBarrier);
 

@@ -2,7 +2,9 @@ using Milena.Protocol.Generator;
 
 namespace Milena.Foundation.Tests.Protocol;
 
-/// <summary>The spec files also serve as the protocol's reference documentation, so every field needs a comment.</summary>
+/// <summary>
+/// The spec files also serve as the protocol's reference documentation, so every field needs a comment.
+/// </summary>
 public sealed class CommentTests
 {
     public static TheoryData<string> Files => [.. Specs.Files];
@@ -25,5 +27,6 @@ public sealed class CommentTests
     private static IEnumerable<FieldSpec> EnumerateFields(MessageSpec message) =>
         message.Fields.Concat(message.CommonStructs).SelectMany(EnumerateFields);
 
-    private static IEnumerable<FieldSpec> EnumerateFields(FieldSpec field) => field.Fields.SelectMany(EnumerateFields).Prepend(field);
+    private static IEnumerable<FieldSpec> EnumerateFields(FieldSpec field) =>
+        field.Fields.SelectMany(EnumerateFields).Prepend(field);
 }

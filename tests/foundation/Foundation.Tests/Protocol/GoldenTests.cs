@@ -5,7 +5,9 @@ using Milena.Protocol;
 
 namespace Milena.Foundation.Tests.Protocol;
 
-/// <summary>Checks that every codec reads and writes exactly the bytes that Kafka's released Java library wrote.</summary>
+/// <summary>
+/// Checks that every codec reads and writes exactly the bytes that Kafka's released Java library wrote.
+/// </summary>
 public sealed class GoldenTests
 {
     private static readonly string ReferenceFolder = Path.Combine(AppContext.BaseDirectory, "Protocol", "Reference");

@@ -6,7 +6,9 @@ using Xunit.Abstractions;
 
 namespace Milena.Foundation.Tests.Security;
 
-/// <summary>Prints how long authorization decisions and logins take. The documentation's figures come from here.</summary>
+/// <summary>
+/// Prints how long authorization decisions and logins take. The documentation's figures come from here.
+/// </summary>
 public class AclScaleTests(ITestOutputHelper output)
 {
     private const int RuleCount = 10_000;

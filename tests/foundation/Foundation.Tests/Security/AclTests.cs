@@ -167,7 +167,8 @@ public class AclTests
             Operation.DescribeConfigs => [Operation.All, Operation.DescribeConfigs, Operation.AlterConfigs],
             _ => [Operation.All, operation],
         };
-        return forClient.Exists(rule => rule.Permission == RulePermission.Allow && grantingOperations.Contains(rule.Operation))
+        return forClient.Exists(
+            rule => rule.Permission == RulePermission.Allow && grantingOperations.Contains(rule.Operation))
             || (forResource.Count == 0 && withoutRule);
     }
 

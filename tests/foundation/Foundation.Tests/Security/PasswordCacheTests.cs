@@ -18,13 +18,17 @@ public sealed class PasswordCacheTests : IPasswords
     public async Task A_correct_password_is_cached_for_a_minute_or_until_the_credential_changes()
     {
         Assert.Equal(
-            (true, true, 1), (await VerifyWithCacheAsync("alice", "secret"), await VerifyWithCacheAsync("alice", "secret"), _verifications));
+            (true, true, 1),
+            (await VerifyWithCacheAsync("alice", "secret"), await VerifyWithCacheAsync("alice", "secret"),
+                _verifications));
         _time.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal((true, 2), (await VerifyWithCacheAsync("alice", "secret"), _verifications));
         _correctPassword = "another";
         _credential = new object();
         Assert.Equal(
-            (false, true, 4), (await VerifyWithCacheAsync("alice", "secret"), await VerifyWithCacheAsync("alice", "another"), _verifications));
+            (false, true, 4),
+            (await VerifyWithCacheAsync("alice", "secret"), await VerifyWithCacheAsync("alice", "another"),
+                _verifications));
     }
 
     [Fact]
@@ -32,7 +36,9 @@ public sealed class PasswordCacheTests : IPasswords
     {
         await VerifyWithCacheAsync("alice", "secret");
         Assert.Equal(
-            (false, false, 3), (await VerifyWithCacheAsync("alice", "wrong"), await VerifyWithCacheAsync("alice", "wrong"), _verifications));
+            (false, false, 3),
+            (await VerifyWithCacheAsync("alice", "wrong"), await VerifyWithCacheAsync("alice", "wrong"),
+                _verifications));
         Assert.Equal((true, 4), (await VerifyWithCacheAsync("bob", "secret"), _verifications));
     }
 
@@ -42,5 +48,6 @@ public sealed class PasswordCacheTests : IPasswords
         return new(password == _correctPassword);
     }
 
-    private ValueTask<bool> VerifyWithCacheAsync(string user, string password) => _passwords.VerifyAsync(user, password);
+    private ValueTask<bool> VerifyWithCacheAsync(string user, string password) =>
+        _passwords.VerifyAsync(user, password);
 }

@@ -3,7 +3,9 @@ using Milena.Security.Authentication;
 
 namespace Milena.Foundation.Tests.Security;
 
-/// <summary>A SASL/PLAIN message is the identity to act as (optional), the user and the password, separated by \0.</summary>
+/// <summary>
+/// A SASL/PLAIN message is the identity to act as (optional), the user and the password, separated by \0.
+/// </summary>
 public class PlainLoginTests
 {
     private readonly PlainMechanism _plain =
@@ -48,13 +50,15 @@ public class PlainLoginTests
             new ServiceLogins((user, _) => user.Name == "broker"));
         Assert.Equal(
             "Service:rest-proxy",
-            Assert.IsType<ExchangeStep.Accepted>(await plain.Begin().SendTextAsync("Service:rest-proxy\0broker\0secret"))
+            Assert.IsType<ExchangeStep.Accepted>(
+                await plain.Begin().SendTextAsync("Service:rest-proxy\0broker\0secret"))
                 .Principal.ToString());
         Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync("Service:rest-proxy\0broker\0wrong"));
         Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync("Service:rest-proxy\0alice\0secret"));
         Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync("User:alice\0broker\0secret"));
         Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync("alice\0broker\0secret"));
-        Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync("From:10.0.0.1/User:alice\0broker\0secret"));
+        Assert.IsType<ExchangeStep.Rejected>(
+            await plain.Begin().SendTextAsync("From:10.0.0.1/User:alice\0broker\0secret"));
     }
 
     [Fact]
@@ -66,7 +70,8 @@ public class PlainLoginTests
         var accepted = Assert.IsType<ExchangeStep.Accepted>(
             await plain.Begin().SendTextAsync("From:fe80::1%eth0/User:a/b\0broker\0secret"));
         Assert.Equal(("User:a/b", "fe80::1%eth0"), (accepted.Principal.ToString(), accepted.Host));
-        Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync("From:10.0.0.1/User:alice\0alice\0secret"));
+        Assert.IsType<ExchangeStep.Rejected>(
+            await plain.Begin().SendTextAsync("From:10.0.0.1/User:alice\0alice\0secret"));
     }
 
     /// <summary>The Connect service is often a super user, while the broker's login may not be one.</summary>
@@ -92,7 +97,8 @@ public class PlainLoginTests
                 (_, _) => true,
                 (principal, origin) => principal.ToString() == "Service:connect" && origin.Host == "10.0.0.1"));
         Assert.IsType<ExchangeStep.Accepted>(await plain.Begin().SendTextAsync("Service:connect\0broker\0secret"));
-        Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync("From:10.0.0.1/Service:connect\0broker\0secret"));
+        Assert.IsType<ExchangeStep.Rejected>(
+            await plain.Begin().SendTextAsync("From:10.0.0.1/Service:connect\0broker\0secret"));
     }
 
     [Fact]

@@ -132,5 +132,6 @@ public class QuotaTests
     private ClientQuotas CreateQuotas() => new(() => _configuredQuotas, TimeSpan.FromSeconds(10), _clock);
 
     private void SetQuota(QuotaPart? user, QuotaPart? clientId, double rate, string key = QuotaKeys.ProducerByteRate) =>
-        _configuredQuotas = _configuredQuotas.SetItem(new(user, clientId, null), ImmutableSortedDictionary<string, double>.Empty.Add(key, rate));
+        _configuredQuotas = _configuredQuotas.SetItem(
+            new(user, clientId, null), ImmutableSortedDictionary<string, double>.Empty.Add(key, rate));
 }

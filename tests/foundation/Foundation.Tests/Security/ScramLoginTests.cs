@@ -20,7 +20,8 @@ public class ScramLoginTests
                 ScramHash.Sha256, Salt, ScramCredential.SaltedPassword(ScramHash.Sha256, "pencil", Salt, 4096), 4096));
         var exchange = new ScramMechanism(new ScramUsers(ScramHash.Sha256, _users))
             .Begin("%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0");
-        var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.SendTextAsync("n,,n=user,r=rOprNGfwEbeRWgbNEkqO"));
+        var challenge = Assert.IsType<ExchangeStep.Challenge>(
+            await exchange.SendTextAsync("n,,n=user,r=rOprNGfwEbeRWgbNEkqO"));
         Assert.Equal(
             "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096",
             challenge.Bytes.Text());
@@ -98,7 +99,8 @@ public class ScramLoginTests
         var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.SendTextAsync("n,,n=alice,r=abc"))
             .Bytes.Text()
             .Split(',')[0][2..];
-        var rejected = Assert.IsType<ExchangeStep.Rejected>(await exchange.SendTextAsync($"c=biws,r=abc{nonce},p=AAAA"));
+        var rejected = Assert.IsType<ExchangeStep.Rejected>(
+            await exchange.SendTextAsync($"c=biws,r=abc{nonce},p=AAAA"));
         Assert.All(
             [rejected.Response, rejected.Reason], text => Assert.Matches("librdkafka is too old .*2.6.1.*PLAIN", text));
     }
@@ -130,7 +132,8 @@ public class ScramLoginTests
     }
 
     private async Task<string> GetChallengeAsync(string user) =>
-        Assert.IsType<ExchangeStep.Challenge>(await CreateMechanism(ScramHash.Sha256).Begin().SendTextAsync($"n,,n={user},r=abc"))
+        Assert.IsType<ExchangeStep.Challenge>(
+            await CreateMechanism(ScramHash.Sha256).Begin().SendTextAsync($"n,,n={user},r=abc"))
             .Bytes.Text();
 
     private static string GetSalt(string challenge) => challenge.Split(',')[1];
@@ -151,10 +154,12 @@ public class ScramLoginTests
                 new ScramMechanism(
                     new ScramUsers(ScramHash.Sha256, _users),
                     new ServiceLogins((principal, _) => principal.Name == "broker")).Begin();
-            var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.SendTextAsync($"n,a={service},n={user},r=abc"))
+            var challenge = Assert.IsType<ExchangeStep.Challenge>(
+                await exchange.SendTextAsync($"n,a={service},n={user},r=abc"))
                 .Bytes.Text();
             return await exchange.NextAsync(
-                ScramClient.CreateFinalMessage(ScramHash.Sha256, "secret", $"n={user},r=abc", challenge, $"n,a={service},"),
+                ScramClient.CreateFinalMessage(
+                    ScramHash.Sha256, "secret", $"n={user},r=abc", challenge, $"n,a={service},"),
                 CancellationToken.None);
         }
     }
@@ -164,7 +169,8 @@ public class ScramLoginTests
         var exchange = CreateMechanism(hash).Begin();
         var bare = $"n={user.Replace("=", "=3D").Replace(",", "=2C")},r=abc";
         var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.SendTextAsync("n,," + bare)).Bytes.Text();
-        return await exchange.NextAsync(ScramClient.CreateFinalMessage(hash, password, bare, challenge), CancellationToken.None);
+        return await exchange.NextAsync(
+            ScramClient.CreateFinalMessage(hash, password, bare, challenge), CancellationToken.None);
     }
 
     private sealed class Users : IScramCredentials
@@ -182,7 +188,8 @@ public class ScramLoginTests
 /// <summary>The client side of SCRAM, implemented from the RFC independently of the server code.</summary>
 internal static class ScramClient
 {
-    public static byte[] CreateFinalMessage(ScramHash hash, string password, string bare, string challenge, string header = "n,,")
+    public static byte[] CreateFinalMessage(
+        ScramHash hash, string password, string bare, string challenge, string header = "n,,")
     {
         var fields = challenge.Split(',');
         var salted = ScramCredential.SaltedPassword(

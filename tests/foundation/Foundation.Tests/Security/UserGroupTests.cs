@@ -87,12 +87,14 @@ public sealed class UserGroupTests
             new ServiceLogins((user, _) => user.Name != "alice", (user, _) => user.Name == "broker"));
         var member = new Requester(Alice.In(["/eu/sales", "cn=ops,dc=example", "100%2C"]), "10.0.0.7");
 
-        var accepted = Assert.IsType<ExchangeStep.Accepted>(await plain.Begin().SendTextAsync($"{member}\0broker\0secret"));
+        var accepted = Assert.IsType<ExchangeStep.Accepted>(
+            await plain.Begin().SendTextAsync($"{member}\0broker\0secret"));
         Assert.Equal(member, new Requester(accepted.Principal, accepted.Host!));
         Assert.NotEqual(Alice, accepted.Principal);
         Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync($"{member}\0alice\0secret"));
         Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync($"{member}\0follower\0secret"));
-        Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync("In:admins/Service:sql\0follower\0secret"));
+        Assert.IsType<ExchangeStep.Rejected>(
+            await plain.Begin().SendTextAsync("In:admins/Service:sql\0follower\0secret"));
         Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().SendTextAsync("Group:admins\0broker\0secret"));
     }
 

@@ -11,7 +11,8 @@ using Milena.Wire;
 namespace Milena.Operations.Tests.Cli;
 
 /// <summary>
-/// Two nodes that require authentication. In-process clients are anonymous super users, which tests use for their setup.
+/// Two nodes that require authentication. In-process clients are anonymous super users, which tests use for their
+/// setup.
 /// </summary>
 public sealed class ClosedCluster() : MilenaFixture(new TestBrokerOptions
 {

@@ -39,7 +39,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
             (0, $"Restored {totalRecords} records of 3 topics, and the offsets of 3 groups."),
             (restored.ExitCode, restored.Output.Trim()));
 
-        Assert.Equal(await ReadAsync(Client, "orders", orderCount), await ReadAsync(target.Client, "orders", orderCount));
+        Assert.Equal(
+            await ReadAsync(Client, "orders", orderCount), await ReadAsync(target.Client, "orders", orderCount));
         Assert.Equal(await ReadAsync(Client, "states", 2), await ReadAsync(target.Client, "states", 2));
         Assert.Equal(
             orderCount,
@@ -75,7 +76,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
             1e6, (await target.Client.Admin.DescribeQuotasAsync())[new QuotaEntity("alice")]["producer_byte_rate"]);
         using var http = new HttpClient();
         Assert.Contains(
-            "\\\"string\\\"", await http.GetStringAsync($"{target.SchemaRegistryUrl}/subjects/orders-value/versions/1"));
+            "\\\"string\\\"",
+            await http.GetStringAsync($"{target.SchemaRegistryUrl}/subjects/orders-value/versions/1"));
 
         var again = await Run.OfAsync(["restore", _folder, "--server", target.BootstrapServers]);
         Assert.Equal(
@@ -197,8 +199,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
     }
 
     /// <summary>
-    /// Creates topics with null keys, tombstones, headers, deleted records and transactions. Also creates three groups, a
-    /// schema, configs, and a user with an ACL and a quota.
+    /// Creates topics with null keys, tombstones, headers, deleted records and transactions. Also creates three groups,
+    /// a schema, configs, and a user with an ACL and a quota.
     /// </summary>
     /// <returns>How many records can be read in the topic 'orders'.</returns>
     private async Task<int> FillAsync()
@@ -293,7 +295,9 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
         static string FormatHex(byte[]? bytes) => bytes is null ? "null" : Convert.ToHexString(bytes);
     }
 
-    /// <summary>Describes the record that the group would read next, and the metadata of its committed offset.</summary>
+    /// <summary>
+    /// Describes the record that the group would read next, and the metadata of its committed offset.
+    /// </summary>
     private static async Task<string> DescribeNextRecordAsync(MilenaClient client, string group, int partition)
     {
         var place = new TopicPartition("orders", partition);

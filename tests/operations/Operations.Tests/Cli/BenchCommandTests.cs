@@ -2,7 +2,9 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>The bench commands must print the formats of Kafka's performance tools, because scripts parse them.</summary>
+/// <summary>
+/// The bench commands must print the formats of Kafka's performance tools, because scripts parse them.
+/// </summary>
 public sealed class BenchCommandTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
 {
     [Fact]

@@ -28,7 +28,8 @@ public sealed partial class DocumentedCommandTests
         string[] folders = ["src", "deploy", "docs", "config"];
         var files = folders.SelectMany(FilesBelow).Concat(Directory.EnumerateFiles(Checkout.Root))
             .Concat(FilesBelow("tests").Where(file => Path.GetExtension(file) == ".md"))
-            .Where(file => ScannedExtensions.Contains(Path.GetExtension(file)) && !Path.GetFileName(file).StartsWith('.'))
+            .Where(
+                file => ScannedExtensions.Contains(Path.GetExtension(file)) && !Path.GetFileName(file).StartsWith('.'))
             .ToList();
         Assert.Contains(Checkout.PathOf("deploy", "monitoring", "alerts.yml"), files);
         List<string> mistakes = [];

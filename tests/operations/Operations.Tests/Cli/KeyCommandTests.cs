@@ -121,11 +121,14 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     {
         var multiPartitionTopic = await CreateIndexedTopicAsync();
         var singlePartitionTopic = NewName("keys");
-        (await RunAsync("topic", "create", singlePartitionTopic, "--partitions", "1", "--set", "milena.key.index=true")).Succeeded();
+        (await RunAsync("topic", "create", singlePartitionTopic, "--partitions", "1", "--set", "milena.key.index=true"))
+            .Succeeded();
         (await RunAsync(ArgumentsFor(singlePartitionTopic))).Succeeded();
 
         Assert.Contains(
-            "cannot get its key index back. Add --yes", (await RunAsync(ArgumentsFor(multiPartitionTopic))).Errors, StringComparison.Ordinal);
+            "cannot get its key index back. Add --yes",
+            (await RunAsync(ArgumentsFor(multiPartitionTopic))).Errors,
+            StringComparison.Ordinal);
         (await RunAsync("key", "version", multiPartitionTopic, "a")).Succeeded();
         (await RunAsync([.. ArgumentsFor(multiPartitionTopic), "--yes"])).Succeeded();
         var settings = await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(multiPartitionTopic));

@@ -46,7 +46,8 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         (await source.Client.Admin.AlterGroupOffsetsAsync("billing", offsets)).ThrowIfFailed();
         Assert.Equal(ExitCodes.Success, (await RunAsync([.. start, "--groups", "biling"])).ExitCode);
         Assert.Matches(
-            "offsets are not copied: billing.", (await WaitForStatusContainingAsync(MirrorEvents.Groups, "billing")).Output);
+            "offsets are not copied: billing.",
+            (await WaitForStatusContainingAsync(MirrorEvents.Groups, "billing")).Output);
 
         var status = await Wait.UntilAsync(
             () => RunAsync("mirror", "status", "old", "--settings", "--partitions"),
@@ -100,7 +101,8 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         Assert.Equal(ExitCodes.Failure, (await RunAsync("mirror", "stop", "old")).ExitCode);
         Assert.Equal(ExitCodes.Usage, (await RunAsync("mirror", "stop", "old", "--delete-topics")).ExitCode);
         await source.Client.SendAsync("orders", "key", "from a writer that was forgotten");
-        Assert.Equal(ExitCodes.Failure, (await WaitForStatusContainingAsync(RoundKinds.Back, "another writer")).ExitCode);
+        Assert.Equal(
+            ExitCodes.Failure, (await WaitForStatusContainingAsync(RoundKinds.Back, "another writer")).ExitCode);
         var stopped = await RunAsync("mirror", "stop", "old", "--delete-topics", "--yes");
         Assert.Equal("Stopped the mirror 'old', and deleted payments.\n", stopped.Output);
         Assert.Contains("Its records do not come here", stopped.Errors, StringComparison.Ordinal);

@@ -11,8 +11,8 @@ using Milena.Support.Nodes;
 namespace Milena.Operations.Tests.Cli;
 
 /// <summary>
-/// Tests <c>mirror drill</c>, which reports what an immediate cutover would lose or repeat. Uses two single-node clusters
-/// with Connect workers, one of which mirrors the other.
+/// Tests <c>mirror drill</c>, which reports what an immediate cutover would lose or repeat. Uses two single-node
+/// clusters with Connect workers, one of which mirrors the other.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class MirrorDrillCommandTests : IAsyncLifetime
@@ -62,7 +62,8 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
         Assert.Matches("(?m)^records known to be missing +3$", drill);
         Assert.DoesNotContain("What these sinks", drill, StringComparison.Ordinal);
         Assert.Contains("Share groups also get the records again", drill, StringComparison.Ordinal);
-        const string ReleaseCommands = "milena connect apply NAME --unset milena.mirror.token; milena connect resume NAME";
+        const string ReleaseCommands =
+            "milena connect apply NAME --unset milena.mirror.token; milena connect resume NAME";
         Assert.Contains(ReleaseCommands, drill, StringComparison.Ordinal);
         Assert.DoesNotContain("RESUME", drill, StringComparison.Ordinal);
 

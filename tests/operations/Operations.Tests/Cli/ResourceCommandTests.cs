@@ -191,8 +191,10 @@ public sealed class ResourceCommandTests(WholeNode node)
                 node.Write(
                     "topics: {spare: {}, kept: {settings: {retention.ms: -1, min.cleanable.dirty.ratio: 0.50}}}")));
         var reducedFile = node.Write("topics: {kept: {settings: {min.cleanable.dirty.ratio: 0.5}}}");
-        Assert.Equal("Nothing has to change.\n", AssertSuccess(await node.RunAsync("apply", reducedFile, "--yes")).Output);
-        var shorterRetentionRun = await node.RunAsync("apply", node.Write("topics: {kept: {settings: {retention.ms: 1000}}}"));
+        Assert.Equal(
+            "Nothing has to change.\n", AssertSuccess(await node.RunAsync("apply", reducedFile, "--yes")).Output);
+        var shorterRetentionRun =
+            await node.RunAsync("apply", node.Write("topics: {kept: {settings: {retention.ms: 1000}}}"));
         Assert.Equal((ExitCodes.Usage, ""), (shorterRetentionRun.ExitCode, shorterRetentionRun.Output));
         var declined = await Run.OfAsync(["apply", reducedFile, "--prune", .. node.Options], typed: "n");
         Assert.Equal((ExitCodes.Failure, ""), (declined.ExitCode, declined.Output));
@@ -210,7 +212,8 @@ public sealed class ResourceCommandTests(WholeNode node)
         await ApplyGuideAsync(node);
         AssertSuccess(
             await node.RunAsync(
-                "apply", node.Write($"{SchemasWithHistory}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
+                "apply",
+                node.Write($"{SchemasWithHistory}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
         var emptyFile = node.Write(
             "{topics: {}, groups: {}, users: {}, rules: [], quotas: [], schemas: {}, connectors: {}, sql: []}");
         AssertSuccess(await node.RunAsync("apply", emptyFile, "--prune", "--yes"));
@@ -482,7 +485,9 @@ public sealed class ResourceCommandTests(WholeNode node)
         return file;
     }
 
-    /// <summary>Removes version numbers, which do not start at 1 if another test has deleted the subject before.</summary>
+    /// <summary>
+    /// Removes version numbers, which do not start at 1 if another test has deleted the subject before.
+    /// </summary>
     private static string RemoveVersionNumbers(string export) => Regex.Replace(export, @"version: \d+", "version");
 
     private static Run AssertSuccess(Run run)

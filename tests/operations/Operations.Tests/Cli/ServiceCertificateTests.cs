@@ -73,7 +73,9 @@ public sealed class ServiceCertificateTests : IDisposable
         await server;
     }
 
-    /// <summary>Accepts one TLS connection and, if the handshake succeeds, responds with a list of one subject.</summary>
+    /// <summary>
+    /// Accepts one TLS connection and, if the handshake succeeds, responds with a list of one subject.
+    /// </summary>
     /// <param name="days">Shifts the certificate's validity period by this many days.</param>
     private async Task RespondAsync(TcpListener listener, string? host, int days)
     {

@@ -9,7 +9,8 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Cli;
 
 /// <summary>
-/// A mistyped command, option or value gets a "Did you mean" suggestion. These command lines fail before they need a server.
+/// A mistyped command, option or value gets a "Did you mean" suggestion. These command lines fail before they need a
+/// server.
 /// </summary>
 public sealed partial class SuggestionTests
 {
@@ -110,7 +111,8 @@ public sealed partial class SuggestionTests
     public void A_typo_in_any_value_that_the_parser_checks_gets_a_suggestion()
     {
         var cases =
-            from command in Commands.Tree.HelpTexts.Select(help => FindClusterCommand(help.Name)).OfType<ClusterCommand>()
+            from command in Commands.Tree.HelpTexts.Select(help => FindClusterCommand(help.Name))
+                .OfType<ClusterCommand>()
             from option in command.Options.Where(option => option.Validators.Count > 0)
             let values = option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty)
                 .Select(item => item.Label)
@@ -153,9 +155,11 @@ public sealed partial class SuggestionTests
     /// none, because their typos resemble anything.
     /// </summary>
     private IEnumerable<string> GenerateTypos(string name, List<string> known) =>
-        Enumerable.Range(0, name.Trim('-').Length > 2 ? TyposPerName : 0).Select(_ => Typos.Of(name, _random)).Where(typo =>
-            !typo.Equals(name, StringComparison.OrdinalIgnoreCase)
-                && !known.Exists(other => other != name && Typos.AreNear(typo, other)));
+        Enumerable.Range(0, name.Trim('-').Length > 2 ? TyposPerName : 0)
+            .Select(_ => Typos.Of(name, _random))
+            .Where(typo =>
+                !typo.Equals(name, StringComparison.OrdinalIgnoreCase)
+                    && !known.Exists(other => other != name && Typos.AreNear(typo, other)));
 
     [GeneratedRegex(@"^ +(?:-\w, )?(--[a-z][a-z-]*)", RegexOptions.Multiline)]
     private static partial Regex OptionInHelp();

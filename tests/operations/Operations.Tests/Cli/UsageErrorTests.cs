@@ -49,7 +49,9 @@ public sealed class UsageErrorTests
         Assert.EndsWith("Start a node with 'milena start', or name a broker with --server HOST:PORT.\n", run.Errors);
     }
 
-    /// <remarks>Simulates a suspended node: the operating system accepts the connection, but no response comes.</remarks>
+    /// <remarks>
+    /// Simulates a suspended node: the operating system accepts the connection, but no response comes.
+    /// </remarks>
     [Fact]
     public async Task An_unresponsive_broker_fails_after_the_request_timeout()
     {

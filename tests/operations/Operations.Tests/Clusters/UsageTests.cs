@@ -57,7 +57,9 @@ public sealed class UsageTests
             step => step is { RecordsInPerSecond: > 0, BytesInPerSecond: > 0, MemoryBytes: > 0 });
     }
 
-    /// <summary>Builds the history of a broker that keeps one of its four cores busy, sampled every 5 seconds.</summary>
+    /// <summary>
+    /// Builds the history of a broker that keeps one of its four cores busy, sampled every 5 seconds.
+    /// </summary>
     private static UsageHistory CreateHistory(TimeSpan uptime, Func<int, int> recordsPerSecond)
     {
         var history = new UsageHistory(Cores: 4, [new UsageSample(0, 0, 0, 0, 0, 0)]);

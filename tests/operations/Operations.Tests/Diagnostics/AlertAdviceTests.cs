@@ -74,7 +74,9 @@ public sealed class AlertAdviceTests : IDisposable
         await client.Admin.DeleteTopicAsync("orders");
         var query = await alerts.WaitForAlertAsync<FailedQueries>("It tries again by itself");
         Assert.Contains(
-            "Create it again", await _commands.SucceedAsync(NodeCommands.ExtractCommand(query)), StringComparison.Ordinal);
+            "Create it again",
+            await _commands.SucceedAsync(NodeCommands.ExtractCommand(query)),
+            StringComparison.Ordinal);
         await client.Admin.EnsureTopicsAsync([new NewTopic("orders")]);
         await alerts.AllClearedAsync();
 
@@ -109,7 +111,8 @@ public sealed class AlertAdviceTests : IDisposable
 
         var finding = await alerts.WaitForAlertAsync<StalledQueries>("a record of another input");
         Assert.Contains("JOINED", finding.About, StringComparison.Ordinal);
-        Assert.Contains("STALLED", await _commands.SucceedAsync(NodeCommands.ExtractCommand(finding)), StringComparison.Ordinal);
+        Assert.Contains(
+            "STALLED", await _commands.SucceedAsync(NodeCommands.ExtractCommand(finding)), StringComparison.Ordinal);
         var report = (await _commands.RunAsync("doctor")).Output;
         Assert.Single(report.Split('\n'), line => line.Contains("makes no progress", StringComparison.Ordinal));
 
@@ -141,7 +144,9 @@ public sealed class AlertAdviceTests : IDisposable
         _node.Stop();
         var silent = await alerts.WaitForAlertAsync<SilentCluster>("See which brokers do not respond");
         Assert.Contains(
-            _node.Address, (await _commands.RunAsync(NodeCommands.ExtractCommand(silent))).Output, StringComparison.Ordinal);
+            _node.Address,
+            (await _commands.RunAsync(NodeCommands.ExtractCommand(silent))).Output,
+            StringComparison.Ordinal);
         StartWith("new");
         await alerts.WaitUntilClearedAsync();
 
@@ -218,9 +223,12 @@ public sealed class AlertAdviceTests : IDisposable
             () => _commands.RunAsync("mirror list"), run => run.Output.Contains("in sync", StringComparison.Ordinal));
 
         source.Stop();
-        var stopped = await alerts.WaitForAlertAsync<HeldUpMirrors>("bring it back, and the mirror continues by itself");
+        var stopped =
+            await alerts.WaitForAlertAsync<HeldUpMirrors>("bring it back, and the mirror continues by itself");
         Assert.Contains(
-            "orders", (await _commands.RunAsync(NodeCommands.ExtractCommand(stopped))).Output, StringComparison.Ordinal);
+            "orders",
+            (await _commands.RunAsync(NodeCommands.ExtractCommand(stopped))).Output,
+            StringComparison.Ordinal);
         source.Start();
         await alerts.WaitUntilClearedAsync();
 

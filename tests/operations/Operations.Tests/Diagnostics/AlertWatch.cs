@@ -7,8 +7,8 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Diagnostics;
 
 /// <summary>
-/// Marks a test that raises the alerts of these checks and follows their advice. <see cref="AlertWatch"/> fails the test
-/// unless each listed alert was raised and cleared.
+/// Marks a test that raises the alerts of these checks and follows their advice. <see cref="AlertWatch"/> fails the
+/// test unless each listed alert was raised and cleared.
 /// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class FollowsAdviceAttribute(params Type[] checks) : Attribute

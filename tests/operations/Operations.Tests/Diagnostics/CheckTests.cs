@@ -64,7 +64,10 @@ public sealed class CheckTests
             Danger.Serious, "no leader", new Facts { QuorumLeader = -1 }, new Facts { QuorumLeader = 1 });
         AssertFinding<SilentTier>(Danger.Warning, "used: t.", new Facts { WithoutTier = ["t"] }, Topics(Topic()));
         AssertFinding<LeftRecords>(
-            Danger.Warning, "file:///old", Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)), Brokers(ThreeBrokers));
+            Danger.Warning,
+            "file:///old",
+            Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)),
+            Brokers(ThreeBrokers));
         AssertFinding<AbandonedGroups>(
             Danger.Notice, "g (lag 5)", Group(members: 0, read: 5), Group(members: 1, read: 5));
         AssertFinding<AbandonedGroups>(
@@ -106,8 +109,10 @@ public sealed class CheckTests
             late with { Limits = new(5, null) });
         AssertFinding<LateGroups>(
             Danger.Warning, "beyond the end of t-0", Group(members: 1, read: 11), Group(members: 1, read: 10));
-        AssertFinding<LateGroups>(Danger.Warning, "has missed records of t-0", WithLogStart(at: 7), WithLogStart(at: 6));
-        Facts WithLogStart(long at) => late with { Starts = new Dictionary<TopicPartition, long> { [new("t", 0)] = at } };
+        AssertFinding<LateGroups>(
+            Danger.Warning, "has missed records of t-0", WithLogStart(at: 7), WithLogStart(at: 6));
+        Facts WithLogStart(long at) =>
+            late with { Starts = new Dictionary<TopicPartition, long> { [new("t", 0)] = at } };
         AssertFinding<LateGroups>(
             Danger.Warning,
             "more than 15 minutes",
@@ -290,7 +295,10 @@ public sealed class CheckTests
         AssertFinding<DamagedRecords>(
             Danger.Warning, "cannot read the records of orders-0 at offsets 5 to 7", WithDamage(damage), WithDamage());
         AssertFinding<DamagedRecords>(
-            Danger.Serious, "orders-0 at offsets 5 to 7", WithDamage(damage with { HasOtherReplicas = false }), WithDamage());
+            Danger.Serious,
+            "orders-0 at offsets 5 to 7",
+            WithDamage(damage with { HasOtherReplicas = false }),
+            WithDamage());
         AssertFinding<DamagedRecords>(
             Danger.Serious, "has lost the records", WithDamage(damage with { IsLost = true }), WithDamage());
         var facts = WithDamage(damage);

@@ -33,17 +33,19 @@ public sealed class ClusterHealthTests
             "disk full; disk full; ok; 1 disk full"),
         (CreateFacts(HealthyBroker with { Report = Report with { FullDirectories = ["/a"] } }, leader: 2),
             "disk full; disk full; ok; ok"),
-        (CreateFacts(HealthyBroker with { Report = Report with { Damage = [new("my-topic-0", 0, 1, "", false, true)] } }),
+        (CreateFacts(
+            HealthyBroker with { Report = Report with { Damage = [new("my-topic-0", 0, 1, "", false, true)] } }),
             "damaged; damaged; ok; 1 damaged"),
     ];
 
     [Fact]
-    public void Each_fault_raises_an_alert_and_changes_the_state_of_the_affected_resources() => Assert.All(Faults, fault =>
-    {
-        Assert.Equal(fault.States, DescribeStates(fault.Facts));
-        Assert.False(new ClusterHealth(fault.Facts).IsHealthy);
-        Assert.NotEmpty(Checks.Health.SelectMany(check => check.Check(fault.Facts)));
-    });
+    public void Each_fault_raises_an_alert_and_changes_the_state_of_the_affected_resources() =>
+        Assert.All(Faults, fault =>
+        {
+            Assert.Equal(fault.States, DescribeStates(fault.Facts));
+            Assert.False(new ClusterHealth(fault.Facts).IsHealthy);
+            Assert.NotEmpty(Checks.Health.SelectMany(check => check.Check(fault.Facts)));
+        });
 
     [Fact]
     public void Every_state_check_reports_symptoms() => Assert.All(Checks.States, check =>
@@ -59,7 +61,8 @@ public sealed class ClusterHealthTests
         Assert.Equal("unknown; unknown; unknown; unknown", DescribeStates(new Facts()));
         Assert.False(new ClusterHealth(new Facts()).IsHealthy);
         Assert.Equal(
-            "ok; unknown; ok; ok", DescribeStates(CreateFacts(HealthyBroker with { Report = null, AreDisksHidden = true })));
+            "ok; unknown; ok; ok",
+            DescribeStates(CreateFacts(HealthyBroker with { Report = null, AreDisksHidden = true })));
         Assert.Null(new GroupLag("g", [new(new("my-topic", 0), Committed: 5, End: null)]).KnownRecords);
     }
 
@@ -68,7 +71,11 @@ public sealed class ClusterHealthTests
         Assert.Equal(
             "ok; ok; ok; ok",
             DescribeStates(
-                CreateFacts(HealthyBroker) with { Brokers = [HealthyBroker with { Report = null }, new(2)], QuorumLeader = null }));
+                CreateFacts(HealthyBroker) with
+                {
+                    Brokers = [HealthyBroker with { Report = null }, new(2)],
+                    QuorumLeader = null,
+                }));
 
     [SkippableFact]
     public async Task Kafka_is_healthy_in_every_command()

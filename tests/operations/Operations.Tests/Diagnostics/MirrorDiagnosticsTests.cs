@@ -35,7 +35,9 @@ public sealed class MirrorDiagnosticsTests
         "These partitions of the mirror old get no records: b-1. b-1: No broker responds.",
         Assert.Single(
             Checks.Check(
-                CreateFacts(Mirror([Topic("a", InSync), Topic("b", InSync, SourceUnreachable with { Partition = 1 })])))).Problem);
+                CreateFacts(
+                    Mirror(
+                        [Topic("a", InSync), Topic("b", InSync, SourceUnreachable with { Partition = 1 })])))).Problem);
 
     [Fact]
     public void Mirror_lag_is_checked_against_the_consumer_group_lag_limits()
@@ -60,10 +62,13 @@ public sealed class MirrorDiagnosticsTests
     {
         MirrorTopic[] switched = [Topic("a", InSync) with { State = MirrorState.Switched }];
         var note = new MirrorNote("a", "The source has writers.");
-        Assert.Empty(Checks.Check(CreateFacts(Mirror(switched, SuccessfulRound with { Kind = "back", Notes = [note] }))));
+        Assert.Empty(
+            Checks.Check(CreateFacts(Mirror(switched, SuccessfulRound with { Kind = "back", Notes = [note] }))));
         var finding = Assert.Single(
             Checks.Check(
-                CreateFacts(Mirror(switched, SuccessfulRound with { Kind = "back", Notes = [note with { IsWarning = true }] }))));
+                CreateFacts(
+                    Mirror(
+                        switched, SuccessfulRound with { Kind = "back", Notes = [note with { IsWarning = true }] }))));
         Assert.Equal(
             (Danger.Serious, "The mirror old warns of a: The source has writers."), (finding.Danger, finding.Problem));
     }
@@ -89,7 +94,8 @@ public sealed class MirrorDiagnosticsTests
         Assert.Empty(Checks.Check(silent.Following(new Facts())));
         Assert.Equal(
             ["old stopped", "Mirrors"],
-            Checks.Check(silent.Following(CreateFacts(Mirror([Topic("a", SourceUnreachable)])))).Select(finding => finding.About));
+            Checks.Check(silent.Following(CreateFacts(Mirror([Topic("a", SourceUnreachable)]))))
+                .Select(finding => finding.About));
     }
 
     [Fact]

@@ -8,7 +8,8 @@ using Milena.WebConsole;
 namespace Milena.Operations.Tests.Diagnostics;
 
 /// <summary>
-/// Ensures that every command, page and probe is either checked by a fault test or listed here as showing no health state.
+/// Ensures that every command, page and probe is either checked by a fault test or listed here as showing no health
+/// state.
 /// </summary>
 public sealed class StateViewTests
 {
@@ -22,7 +23,8 @@ public sealed class StateViewTests
             "plan", "produce", "quota", "restore", "role", "schema", "secure", "start", "transaction", "user",
             "version",
         ];
-        // "debug bundle" only combines other commands, and "cluster quorum" can be answered only by the quorum's leader.
+        // "debug bundle" only combines other commands, and "cluster quorum" can be answered only by the quorum's
+        // leader.
         string[] exemptCommands =
         [
             "debug bundle", "cluster quorum", "cluster features", "cluster forget", "cluster upgrade",

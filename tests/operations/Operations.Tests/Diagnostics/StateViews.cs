@@ -77,7 +77,9 @@ internal sealed partial class StateViews : IDisposable
         return await response.Content.ReadAsStringAsync();
     }
 
-    /// <summary>Waits until <c>milena doctor</c> prints a matching alert, and returns that line with its advice.</summary>
+    /// <summary>
+    /// Waits until <c>milena doctor</c> prints a matching alert, and returns that line with its advice.
+    /// </summary>
     public async Task<string> WaitForAlertAsync(string pattern) =>
         (await UntilPrintedAsync("doctor", pattern)).Lines.First(line => Regex.IsMatch(line, pattern));
 

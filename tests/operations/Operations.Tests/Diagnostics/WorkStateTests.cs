@@ -74,7 +74,8 @@ public sealed class WorkStateTests(ConsoleFixture browser)
         second.Kill();
         await alerts.WaitForAlertAsync<QuorumWithoutLeader>("Start nodes until a majority");
         await alerts.WaitForAlertAsync<SilentCoordinators>("Start the brokers that are away");
-        await WaitForStateInAllViewsAsync("unknown", SubjectKind.Connector, SubjectKind.Query, SubjectKind.Group, SubjectKind.Mirror);
+        await WaitForStateInAllViewsAsync(
+            "unknown", SubjectKind.Connector, SubjectKind.Query, SubjectKind.Group, SubjectKind.Mirror);
         await StartAsync(2, 3);
         await alerts.WaitUntilClearedAsync();
         await UntilAsync("sql -e 'SHOW QUERIES;'", "RUNNING");

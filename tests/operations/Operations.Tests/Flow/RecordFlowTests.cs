@@ -10,7 +10,9 @@ using Milena.Operations.Sql;
 
 namespace Milena.Operations.Tests.Flow;
 
-/// <summary>Tests the flow map: a diagram with boxes for topics and their clients, and lines for the record flow.</summary>
+/// <summary>
+/// Tests the flow map: a diagram with boxes for topics and their clients, and lines for the record flow.
+/// </summary>
 public sealed class RecordFlowTests
 {
     private static readonly FlowMap Shop = new FlowSnapshot(

@@ -8,7 +8,9 @@ using Milena.Wire;
 
 namespace Milena.Operations.Tests.Mirrors;
 
-/// <summary>Compaction on the source must not hide differences between the source's log and the mirror's copy.</summary>
+/// <summary>
+/// Compaction on the source must not hide differences between the source's log and the mirror's copy.
+/// </summary>
 [Collection(TwoClusters.Name)]
 public sealed class CompactedDivergenceTests(TwoClusters clusters)
 {
@@ -137,7 +139,8 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         }
 
         async Task<string?> NoticeAsync() =>
-            (await TargetAdmin.DescribeMirrorsAsync(Name))[0].Topics.Single(topic => topic.Name == Name).Partitions[0].Notice;
+            (await TargetAdmin.DescribeMirrorsAsync(Name))[0].Topics.Single(topic => topic.Name == Name)
+                .Partitions[0].Notice;
     }
 
     [Theory]

@@ -35,7 +35,8 @@ public sealed class CutoverTests(TwoClusters clusters)
 
         // Start the cutover without waiting for it, then change a setting, which restarts the mirror's supervisor.
         await Target.Admin.BeginMirrorSwitchAsync("together", topics, now: false, Wait.Timeout);
-        await Target.Admin.ChangeMirrorAsync("together", new Dictionary<string, string?> { ["topics.exclude"] = "none" });
+        await Target.Admin.ChangeMirrorAsync(
+            "together", new Dictionary<string, string?> { ["topics.exclude"] = "none" });
         await transaction.CommitAsync();
         var status = await clusters.Target.WhenStoredAsync("together",
             mirrorStatus => mirrorStatus.Topics.All(topic => topic.State == MirrorState.Switched));
@@ -79,11 +80,13 @@ public sealed class CutoverTests(TwoClusters clusters)
         await clusters.StartAsync("paused", "paused-.*");
         await Target.Admin.PauseMirrorAsync("paused", topics);
 
-        var switched = Assert.Single(await Target.Admin.SwitchMirrorAsync("paused", [topics[0]], now: true, Wait.Timeout));
+        var switched = Assert.Single(
+            await Target.Admin.SwitchMirrorAsync("paused", [topics[0]], now: true, Wait.Timeout));
 
         Assert.Contains("--now", switched.Note, StringComparison.Ordinal);
         Assert.Equal(
-            [false, true], (await Target.Admin.DescribeMirrorsAsync("paused"))[0].Topics.Select(topic => topic.IsPaused));
+            [false, true],
+            (await Target.Admin.DescribeMirrorsAsync("paused"))[0].Topics.Select(topic => topic.IsPaused));
         await Target.Admin.StopMirrorAsync("paused", deleteTopics: true);
     }
 

@@ -16,10 +16,14 @@ public sealed class MirrorHealthTests
         var minute = TimeSpan.FromMinutes(1);
         Assert.Equal((MirrorHealth.InStep, 0, TimeSpan.Zero), Judge(CaughtUpPartition));
         Assert.Equal(
-            (MirrorHealth.Behind, 5, minute), Judge(CaughtUpPartition with { SourceEndOffset = 15, CaughtUpAgo = minute }));
-        Assert.Equal((MirrorHealth.Behind, 5, null), Judge(CaughtUpPartition with { SourceEndOffset = 15, CaughtUpAgo = null }));
+            (MirrorHealth.Behind, 5, minute),
+            Judge(CaughtUpPartition with { SourceEndOffset = 15, CaughtUpAgo = minute }));
+        Assert.Equal(
+            (MirrorHealth.Behind, 5, null), Judge(CaughtUpPartition with { SourceEndOffset = 15, CaughtUpAgo = null }));
         Assert.Equal((MirrorHealth.Unknown, null, null), Judge(CaughtUpPartition with { HeardAgo = minute }));
-        Assert.Equal((MirrorHealth.Unknown, null, null), Judge(CaughtUpPartition with { HeardAgo = null, SourceEndOffset = null }));
+        Assert.Equal(
+            (MirrorHealth.Unknown, null, null),
+            Judge(CaughtUpPartition with { HeardAgo = null, SourceEndOffset = null }));
         Assert.Equal((MirrorHealth.Unknown, null, null), Judge());
         Assert.Equal((MirrorHealth.Failing, null, null), Judge(CaughtUpPartition with { Error = "No right to read." }));
 
@@ -36,11 +40,13 @@ public sealed class MirrorHealthTests
         MirrorTopic[] topics = [Topic(MirrorState.Following, CaughtUpPartition)];
         Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics).Health);
         Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics, HealthyRound with { Age = null }).Health);
-        Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics, HealthyRound with { Age = TimeSpan.FromHours(1) }).Health);
+        Assert.Equal(
+            MirrorHealth.Unknown, CreateStatus(topics, HealthyRound with { Age = TimeSpan.FromHours(1) }).Health);
         Assert.Equal(MirrorHealth.Failing, CreateStatus(topics, HealthyRound with { Error = "No response." }).Health);
         Assert.Equal(
             MirrorHealth.Failing,
-            CreateStatus(topics, HealthyRound with { Notes = [new("other", "It is not mirrored.", IsWarning: true)] }).Health);
+            CreateStatus(topics, HealthyRound with { Notes = [new("other", "It is not mirrored.", IsWarning: true)] })
+                .Health);
     }
 
     [Fact]
@@ -53,9 +59,11 @@ public sealed class MirrorHealthTests
         MirrorTopic[] topics = [Topic(MirrorState.Switched)];
         MirrorNote[] warning = [new("orders", "Something is wrong.", IsWarning: true)];
         Assert.Equal(
-            MirrorHealth.Switched, CreateStatus(topics, HealthyRound with { Error = "No response.", Notes = warning }).Health);
+            MirrorHealth.Switched,
+            CreateStatus(topics, HealthyRound with { Error = "No response.", Notes = warning }).Health);
         Assert.Equal(
-            MirrorHealth.Failing, CreateStatus(topics, HealthyRound, HealthyRound with { Kind = "back", Notes = warning }).Health);
+            MirrorHealth.Failing,
+            CreateStatus(topics, HealthyRound, HealthyRound with { Kind = "back", Notes = warning }).Health);
     }
 
     [Theory]

@@ -76,7 +76,11 @@ public sealed class MirroredAccessTests
         Assert.Equal(["admin", "ann"], (await target.DescribeScramUsersAsync()).Keys.Order(StringComparer.Ordinal));
         Assert.Equal(3, Assert.Single(await target.ListGroupOffsetsAsync("app")).Value.Offset);
         Assert.Superset(
-            withheldRules.Append(revoked).Select(RuleText.Of).Append("user admin").Append("quota of user bob").ToHashSet(),
+            withheldRules.Append(revoked)
+                .Select(RuleText.Of)
+                .Append("user admin")
+                .Append("quota of user bob")
+                .ToHashSet(),
             status.Rounds.SelectMany(round => round.Notes).Select(note => note.Subject).ToHashSet());
         foreach (var (user, password) in new[] { ("ann", "second"), ("admin", "own-secret") })
         {
@@ -151,7 +155,8 @@ public sealed class MirroredAccessTests
         var guard = new RuleGuard([], [Reads], new HashSet<AclRule>(), isOpen: false) { SwitchedTopics = ["orders"] };
         Assert.NotNull(guard.FindObjectionToDeleting(Reads));
         Assert.NotNull(
-            guard.FindObjectionToAdding(Reads with { Operation = AclOperation.Write, Permission = AclPermission.Deny }));
+            guard.FindObjectionToAdding(
+                Reads with { Operation = AclOperation.Write, Permission = AclPermission.Deny }));
     }
 
     [Fact]

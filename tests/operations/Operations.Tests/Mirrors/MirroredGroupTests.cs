@@ -47,7 +47,8 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
         await CommitAsync(Target, name, name, new(8));
         await CommitAsync(Source, name, name, new(4));
-        await clusters.Target.WhenReportedAsync(name, MirrorEvents.Groups, status => HasWarning(status, "both clusters"));
+        await clusters.Target.WhenReportedAsync(
+            name, MirrorEvents.Groups, status => HasWarning(status, "both clusters"));
         Assert.Equal(new(8), await GetCommittedOffsetAsync(Target, name, name));
 
         await CommitAsync(Source, name, name, new(9));
@@ -65,7 +66,8 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         var first = consumer.NextAsync(_timeout).AsTask();
         await Wait.WhenAsync(
             clusters.Target.NextChangeAsync,
-            async () => (await Target.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (name, "Stable")));
+            async () =>
+                (await Target.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (name, "Stable")));
 
         await CommitAsync(Source, name, name, new(13));
         consumer.Subscribe(["g-other", name]);
@@ -85,8 +87,10 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         var options = Members with { AutoCommitInterval = TimeSpan.FromHours(1) };
         await using var sourceConsumer = Source.CreateConsumer<string, string>([name], name, options);
         await using var targetConsumer = Target.CreateConsumer<string, string>([name], name, options);
-        var next = Task.WhenAll(sourceConsumer.NextAsync(_timeout).AsTask(), targetConsumer.NextAsync(_timeout).AsTask());
-        await clusters.Target.WhenReportedAsync(name, MirrorEvents.Groups, status => HasWarning(status, "both clusters"));
+        var next = Task.WhenAll(
+            sourceConsumer.NextAsync(_timeout).AsTask(), targetConsumer.NextAsync(_timeout).AsTask());
+        await clusters.Target.WhenReportedAsync(
+            name, MirrorEvents.Groups, status => HasWarning(status, "both clusters"));
 
         await SendAsync(Source, name, 3);
         await next;
@@ -168,7 +172,8 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await Target.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
         Assert.Equal(
             (new(10), new(10)),
-            (await GetCommittedOffsetAsync(Target, name, name), await GetCommittedOffsetAsync(Target, $"{name}-here", name)));
+            (await GetCommittedOffsetAsync(Target, name, name),
+                await GetCommittedOffsetAsync(Target, $"{name}-here", name)));
     }
 
     [Fact]

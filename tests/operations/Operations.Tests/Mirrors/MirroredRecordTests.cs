@@ -58,13 +58,15 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await clusters.WhenCaughtUpAsync("closed");
 
         var error =
-            await Assert.ThrowsAsync<ClientException>(() => clusters.Target.Client.SendAsync("closed", "k", "v").AsTask());
+            await Assert.ThrowsAsync<ClientException>(
+                () => clusters.Target.Client.SendAsync("closed", "k", "v").AsTask());
         Assert.Equal(ErrorCode.PolicyViolation, error.Code);
         Assert.Contains("milena mirror switch closed closed", error.Message, StringComparison.Ordinal);
         error = await Assert.ThrowsAsync<ClientException>(
             () => TargetAdmin.DeleteRecordsAsync(new TopicPartition("closed", 0), 1));
         Assert.Equal(ErrorCode.PolicyViolation, error.Code);
-        using var wire = new WireClient("127.0.0.1", System.Net.IPEndPoint.Parse(clusters.Target.BootstrapServers).Port);
+        using var wire =
+            new WireClient("127.0.0.1", System.Net.IPEndPoint.Parse(clusters.Target.BootstrapServers).Port);
         var adding = new AddPartitionsToTxnRequest { V3AndBelowTopics = [new() { Name = "closed", Partitions = [0] }] };
         var added = (AddPartitionsToTxnResponse)wire.Ask(ApiKey.AddPartitionsToTxn, 3, adding)!;
         Assert.Equal(
@@ -93,7 +95,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
 
         await TargetAdmin.SwitchMirrorAsync("forced", ["forced"], now: true, Wait.Timeout);
         Assert.Equal("stable to 2, aborted from 0", targetLog.Transactions());
-        Assert.Equal(2, targetLog.Append(Batches.Idempotent(foreign.ProducerId, epoch: 0, sequence: 0, timestampMs: Now)));
+        Assert.Equal(
+            2, targetLog.Append(Batches.Idempotent(foreign.ProducerId, epoch: 0, sequence: 0, timestampMs: Now)));
         await TargetAdmin.StopMirrorAsync("forced");
     }
 
@@ -159,7 +162,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     [Theory]
     [InlineData("shorter", 0, "its log ends before offset 2")]
     [InlineData("longer", 4, "it has others up to offset 1")]
-    public async Task A_source_without_topic_ids_is_mirrored_until_its_log_diverges(string name, int records, string error)
+    public async Task A_source_without_topic_ids_is_mirrored_until_its_log_diverges(
+        string name, int records, string error)
     {
         using var old = new OldBroker(clusters.Source.BootstrapServers);
         var (sourceLog, targetLog) = await CreateAsync(name);
@@ -202,7 +206,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await clusters.StartAsync("slow", "slow", ("max.bytes.per.second", "10"));
         await clusters.Target.WhenCopiedAsync("slow", end: 1);
         Assert.InRange(targetLog.Read().Count, 1, 50);
-        await TargetAdmin.ChangeMirrorAsync("slow", new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
+        await TargetAdmin.ChangeMirrorAsync(
+            "slow", new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await clusters.WhenCaughtUpAsync("slow");
         await TargetAdmin.StopMirrorAsync("slow", deleteTopics: true);
     }

@@ -69,7 +69,8 @@ public sealed class MirroredTopicTests(TwoClusters clusters)
         Assert.DoesNotContain(await TargetAdmin.DescribeMirrorsAsync(), mirror => mirror.Name == "refused");
 
         async Task<string> RejectionAsync(Dictionary<string, string> settings) =>
-            (await Assert.ThrowsAsync<ClientException>(() => TargetAdmin.StartMirrorAsync("refused", settings))).Message;
+            (await Assert.ThrowsAsync<ClientException>(() => TargetAdmin.StartMirrorAsync("refused", settings)))
+                .Message;
     }
 
     [Fact]

@@ -125,7 +125,12 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
         var registry = new OneSchema(SchemaFormat.Json, """{"type":"object","additionalProperties":false}""");
         var data = """{"secret":1}"""u8.ToArray();
         foreach (var (asked, bytes) in new (ISchemaRegistry?, byte[])[]
-            { (unreachableRegistry, data), (null, data), (registry, [0, 0, 0, 0, 8, .. data]), (registry, [0, 0, 0, 0, 7, .. data]) })
+            {
+                (unreachableRegistry, data),
+                (null, data),
+                (registry, [0, 0, 0, 0, 8, .. data]),
+                (registry, [0, 0, 0, 0, 7, .. data]),
+            })
         {
             var value = (await ShowAsync(Tagged, asked, bytes, PartFormat.Text)).Value!;
             Assert.Equal("•••", value.Text);

@@ -16,7 +16,9 @@ internal static partial class SettingPages
     public static ReferencePage OfNodes()
     {
         var ports = NodeModules.All.SelectMany(module => module.Ports).Select(CreatePortSetting);
-        var nodeSettings = NodeSetting.All.Concat(ports).OrderBy(setting => setting.Name, StringComparer.Ordinal).ToList();
+        var nodeSettings = NodeSetting.All.Concat(ports)
+            .OrderBy(setting => setting.Name, StringComparer.Ordinal)
+            .ToList();
         var byHasEffect = Sorted(SettingTable.Broker.All)
             .ToLookup(setting => !SettingsWithoutEffect.Contains(setting.Name));
         string[] columns = ["Setting", "Default", "Values", "Dynamic", "Description"];

@@ -79,7 +79,8 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
         Assert.Equal((":.staging:cars-value", new SettingValue("READONLY", null)), (staged.Subject, staged.Mode));
         Assert.Equal(
             "READWRITE", Assert.Single((await Registry.FindSubjectsAsync("cars", 0, 10, ".")).Subjects).Mode.InForce);
-        await Assert.ThrowsAsync<ServiceException>(() => Registry.RegisterAsync(staged.Subject, "AVRO", CompatibleSchema, []));
+        await Assert.ThrowsAsync<ServiceException>(
+            () => Registry.RegisterAsync(staged.Subject, "AVRO", CompatibleSchema, []));
         await Registry.SetAsync(RegistrySetting.Mode, level, null);
         await Registry.RegisterAsync(staged.Subject, "AVRO", CompatibleSchema, []);
     }

@@ -24,7 +24,8 @@ public sealed class ResultSeriesTests
     [InlineData("BIGINT BIGINT", "1 10|2 20", false, null)]
     [InlineData("DATE STRING", "2026-05-01 a|2026-05-02 b", false, null)]
     [InlineData("DATE BIGINT", "2026-05-01 1|2026-05-01 2", false, null)]
-    public void Series_are_built_from_a_time_column_and_a_numeric_column(string types, string rows, bool areChanges, string? lines)
+    public void Series_are_built_from_a_time_column_and_a_numeric_column(
+        string types, string rows, bool areChanges, string? lines)
     {
         var output = new StatementOutput(
             [.. types.Split(' ').Select((type, index) => new SqlColumn($"C{index}", type))],

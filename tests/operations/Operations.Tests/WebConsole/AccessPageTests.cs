@@ -83,7 +83,8 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
         await FillAsync(page, ("Bytes written per second", ""));
         await ClickAsync(page, "Save");
         await Expect(page.GetByText("Bytes written per second: 1,000")).ToBeHiddenAsync();
-        var remainingQuotas = Assert.Single(await console.Client.Admin.DescribeQuotasAsync(new QuotaEntity("ulla"))).Value;
+        var remainingQuotas =
+            Assert.Single(await console.Client.Admin.DescribeQuotasAsync(new QuotaEntity("ulla"))).Value;
         Assert.Equal([new("consumer_byte_rate", 2000)], remainingQuotas);
         await ClickAsync(page, "Delete the quotas of user ulla");
         await ClickAsync(page, "Delete");

@@ -97,7 +97,8 @@ public sealed class ConnectorFormTests(ConsoleFixture console) : IDisposable
             Title = "Acme",
             Description = "Calls Acme.",
         };
-        Assert.Equal(new PluginLabel(pluginWithBuiltInName, "Acme", "Calls Acme."), PluginLabel.Of(pluginWithBuiltInName));
+        Assert.Equal(
+            new PluginLabel(pluginWithBuiltInName, "Acme", "Calls Acme."), PluginLabel.Of(pluginWithBuiltInName));
     }
 
     private static async Task FillAsync(IPage page, string label, string value)

@@ -20,7 +20,8 @@ public sealed class ForeignHostTests
 {
     private const string Setting = "milena.http.allowed-hosts";
     private const string ForeignHost = "page.test";
-    private const string BrowserUserAgent = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
+    private const string BrowserUserAgent =
+        "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 
     private static readonly HttpClient Client = new(new SocketsHttpHandler { UseProxy = false })
     {

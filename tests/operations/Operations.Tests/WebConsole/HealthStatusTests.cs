@@ -67,7 +67,10 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             ]);
         await CreateConnectorAsync(
             "database",
-            ["connector.class=JdbcSourceConnector", $"connection.url=jdbc:postgresql://{_servers.Unreachable}/shop?user=u"]);
+            [
+                "connector.class=JdbcSourceConnector",
+                $"connection.url=jdbc:postgresql://{_servers.Unreachable}/shop?user=u",
+            ]);
         await CreateConnectorAsync(
             "password",
             [
@@ -118,7 +121,8 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             async () => (await _http.GetStringAsync($"{_node.Health}metrics"))
                 .Contains("status=\"paused\"} 1", StringComparison.Ordinal),
             () => "the metrics call the query paused");
-        await WaitUntilAllViewsShowAsync(page, certificateWarning, idleGroupWarning, "warning: The group connect-password has no members");
+        await WaitUntilAllViewsShowAsync(
+            page, certificateWarning, idleGroupWarning, "warning: The group connect-password has no members");
         (await client.Admin.DeleteGroupsAsync(["billing", "connect-password"])).ThrowIfFailed();
         await client.Admin.AlterConfigAsync(ConfigResource.Broker(1), DiskReserve.Setting, $"{1L << 60}");
         await WaitUntilAllViewsShowAsync(page, "serious: Broker 1 refuses records", certificateWarning);

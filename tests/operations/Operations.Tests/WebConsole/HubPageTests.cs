@@ -34,7 +34,12 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts four nodes: set PROFILE=nightly.");
         PluginBuild.Pack(
-            _feed.FullName, "Acme.Words", "1.0.0", [], "", ("lib/net8.0/Acme.Words.dll", PluginBuild.CompileWordsLibrary("1.0.0")));
+            _feed.FullName,
+            "Acme.Words",
+            "1.0.0",
+            [],
+            "",
+            ("lib/net8.0/Acme.Words.dll", PluginBuild.CompileWordsLibrary("1.0.0")));
         PluginBuild.Pack(_feed.FullName, "Acme.Empty", "1.0.0", [], "milena-connect sink");
         PackSay("1.0.0");
         await Task.WhenAll(_members[..3].Select(member => StartAsync(member, hasFeed: member.Id == 1)));

@@ -251,7 +251,9 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
             foreach (var format in new[] { "table", "json" })
             {
                 AssertNoSecret(
-                    "config", await RunAsync(["connect", "config", name, "--output", format, .. WorkerOptions]), "[hidden]");
+                    "config",
+                    await RunAsync(["connect", "config", name, "--output", format, .. WorkerOptions]),
+                    "[hidden]");
                 AssertNoSecret(
                     "status", await RunAsync(["connect", "status", name, "--output", format, .. WorkerOptions]), name);
             }
@@ -260,7 +262,8 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         AssertNoSecret("doctor", await RunAsync(["doctor", "--server", _node.Address]));
         AssertNoSecret("export", await RunAsync(["export", "--only", "connectors", .. ClusterOptions]), "bearer.token");
         AssertNoSecret(
-            "bundle", await RunAsync(["debug", "bundle", PathOf("bundle.zip"), "--metrics", Metrics, .. ClusterOptions]));
+            "bundle",
+            await RunAsync(["debug", "bundle", PathOf("bundle.zip"), "--metrics", Metrics, .. ClusterOptions]));
         await using var zip = await ZipFile.OpenReadAsync(PathOf("bundle.zip"));
         foreach (var entry in zip.Entries)
         {

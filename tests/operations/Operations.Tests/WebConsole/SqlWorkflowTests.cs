@@ -80,7 +80,8 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
     [InlineData(
         "draft-mixed", "{\"a\":1,\"b\":123456789012345678901}\n{\"a\":\"x\"}\nbroken", "k|1|123456789012345678901")]
     [InlineData("1-draft-text", "a line of a log", "k|a line of a log")]
-    public async Task A_generated_CREATE_STREAM_statement_reads_the_sampled_records(string topic, string values, string firstRow)
+    public async Task A_generated_CREATE_STREAM_statement_reads_the_sampled_records(
+        string topic, string values, string firstRow)
     {
         await console.Client.Admin.CreateTopicAsync(topic, 1);
         foreach (var value in values.Split('\n'))
@@ -95,7 +96,8 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
     [InlineData("draft-avro", "draft-avro-value", true)]
     [InlineData("draft-by-record", "draft.Sale", true)]
     [InlineData("draft-empty", "draft-empty-value", false)]
-    public async Task A_generated_CREATE_STREAM_statement_takes_its_columns_from_the_schema(string topic, string subject, bool hasRecord)
+    public async Task A_generated_CREATE_STREAM_statement_takes_its_columns_from_the_schema(
+        string topic, string subject, bool hasRecord)
     {
         await console.Client.Admin.CreateTopicAsync(topic, 1);
         using var http = new HttpClient();

@@ -23,8 +23,9 @@ public sealed class BackgroundLoopTests
     [Fact]
     public void Every_background_loop_is_supervised()
     {
-        var unsupervised = SourceProject.All.SelectMany(project => BareLoops.FindIn(project.Sources.Select(File.ReadAllText))
-            .Select(loop => $"{project}: {loop}")).ToList();
+        var unsupervised = SourceProject.All.SelectMany(
+            project => BareLoops.FindIn(project.Sources.Select(File.ReadAllText))
+                .Select(loop => $"{project}: {loop}")).ToList();
 
         var unknown = unsupervised.Except(ExemptLoops.Keys).ToList();
         Assert.True(

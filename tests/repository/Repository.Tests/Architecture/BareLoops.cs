@@ -60,7 +60,9 @@ public static class BareLoops
         _ => false,
     };
 
-    /// <param name="blocks">Whether the work has a dedicated thread, so that a loop can block instead of awaiting.</param>
+    /// <param name="blocks">
+    /// Whether the work has a dedicated thread, so that a loop can block instead of awaiting.
+    /// </param>
     private static IEnumerable<SyntaxNode> FindLoops(SyntaxNode work, Compilation project, bool blocks) => work switch
     {
         LambdaExpressionSyntax lambda => FindLoops(lambda.Body, project, blocks),

@@ -31,7 +31,8 @@ public sealed class DocumentationTests
             .OfType<MemberDeclarationSyntax>()
             .Where(member => IsPublic(member) && LacksSummary(member.GetLeadingTrivia().ToFullString()))
             .Select(member => member.GetLocation().GetLineSpan().ToString()).ToList();
-        Assert.True(withoutSummary.Count == 0, $"These members have no <summary>:\n{string.Join('\n', withoutSummary)}");
+        Assert.True(
+            withoutSummary.Count == 0, $"These members have no <summary>:\n{string.Join('\n', withoutSummary)}");
     }
 
     private static bool IsPublicType(SyntaxNode node) => node is BaseTypeDeclarationSyntax type && IsPublic(type);

@@ -17,7 +17,8 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs, ITestOutputHe
     private const int RecordsPerWrite = 20_000;
 
     /// <summary>
-    /// An emulated node pauses for many seconds during JIT compilation. These timeouts keep it from being declared dead.
+    /// An emulated node pauses for many seconds during JIT compilation. These timeouts keep it from being declared
+    /// dead.
     /// </summary>
     private static readonly string[] LongTimeouts =
     [

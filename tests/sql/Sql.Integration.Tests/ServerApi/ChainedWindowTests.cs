@@ -171,7 +171,9 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         Assert.Empty(upstream.WritersOf("COPIED")!);
     }
 
-    /// <summary>The downstream query lags so far behind that it scans the timestamps of records not yet processed.</summary>
+    /// <summary>
+    /// The downstream query lags so far behind that it scans the timestamps of records not yet processed.
+    /// </summary>
     [Fact]
     public async Task Records_written_by_a_terminated_query_are_not_late()
     {

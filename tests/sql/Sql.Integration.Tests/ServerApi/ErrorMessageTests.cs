@@ -32,7 +32,9 @@ public sealed class ErrorMessageTests(BrokerFixture broker) : IClassFixture<Brok
         foreach (var (statement, message) in invalidStatements)
         {
             Assert.Contains(
-                message, (string?)(await sql.AssertRejectedAsync(statement, 40001))["message"], StringComparison.Ordinal);
+                message,
+                (string?)(await sql.AssertRejectedAsync(statement, 40001))["message"],
+                StringComparison.Ordinal);
         }
     }
 }

@@ -66,7 +66,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
 
             // The subquery disables pruning: conditions are not pushed down into it, and * needs every column.
             var everything = $"(SELECT *, rowtime, rowpartition, rowoffset FROM {source}) x";
-            var expected = await QueryAsync(engine, query.Replace("{0}", everything, StringComparison.Ordinal), unpruned);
+            var expected =
+                await QueryAsync(engine, query.Replace("{0}", everything, StringComparison.Ordinal), unpruned);
             var actual = await QueryAsync(other, query.Replace("{0}", source, StringComparison.Ordinal), pruned);
             Assert.True(
                 expected.SequenceEqual(actual),

@@ -279,7 +279,9 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
                 .Values.Sum(end => end.Offset);
     }
 
-    /// <summary>Polls every partition, because each applies the setting independently and without notification.</summary>
+    /// <summary>
+    /// Polls every partition, because each applies the setting independently and without notification.
+    /// </summary>
     private async Task WhenIndexIsOffAsync(string topic)
     {
         await using var probe = new PullQueryReader(broker.Client);

@@ -168,7 +168,8 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
     private static async Task<string> CreateQueryAsync(
         SqlInTest sql, string name, string kind, string select, params (string Name, string Value)[] more)
     {
-        var schema = await sql.Schemas.RegisterAsync($"{name}-given", new SchemaDefinition(SchemaFormat.Avro, ResultSchema));
+        var schema =
+            await sql.Schemas.RegisterAsync($"{name}-given", new SchemaDefinition(SchemaFormat.Avro, ResultSchema));
         var settings = new JsonObject { ["auto.offset.reset"] = "earliest", ["commit.interval.ms"] = "200" };
         foreach (var (setting, value) in more)
         {

@@ -8,7 +8,8 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 [Trait("Set", "Full")]
 public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
-    private const string DescribeStatements = "SHOW STREAMS EXTENDED; DESCRIBE deep; SHOW QUERIES EXTENDED; SHOW TYPES;";
+    private const string DescribeStatements =
+        "SHOW STREAMS EXTENDED; DESCRIBE deep; SHOW QUERIES EXTENDED; SHOW TYPES;";
 
     [Theory]
     [InlineData("ARRAY<", 57)]
@@ -34,7 +35,9 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
         })
         {
             Assert.Contains(
-                "may have 57", (string?)(await sql.AssertRejectedAsync(statement, 40001))["message"], StringComparison.Ordinal);
+                "may have 57",
+                (string?)(await sql.AssertRejectedAsync(statement, 40001))["message"],
+                StringComparison.Ordinal);
         }
 
         Assert.DoesNotContain(await sql.Client.Admin.ListTopicsAsync(), topic => topic.Name == "deeper");

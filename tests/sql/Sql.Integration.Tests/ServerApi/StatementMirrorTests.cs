@@ -50,7 +50,8 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         }
 
         var sourceOffsets = new Dictionary<TopicPartition, long> { [new("things", 0)] = 2 };
-        (await Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-old_query_CSAS_BIG_17", sourceOffsets)).ThrowIfFailed();
+        (await Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-old_query_CSAS_BIG_17", sourceOffsets))
+            .ThrowIfFailed();
 
         // Before the cutover, the copied queries are paused. ODD needs user action, because its function is missing.
         var notes = await mirror.CopyAsync(Topics(switched: false, "things", "BIG", "COUNTS"), default);

@@ -35,7 +35,8 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     {
         await using var sql = await StartAsync("wrong");
         var error =
-            await sql.AssertRejectedAsync(DeclareWidgets("wrong") + "CREATE STREAM red AS SELECT * FROM widgetz;", 40001);
+            await sql.AssertRejectedAsync(
+                DeclareWidgets("wrong") + "CREATE STREAM red AS SELECT * FROM widgetz;", 40001);
         Assert.Equal(
             ("statement_error", "CREATE STREAM red AS SELECT * FROM widgetz;"),
             ((string?)error["@type"], (string?)error["statementText"]));

@@ -91,7 +91,8 @@ public sealed class ColumnInferenceTests
     {
         var record = Json("""{"ID": 1, "id": 2, "_offset": 3, "camelCase": 4, "rowtime": 5}""") with { Offset = 6 };
         Assert.Equal(
-            "1|2|3|4|5|6", Read(InferSource(record), record, "id", "id_", "_offset_", "camelCase", "rowtime_", "_offset"));
+            "1|2|3|4|5|6",
+            Read(InferSource(record), record, "id", "id_", "_offset_", "camelCase", "rowtime_", "_offset"));
     }
 
     [Fact]

@@ -64,7 +64,9 @@ internal sealed class RandomRecords(Random random, double oddity)
             }
 
             var fields = names.Select(name => $"\"{name}\"{colon}{GenerateValue(name.ToLowerInvariant())}").ToList();
-            var value = ShouldInjectAnomaly ? Distort(fields) : Encoding.UTF8.GetBytes($"{{{string.Join(comma, fields)}}}");
+            var value = ShouldInjectAnomaly
+                ? Distort(fields)
+                : Encoding.UTF8.GetBytes($"{{{string.Join(comma, fields)}}}");
             var key = GenerateKey(hasIntKeys);
             yield return new StoredRecord(key, value, 1_700_000_000_000 + random.Next(5000))
             {

@@ -16,8 +16,10 @@ internal sealed class RandomScans(Random random, bool isPostgres, bool hasIntKey
         _sources = random.Next(4) == 0 ? ["x", "y"] : ["x"];
         var from = _sources.Length == 2 ? GenerateJoin() : Pick("l x", "l x", "l x", "timed x", $"({Projection}) x");
         var where = string.Concat(
-            Enumerable.Range(0, random.Next(3)).Select(index => $" {(index == 0 ? "WHERE" : "AND")} {GenerateCondition(2)}"));
-        var keys = GenerateList(random.Next(1, 3), () => Pick(GenerateExpression, () => PickColumn("s", "i", "ok", "e", "k"))());
+            Enumerable.Range(0, random.Next(3))
+                .Select(index => $" {(index == 0 ? "WHERE" : "AND")} {GenerateCondition(2)}"));
+        var keys = GenerateList(
+            random.Next(1, 3), () => Pick(GenerateExpression, () => PickColumn("s", "i", "ok", "e", "k"))());
         return random.Next(6) switch
         {
             0 => $"SELECT {GenerateList(3, GenerateExpression)} FROM {from}{where}{(mayEndEarly ? Pick("", " LIMIT 40") : "")}",
@@ -95,7 +97,9 @@ internal sealed class RandomScans(Random random, bool isPostgres, bool hasIntKey
                 $"({PickColumn("ts")} {sign} {Pick("'2023-11-16T10:13:20'", PickColumn("ts", "dt"))})",
                 $"({PickColumn("dt")} {sign} '1970-01-04')"),
             7 => Pick(PickColumn("ok"), $"({PickColumn("ok")} = true)"),
-            8 => Pick($"({PickColumn("k")} {sign} {(hasIntKeys ? "2" : "'a'")})", $"(CAST({PickColumn("k")} AS INT) {sign} 2)"),
+            8 => Pick(
+                $"({PickColumn("k")} {sign} {(hasIntKeys ? "2" : "'a'")})",
+                $"(CAST({PickColumn("k")} AS INT) {sign} 2)"),
             9 when isPostgres => Pick(
                 $"(x.rowoffset {sign} 77)", $"(x.rowpartition {sign} 1)", $"(x.rowtime {sign} '2023-11-14 22:13:22')"),
             9 => $"(x.rowtime {sign} {Pick("1700000002000", "'2023-11-14T22:13:22'")})",

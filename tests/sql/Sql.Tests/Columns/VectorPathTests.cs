@@ -229,7 +229,8 @@ public sealed class VectorPathTests
     }
 
     /// <returns>
-    /// The rows, the dropped records and any error, as lines. With parallel readers, order-dependent details are omitted.
+    /// The rows, the dropped records and any error, as lines. With parallel readers, order-dependent details are
+    /// omitted.
     /// </returns>
     private static async Task<List<string>> QueryAsync(Engine engine, string query, bool isPostgres, MemoryLogs logs)
     {

@@ -168,7 +168,8 @@ public sealed class SubjectSchemaTests : IDisposable
     public void A_stream_keeps_its_version_when_the_subject_gets_other_fields()
     {
         var first = CreatePeople();
-        _host.Schemas.Add("people-value", SchemaFormat.Avro, PersonSchemaPrefix + """, {"name": "town", "type": "string"}]}""");
+        _host.Schemas.Add(
+            "people-value", SchemaFormat.Avro, PersonSchemaPrefix + """, {"name": "town", "type": "string"}]}""");
         Run("INSERT INTO people VALUES ('Ann', 30);");
 
         Assert.Equal("""{"name":"Ann","age":30}""", Read(first, _host.Records.Single().Value!));
@@ -179,9 +180,12 @@ public sealed class SubjectSchemaTests : IDisposable
     {
         CreatePeople();
         var later = _host.Schemas.Add(
-            "people-value", SchemaFormat.Avro, PersonSchemaPrefix + """, {"name": "town", "type": "string", "default": ""}]}""");
+            "people-value",
+            SchemaFormat.Avro,
+            PersonSchemaPrefix + """, {"name": "town", "type": "string", "default": ""}]}""");
 
-        Assert.Equal("""{"name":"Ann","age":30,"town":""}""", Read(later, InsertWithRule(AdultsOnlyRule, "('Ann', 30)")));
+        Assert.Equal(
+            """{"name":"Ann","age":30,"town":""}""", Read(later, InsertWithRule(AdultsOnlyRule, "('Ann', 30)")));
         Assert.Contains(
             "adult",
             Assert.Throws<SqlException>(() => InsertWithRule(AdultsOnlyRule, "('Ben', 3)")).Message,

@@ -26,7 +26,9 @@ public sealed class FunctionMemoryTests
     /// <summary>Tolerance for small calls, for a statement's unreserved allowance, and for exception objects.</summary>
     private const long SlackBytes = 256 << 10;
 
-    /// <summary>Measured allocations include garbage. The heap allows for garbage up to the size of the budget.</summary>
+    /// <summary>
+    /// Measured allocations include garbage. The heap allows for garbage up to the size of the budget.
+    /// </summary>
     private const int GarbageFactor = 2;
 
     private static readonly int ArgumentLength = TestProfile.IsNightly ? 40_000 : 16_000;
@@ -217,7 +219,10 @@ public sealed class FunctionMemoryTests
         LambdaType => [new Func<object?[], object?>(_ => true)],
         StructType => [new object?[] { 1 }],
         MapType map =>
-            [Enumerable.Range(0, ArgumentLength / 8).ToDictionary(key => (object)$"{key}", key => CreateItem(map.Value, key))],
+            [
+                Enumerable.Range(0, ArgumentLength / 8)
+                    .ToDictionary(key => (object)$"{key}", key => CreateItem(map.Value, key)),
+            ],
         ArrayType array =>
         [
             .. new[] { ArgumentLength / 8, 18 }.Select(

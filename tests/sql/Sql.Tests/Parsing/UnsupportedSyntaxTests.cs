@@ -84,7 +84,8 @@ public sealed class UnsupportedSyntaxTests
         "STRING_AGG",
         """["Ann, Ann"]""")]
     [InlineData("SELECT RIGHT(customer, 2) FROM orders", "RIGHT", """["nn"]""")]
-    public void Unsupported_syntax_is_rejected_with_a_working_alternative(string typed, string missing, string? firstRow)
+    public void Unsupported_syntax_is_rejected_with_a_working_alternative(
+        string typed, string missing, string? firstRow)
     {
         var result = RunExample(typed, missing);
         if (firstRow is not null)
@@ -104,8 +105,10 @@ public sealed class UnsupportedSyntaxTests
         "SELECT {0}(amount) FROM orders",
         "UNNEST ARRAY_AGG COUNT_IF APPROX_DISTINCT FIRST LAST STDDEV VARIANCE ROLLUP")]
     [InlineData("SELECT CAST(amount AS {0}) FROM orders", "TEXT FLOAT NUMERIC DECIMAL SMALLINT LONG BOOL DATETIME")]
-    public void Function_and_type_names_of_other_dialects_get_a_working_alternative(string typed, string names) => Assert.All(
-        names.Split(' '), name => Assert.NotNull(RunExample(string.Format(null, typed, name), name)["rows"]![0]![0]));
+    public void Function_and_type_names_of_other_dialects_get_a_working_alternative(string typed, string names) =>
+        Assert.All(
+            names.Split(' '),
+            name => Assert.NotNull(RunExample(string.Format(null, typed, name), name)["rows"]![0]![0]));
 
     [Fact]
     public void Syntax_hints_neither_reserve_words_nor_hide_other_errors()

@@ -29,7 +29,12 @@ public sealed class MovingAggregateTests
                 return (int)left + (int)right;
             }));
         var aggregate =
-            new MovingAggregate(sum, [.. Enumerable.Repeat<object?[]>([], Count)], _run.OpenReservation(), _run.OpenReservation(), _run);
+            new MovingAggregate(
+                sum,
+                [.. Enumerable.Repeat<object?[]>([], Count)],
+                _run.OpenReservation(),
+                _run.OpenReservation(),
+                _run);
         for (var index = 0; index < Count; index++)
         {
             var start = Math.Max(0, index - preceding);

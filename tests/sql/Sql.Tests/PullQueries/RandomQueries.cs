@@ -208,7 +208,9 @@ internal sealed class RandomQueries(int seed)
         _ => $"(CASE WHEN {Condition(tables, depth: 3)} THEN {Integer(tables, depth + 1)} ELSE {_random.Next(5)} END)",
     };
 
-    /// <summary>Generates a string expression. COALESCE avoids concatenating null, on which the engines differ.</summary>
+    /// <summary>
+    /// Generates a string expression. COALESCE avoids concatenating null, on which the engines differ.
+    /// </summary>
     private string Text(string[] tables) =>
         _random.Next(3) == 0 ? $"(COALESCE({Pick(tables)}.S, '') || '{Pick(Texts)}')" : $"{Pick(tables)}.S";
 }

@@ -19,7 +19,11 @@ public sealed class SqliteComparisonTests
     public void Queries_have_the_results_of_SQLite(int seed)
     {
         var random = new RandomQueries(seed);
-        var tables = new Dictionary<string, List<object?[]>> { ["T"] = random.GenerateTable(), ["U"] = random.GenerateTable() };
+        var tables = new Dictionary<string, List<object?[]>>
+        {
+            ["T"] = random.GenerateTable(),
+            ["U"] = random.GenerateTable(),
+        };
         var queries = Enumerable.Range(0, Queries).Select(_ => random.GenerateQuery()).ToList();
         var results = QueryMilena(tables, [.. queries.Select(query => query.Sql)]);
         using var sqlite = CreateSqliteDatabase(tables);

@@ -85,7 +85,9 @@ internal sealed class RandomViews(Random random)
         }
 
         string From(string name) =>
-            random.Next(5) == 0 ? $"{Pick("s", "r", "u")} {name}" : $"({GenerateSubquery(depth - 1, isPostgres)}) {name}";
+            random.Next(5) == 0
+                ? $"{Pick("s", "r", "u")} {name}"
+                : $"({GenerateSubquery(depth - 1, isPostgres)}) {name}";
         Func<string>[] plain =
         [
             () => $"SELECT {Columns} FROM {From("x")} WHERE {Condition("x")}",

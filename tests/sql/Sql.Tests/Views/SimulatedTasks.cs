@@ -194,6 +194,7 @@ internal sealed class SimulatedTasks
             IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
                 _uncommitted.Log(topic, partition, key, value, timestampMs, headers);
 
-        private bool HasMore(TopicPartition input) => _positions[input] < _cluster.GetOrCreateLog(input.Topic, _number).Count;
+        private bool HasMore(TopicPartition input) =>
+            _positions[input] < _cluster.GetOrCreateLog(input.Topic, _number).Count;
     }
 }

@@ -81,7 +81,8 @@ internal sealed class SimulatedView : IDisposable
         BinaryPrimitives.WriteInt32BigEndian(key, id);
         var bytes = value is null ? null : Encoding.UTF8.GetBytes(value);
         _host.Write(source, key, bytes, timeMs);
-        Tasks.GetOrCreateLog(source, id % _partitions[source]).Add(new WrittenRecord(source, null, key, bytes, timeMs, []));
+        Tasks.GetOrCreateLog(source, id % _partitions[source])
+            .Add(new WrittenRecord(source, null, key, bytes, timeMs, []));
     }
 
     /// <summary>The view's rows once all input is processed.</summary>

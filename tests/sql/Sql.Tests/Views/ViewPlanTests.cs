@@ -154,7 +154,8 @@ public sealed class ViewPlanTests
         rows.ForEach(row => view.Write("s", row.Id, row.Json, timeMs: 5));
         view.ProcessAndGetRows();
         Assert.Equal(
-            rows.Select(row => row.TimeMs), view.Tasks.GetOrCreateLog("view").Select(record => record.TimestampMs).Order());
+            rows.Select(row => row.TimeMs),
+            view.Tasks.GetOrCreateLog("view").Select(record => record.TimestampMs).Order());
     }
 
     [Fact]

@@ -63,15 +63,23 @@ internal static partial class JoinTopologies
                     .OuterJoin(Stream(b, "c"), JoinValues, Within(3000, 500))
                     .To("out"),
             ["stream-stream-join-counted"] = b =>
-                Stream(b, "a").Join(Stream(b, "b"), JoinValues, Within(3000, 0)).GroupByKey().Count().ToStream().To("out"),
+                Stream(b, "a")
+                    .Join(Stream(b, "b"), JoinValues, Within(3000, 0))
+                    .GroupByKey()
+                    .Count()
+                    .ToStream()
+                    .To("out"),
             ["stream-stream-join-with-keys"] = b =>
-                Stream(b, "a").LeftJoin(Stream(b, "b"), (k, x, y) => $"{k}:{JoinValues(x, y)}", Within(3000, 0)).To("out"),
+                Stream(b, "a")
+                    .LeftJoin(Stream(b, "b"), (k, x, y) => $"{k}:{JoinValues(x, y)}", Within(3000, 0))
+                    .To("out"),
         };
         var kinds = new Dictionary<string, Func<KStream<string, string>, KStream<string, string>, JoinWindows, StreamJoined<string, string, string>?, string?, KStream<string, string>>>
         {
             ["join"] = (one, other, windows, store, name) => one.Join(other, JoinValues, windows, store, name),
             ["left-join"] = (one, other, windows, store, name) => one.LeftJoin(other, JoinValues, windows, store, name),
-            ["outer-join"] = (one, other, windows, store, name) => one.OuterJoin(other, JoinValues, windows, store, name),
+            ["outer-join"] = (one, other, windows, store, name) =>
+                one.OuterJoin(other, JoinValues, windows, store, name),
         };
         foreach (var (kind, join) in kinds)
         {
@@ -115,8 +123,10 @@ internal static partial class JoinTopologies
 
     private static Dictionary<string, Action<StreamsBuilder>> ForeignKeys() => new()
     {
-        ["foreign-join"] = b => Table(b, "a").Join(Table(b, "b"), v => GetForeignKey(v), JoinValues).ToStream().To("out"),
-        ["foreign-left-join"] = b => Table(b, "a").LeftJoin(Table(b, "b"), v => GetForeignKey(v), JoinValues).ToStream().To("out"),
+        ["foreign-join"] = b =>
+            Table(b, "a").Join(Table(b, "b"), v => GetForeignKey(v), JoinValues).ToStream().To("out"),
+        ["foreign-left-join"] = b =>
+            Table(b, "a").LeftJoin(Table(b, "b"), v => GetForeignKey(v), JoinValues).ToStream().To("out"),
         ["foreign-join-by-key-and-value"] = b =>
             Table(b, "a").Join(Table(b, "b"), (k, v) => GetForeignKey(k, v), JoinValues).ToStream().To("out"),
         ["foreign-left-join-by-key-and-value"] = b =>
@@ -165,13 +175,17 @@ internal static partial class JoinTopologies
             .Reduce((x, y) => x + y, new Materialized<string, string> { Name = "sums", History = Ms(3000) })
             .ToStream()
             .To("out"),
-        ["versioned-table-table-join"] = b => Versioned(b, "a", 4000).Join(Table(b, "b"), JoinValues).ToStream().To("out"),
+        ["versioned-table-table-join"] = b =>
+            Versioned(b, "a", 4000).Join(Table(b, "b"), JoinValues).ToStream().To("out"),
         ["versioned-table-table-left-join"] = b =>
             Versioned(b, "a", 4000).LeftJoin(Table(b, "b"), JoinValues).ToStream().To("out"),
         ["versioned-table-table-outer-join"] = b =>
             Versioned(b, "a", 4000).OuterJoin(Table(b, "b"), JoinValues).ToStream().To("out"),
         ["versioned-foreign-join"] = b =>
-            Versioned(b, "a", 4000).Join(Versioned(b, "b", 4000), v => GetForeignKey(v), JoinValues).ToStream().To("out"),
+            Versioned(b, "a", 4000)
+                .Join(Versioned(b, "b", 4000), v => GetForeignKey(v), JoinValues)
+                .ToStream()
+                .To("out"),
         ["stream-versioned-join"] = b => Stream(b, "a").Join(Versioned(b, "b", 6000), JoinValues).To("out"),
         ["stream-versioned-left-join"] = b => Stream(b, "a").LeftJoin(Versioned(b, "b", 3000), JoinValues).To("out"),
         ["stream-versioned-join-of-mapped"] = b =>

@@ -13,8 +13,10 @@ internal static partial class Topologies
             ["suppress-tumbling"] = b => Write(Group(b, "a").WindowedBy(Tumble(5000, 1000)).Count().Suppress(close)),
             ["suppress-hopping"] = b =>
                 Write(Group(b, "a").WindowedBy(Hop(5000, 1500, 1000)).Reduce(Concatenate).Suppress(close)),
-            ["suppress-sliding"] = b => Write(Group(b, "a").WindowedBy(Slide(3000, 1000)).Reduce(Concatenate).Suppress(close)),
-            ["suppress-session"] = b => Write(Group(b, "a").WindowedBy(Gap(4000, 1000)).Reduce(Concatenate).Suppress(close)),
+            ["suppress-sliding"] = b =>
+                Write(Group(b, "a").WindowedBy(Slide(3000, 1000)).Reduce(Concatenate).Suppress(close)),
+            ["suppress-session"] = b =>
+                Write(Group(b, "a").WindowedBy(Gap(4000, 1000)).Reduce(Concatenate).Suppress(close)),
             ["suppress-filtered"] = b =>
                 Write(Group(b, "a").WindowedBy(Tumble(5000, 1000)).Count().Filter((_, n) => n > 1).Suppress(close)),
             ["suppress-named"] = b =>

@@ -29,7 +29,15 @@ internal static partial class Topologies
     private static SessionWindows Gap(int gap, int grace) => new(Ms(gap), Ms(grace));
 
     private static Dictionary<string, Action<StreamsBuilder>> Windows() =>
-        new[] { TimeWindowTopologies(), SessionTables(), WindowedTables(), EmitOnCloseTopologies(), Suppressing(), CoGroups() }.SelectMany(
+        new[]
+        {
+            TimeWindowTopologies(),
+            SessionTables(),
+            WindowedTables(),
+            EmitOnCloseTopologies(),
+            Suppressing(),
+            CoGroups(),
+        }.SelectMany(
             some => some)
             .ToDictionary(pair => pair.Key, pair => pair.Value);
 
@@ -59,7 +67,10 @@ internal static partial class Topologies
             .ToStream((window, _) => window.Key).GroupByKey().Reduce(Math.Max).ToStream().To("out"),
         ["unlimited-count"] = b => Write(Group(b, "a").WindowedBy(new UnlimitedWindows()).Count()),
         ["unlimited-start"] = b =>
-            Write(Group(b, "a").WindowedBy(new UnlimitedWindows(DateTimeOffset.FromUnixTimeSeconds(20))).Reduce(Concatenate)),
+            Write(
+                Group(b, "a")
+                    .WindowedBy(new UnlimitedWindows(DateTimeOffset.FromUnixTimeSeconds(20)))
+                    .Reduce(Concatenate)),
         ["sliding-count"] = b => Write(Group(b, "a").WindowedBy(Slide(5000, 0)).Count()),
         ["sliding-grace"] = b => Write(Group(b, "a").WindowedBy(Slide(5000, 20_000)).Reduce(Concatenate)),
         ["sliding-aggregate"] = b =>

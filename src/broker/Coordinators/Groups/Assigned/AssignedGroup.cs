@@ -18,7 +18,8 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
 
     public override bool IsSubscribedTo(string topic) => _subscriberCountByTopic.ContainsKey(topic);
 
-    public PartitionSet GetTarget(string memberId) => _targetAssignments.GetValueOrDefault(memberId, PartitionSet.Empty);
+    public PartitionSet GetTarget(string memberId) =>
+        _targetAssignments.GetValueOrDefault(memberId, PartitionSet.Empty);
 
     /// <summary>Sets a member's target assignment. An empty assignment is treated like none.</summary>
     public void SetTarget(string memberId, PartitionSet? share)
@@ -57,8 +58,8 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
 
     /// <summary>Compares the subscribed topics with their hash at the current group epoch.</summary>
     /// <returns>
-    /// Whether the group needs a new epoch. The hash is recomputed only if the cluster's topics or the subscriptions have
-    /// changed since the last call.
+    /// Whether the group needs a new epoch. The hash is recomputed only if the cluster's topics or the subscriptions
+    /// have changed since the last call.
     /// </returns>
     public bool HaveTopicsChanged(MetadataImage cluster, bool subscriptionsChanged, out long hash)
     {

@@ -5,8 +5,8 @@ namespace Milena.Coordinators.Groups.Assigned;
 /// they own.
 /// </summary>
 /// <remarks>
-/// Because the epoch is unchanged, the next heartbeat does not show whether the member received the response. This state
-/// is not persisted, because members report what they own to a new coordinator.
+/// Because the epoch is unchanged, the next heartbeat does not show whether the member received the response. This
+/// state is not persisted, because members report what they own to a new coordinator.
 /// </remarks>
 internal sealed class UnconfirmedAssignments
 {

@@ -7,7 +7,9 @@ internal readonly record struct GroupProtocol(string Name, ReadOnlyMemory<byte> 
         Name == other.Name && Metadata.Span.SequenceEqual(other.Metadata.Span);
 }
 
-/// <summary>A member of a classic group. It holds copies of all bytes, never references to a request's buffer.</summary>
+/// <summary>
+/// A member of a classic group. It holds copies of all bytes, never references to a request's buffer.
+/// </summary>
 internal sealed class ClassicMember(string id, string? instanceId, string clientId, string clientHost)
 {
     public string Id { get; } = id;

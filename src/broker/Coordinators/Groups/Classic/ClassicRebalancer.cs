@@ -283,7 +283,8 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
             RemoveMember(group, absent, step);
         }
 
-        // Absent static members stay until their sessions expire, but cannot be leader. If only they remain, wait longer.
+        // Absent static members stay until their sessions expire, but cannot be leader. If only they remain, wait
+        // longer.
         if (!group.ElectLeaderAmongJoined() && group.Members.Count > 0)
         {
             var postponement = group.RebalanceTimeout < MinPostponement ? MinPostponement : group.RebalanceTimeout;

@@ -60,7 +60,8 @@ internal static class ClassicRecords
             + RecordSizes.OfText(group.LeaderId);
         foreach (var member in group.Members)
         {
-            bytes += RecordSizes.MaxOverheadBytes + RecordSizes.OfText(member.Id) + RecordSizes.OfText(member.InstanceId)
+            bytes += RecordSizes.MaxOverheadBytes + RecordSizes.OfText(member.Id)
+                + RecordSizes.OfText(member.InstanceId)
                 + RecordSizes.OfText(member.ClientId)
                 + RecordSizes.OfText(member.ClientHost)
                 + member.MetadataFor(group.ProtocolName).Length + member.Assignment.Length;

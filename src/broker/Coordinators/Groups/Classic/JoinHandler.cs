@@ -56,7 +56,8 @@ internal sealed class JoinHandler(
         }
         else if (groups.TryGet(request.GroupId, out _))
         {
-            // This type of group accepts no classic members. Avoid UNKNOWN_MEMBER_ID, which clients would retry forever.
+            // This type of group accepts no classic members. Avoid UNKNOWN_MEMBER_ID, which clients would retry
+            // forever.
             step.FailJoin(join.ParkedRequest, memberId: "", ErrorCode.InconsistentGroupProtocol);
         }
         else if (request.MemberId.Length > 0)
@@ -205,8 +206,9 @@ internal sealed class JoinHandler(
     {
         var memberId = join.Request.MemberId;
         var instanceId = join.Request.GroupInstanceId;
-        // Also accept a member id that the previous coordinator issued before the group's first generation. That is safe,
-        // because no partitions are assigned yet, and it avoids librdkafka's three-second wait after UNKNOWN_MEMBER_ID.
+        // Also accept a member id that the previous coordinator issued before the group's first generation. That is
+        // safe, because no partitions are assigned yet, and it avoids librdkafka's three-second wait after
+        // UNKNOWN_MEMBER_ID.
         var isIdOfFormerCoordinator = group.WasForming && !group.HasMember(memberId);
         var isUnusedId = group.PendingJoins.ContainsKey(memberId) || isIdOfFormerCoordinator;
         if (instanceId is null && isUnusedId)

@@ -52,7 +52,8 @@ internal static class EmbeddedProtocol
     }
 
     /// <param name="subscription">The member's subscription. The assignment is written in the same version.</param>
-    public static byte[] WriteAssignment(PartitionSet partitions, ReadOnlyMemory<byte> subscription, MetadataImage cluster)
+    public static byte[] WriteAssignment(
+        PartitionSet partitions, ReadOnlyMemory<byte> subscription, MetadataImage cluster)
     {
         TryReadVersion(subscription, out var version);
         var assignment = new ConsumerProtocolAssignment

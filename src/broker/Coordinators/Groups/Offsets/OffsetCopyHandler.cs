@@ -159,7 +159,8 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         return true;
     }
 
-    private static bool ChangesOnlySourceOffset(CopyGroupOffsetsRequest.OffsetChange change) => change.Offset == NoOffset;
+    private static bool ChangesOnlySourceOffset(CopyGroupOffsetsRequest.OffsetChange change) =>
+        change.Offset == NoOffset;
 
     private static bool IsExpectedState(CommittedOffset? stored, CopyGroupOffsetsRequest.OffsetChange change)
     {

@@ -55,7 +55,8 @@ internal static class OffsetRecords
 
     /// <summary>Returns an upper bound for the size of one offset record in a batch.</summary>
     public static long MaxBytesOfOffset(string groupId, string topic, string metadata) =>
-        RecordSizes.MaxOverheadBytes + RecordSizes.OfText(groupId) + RecordSizes.OfText(topic) + RecordSizes.OfText(metadata);
+        RecordSizes.MaxOverheadBytes + RecordSizes.OfText(groupId) + RecordSizes.OfText(topic)
+        + RecordSizes.OfText(metadata);
 
     /// <summary>
     /// The maximum number of bytes that <see cref="CommittedOffset.SourceOffset"/> and

@@ -65,7 +65,8 @@ internal sealed class ShareWork
     /// <param name="response">
     /// Builds the response. Its argument is null when the call has finished, or the error to report instead.
     /// </param>
-    public void StartCallForClient(ShareStateCall call, object replyTo, Func<ErrorCode?, IResponseMessage> response, in Step step)
+    public void StartCallForClient(
+        ShareStateCall call, object replyTo, Func<ErrorCode?, IResponseMessage> response, in Step step)
     {
         StartCall(call, step);
         _waitingClients.Add(call, (replyTo, response));

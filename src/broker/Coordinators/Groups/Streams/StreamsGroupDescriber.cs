@@ -71,14 +71,15 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
         return new()
         {
             Epoch = topology.Epoch,
-            Subtopologies = [.. topology.Subtopologies.Select(subtopology => new StreamsGroupDescribeResponse.Subtopology
-            {
-                SubtopologyId = subtopology.SubtopologyId,
-                SourceTopics = [.. subtopology.SourceTopics],
-                RepartitionSinkTopics = [.. subtopology.RepartitionSinkTopics],
-                StateChangelogTopics = subtopology.StateChangelogTopics.ConvertAll(DescribeTopic),
-                RepartitionSourceTopics = subtopology.RepartitionSourceTopics.ConvertAll(DescribeTopic),
-            })],
+            Subtopologies = [.. topology.Subtopologies.Select(
+                subtopology => new StreamsGroupDescribeResponse.Subtopology
+                {
+                    SubtopologyId = subtopology.SubtopologyId,
+                    SourceTopics = [.. subtopology.SourceTopics],
+                    RepartitionSinkTopics = [.. subtopology.RepartitionSinkTopics],
+                    StateChangelogTopics = subtopology.StateChangelogTopics.ConvertAll(DescribeTopic),
+                    RepartitionSourceTopics = subtopology.RepartitionSourceTopics.ConvertAll(DescribeTopic),
+                })],
         };
     }
 

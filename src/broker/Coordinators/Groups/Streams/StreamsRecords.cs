@@ -147,7 +147,8 @@ internal static class StreamsRecords
 
     /// <summary>Returns an upper bound for the size of a record in a batch.</summary>
     public static long SizeOf(CoordinatorRecord record) =>
-        RecordSizes.MaxOverheadBytes + Encode(record.Key).Length + (record.Value is null ? 0 : Encode(record.Value).Length);
+        RecordSizes.MaxOverheadBytes + Encode(record.Key).Length
+        + (record.Value is null ? 0 : Encode(record.Value).Length);
 
     /// <summary>
     /// Encodes a message in version 0, the only one that messages and records of streams groups have.

@@ -134,6 +134,7 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
         }
 
         await SecretFile.WriteAsync(Path.Combine(folder, "client.properties"), cluster.ClientProperties(authority));
-        await SecretFile.WriteAsync(Path.Combine(folder, "librdkafka.properties"), cluster.LibrdkafkaProperties(authority));
+        await SecretFile.WriteAsync(
+            Path.Combine(folder, "librdkafka.properties"), cluster.LibrdkafkaProperties(authority));
     }
 }

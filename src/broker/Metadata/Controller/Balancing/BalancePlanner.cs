@@ -42,7 +42,8 @@ public static class BalancePlanner
                 // Repeat: the last moves may have made space for replicas that could not move before.
             }
 
-            var leaderTolerance = Tolerance(map.Targets.Sum(broker => map.PreferredLeaderCounts[broker]), map.Targets.Length);
+            var leaderTolerance = Tolerance(
+                map.Targets.Sum(broker => map.PreferredLeaderCounts[broker]), map.Targets.Length);
             while (BalancePreferredLeaders(map, leaderTolerance))
             {
                 // Repeat until no preferred leader changes.
@@ -87,7 +88,8 @@ public static class BalancePlanner
             var retainedCount = staying.Count - leavingCount;
             var candidates = staying.Take(retainedCount > 0 ? retainedCount : leavingCount);
             // The first replica's leader count already includes this partition, so subtract it for a fair comparison.
-            var next = candidates.MinBy(broker => map.PreferredLeaderCounts[broker] - (broker == partition.Replicas[0] ? 1 : 0));
+            var next = candidates.MinBy(
+                broker => map.PreferredLeaderCounts[broker] - (broker == partition.Replicas[0] ? 1 : 0));
             map.MakePreferredLeader(partition, Array.IndexOf(partition.Replicas, next));
         }
     }
@@ -108,7 +110,9 @@ public static class BalancePlanner
 
             var isNewRack = needsRack && !map.IsOnRackOf(replicas, broker);
             var improvesRackSpread = isNewRack && !bestIsNewRack;
-            var isEmptier = best >= 0 && isNewRack == bestIsNewRack && map.ReplicaCounts[broker] < map.ReplicaCounts[best];
+            var isEmptier = best >= 0
+                && isNewRack == bestIsNewRack
+                && map.ReplicaCounts[broker] < map.ReplicaCounts[best];
             if (best < 0 || improvesRackSpread || isEmptier)
             {
                 best = broker;
@@ -180,7 +184,9 @@ public static class BalancePlanner
         {
             var partition = sourcePartitions[next];
             var position = Array.IndexOf(partition.Replicas, source);
-            if (position >= 0 && !partition.HasReplicaOn(target) && KeepsRackSpread(map, partition.Replicas, position, target))
+            if (position >= 0
+                && !partition.HasReplicaOn(target)
+                && KeepsRackSpread(map, partition.Replicas, position, target))
             {
                 map.ReplaceReplica(partition, position, target);
                 searchPositions[(source, target)] = next + 1;
@@ -233,7 +239,8 @@ public static class BalancePlanner
                 continue;
             }
 
-            var next = partition.Replicas.Where(broker => map.IsTarget[broker]).MinBy(broker => map.PreferredLeaderCounts[broker]);
+            var next = partition.Replicas.Where(broker => map.IsTarget[broker])
+                .MinBy(broker => map.PreferredLeaderCounts[broker]);
             if (map.PreferredLeaderCounts[leader] - map.PreferredLeaderCounts[next] > tolerance)
             {
                 map.MakePreferredLeader(partition, Array.IndexOf(partition.Replicas, next));

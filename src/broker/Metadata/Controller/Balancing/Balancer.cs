@@ -82,7 +82,11 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         var isDue = isEnabled && _lastBalancedMembershipKey != _membershipKey;
         ImmutableSortedSet<int> unsettled = [.. staying.Where(id => !settled.ContainsKey(id))];
         ReportWaiting(isDue ? string.Join(',', unsettled) : "");
-        var goal = new BalanceGoal(leaving, isDue && unsettled.IsEmpty) { Resting = unsettled, IsHeld = _ownMoves.IsHeld };
+        var goal = new BalanceGoal(leaving, isDue && unsettled.IsEmpty)
+        {
+            Resting = unsettled,
+            IsHeld = _ownMoves.IsHeld,
+        };
         var planInputsKey = $"{_membershipKey} without {string.Join(' ', leaving)}, {goal.Even}";
         if (_planInputsKey != planInputsKey)
         {
@@ -217,7 +221,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     /// <summary>Reports each decommissioned broker's state once, and again when it changes.</summary>
     private IEnumerable<string> ReportProgress(ImmutableArray<DecommissionProgress> progress)
     {
-        foreach (var id in _reportedStateByBroker.Keys.Where(id => progress.All(broker => broker.BrokerId != id)).ToList())
+        foreach (var id in _reportedStateByBroker.Keys.Where(id => progress.All(broker => broker.BrokerId != id))
+            .ToList())
         {
             _reportedStateByBroker.Remove(id);
             yield return $"Broker {id} is not to be emptied any more";

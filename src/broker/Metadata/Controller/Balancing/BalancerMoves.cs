@@ -9,8 +9,8 @@ namespace Milena.Metadata.Controller.Balancing;
 /// </summary>
 /// <remarks>
 /// If an operator cancels or redirects a move, it is forgotten and its partition is left alone for
-/// <see cref="HoldDuration"/>. A move is cancelled here if its new broker is unregistered, decommissioned, or absent for
-/// <see cref="Timeout"/>. The next controller treats these moves as an operator's.
+/// <see cref="HoldDuration"/>. A move is cancelled here if its new broker is unregistered, decommissioned, or absent
+/// for <see cref="Timeout"/>. The next controller treats these moves as an operator's.
 /// </remarks>
 internal sealed class BalancerMoves
 {

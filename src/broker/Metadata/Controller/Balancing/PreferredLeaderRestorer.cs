@@ -106,7 +106,10 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
             if (earlier is not { IsPresent: true })
             {
                 var delay = earlier is { WasFlapping: true } ? Min(earlier.Wait * 2, maxWait) : wait;
-                _presenceByBroker[broker.Id] = new Stay(broker.Id, broker.Epoch, now, delay) { WasArrivalObserved = _hasChecked };
+                _presenceByBroker[broker.Id] = new Stay(broker.Id, broker.Epoch, now, delay)
+                {
+                    WasArrivalObserved = _hasChecked,
+                };
             }
         }
 

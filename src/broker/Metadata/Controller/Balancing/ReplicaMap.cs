@@ -73,7 +73,8 @@ internal sealed class ReplicaMap
 
         public ImmutableArray<int> OriginalReplicas => topic.Partitions[index].Replicas;
 
-        public PartitionMove CreateMove(ImmutableArray<int> target) => new(topic.Id, topic.Name, index, OriginalReplicas, target);
+        public PartitionMove CreateMove(ImmutableArray<int> target) =>
+            new(topic.Id, topic.Name, index, OriginalReplicas, target);
 
         public (string, int) Name => (topic.Name, index);
 
@@ -209,7 +210,9 @@ internal sealed class ReplicaMap
 
         places.Sort(
             (left, right) =>
-                left.SortKey == right.SortKey ? left.Name.CompareTo(right.Name) : left.SortKey.CompareTo(right.SortKey));
+                left.SortKey == right.SortKey
+                    ? left.Name.CompareTo(right.Name)
+                    : left.SortKey.CompareTo(right.SortKey));
         return places;
     }
 }

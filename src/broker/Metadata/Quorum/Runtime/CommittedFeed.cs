@@ -54,7 +54,8 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
     }
 
     public void SnapshotWritten(long endOffset) =>
-        Interlocked.Exchange(ref _bytesSinceSnapshot, log.BytesBetween(endOffset, Volatile.Read(ref _deliveredEndOffset)));
+        Interlocked.Exchange(
+            ref _bytesSinceSnapshot, log.BytesBetween(endOffset, Volatile.Read(ref _deliveredEndOffset)));
 
     public void BecameLeader(int epoch) => EnqueueEvent(new Event.BecameLeader(epoch));
 
@@ -141,7 +142,8 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
     private void DeliverCommitted(long highWatermark)
     {
         // Stop if a queued snapshot covers the rest, because the log may no longer have those records.
-        while (_deliveredEndOffset < highWatermark && _deliveredEndOffset >= Volatile.Read(ref _queuedSnapshotEndOffset))
+        while (_deliveredEndOffset < highWatermark
+            && _deliveredEndOffset >= Volatile.Read(ref _queuedSnapshotEndOffset))
         {
             byte[] read;
             try

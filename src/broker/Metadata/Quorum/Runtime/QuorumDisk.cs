@@ -48,7 +48,8 @@ internal sealed class QuorumDisk(
     {
         lock (_lock)
         {
-            if (_pendingFlush == (generation, endOffset) || (_pendingFlush is null && _activeFlush == (generation, endOffset)))
+            if (_pendingFlush == (generation, endOffset)
+                || (_pendingFlush is null && _activeFlush == (generation, endOffset)))
             {
                 return;
             }

@@ -104,7 +104,8 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
             socket.Dispose();
             lock (_lock)
             {
-                _nextConnectTimestamp = time.GetTimestamp() + (long)(_reconnectBackoff.TotalSeconds * time.TimestampFrequency);
+                _nextConnectTimestamp = time.GetTimestamp()
+                    + (long)(_reconnectBackoff.TotalSeconds * time.TimestampFrequency);
                 _reconnectBackoff = TimeSpan.FromTicks(Math.Min(_reconnectBackoff.Ticks * 2, MaxBackoff.Ticks));
             }
 

@@ -210,7 +210,8 @@ internal sealed class PartitionBalancer
         var movedUnitsByCohort = tier.Cohorts.ToDictionary(cohort => cohort, _ => new List<int>());
         foreach (var (pool, toOwners, toCohorts) in routes)
         {
-            var unmovedUnits = toOwners.SelectMany(route => PickEvenly(route.Units, network.GetFlow(route.Edge))).ToList();
+            var unmovedUnits = toOwners.SelectMany(route => PickEvenly(route.Units, network.GetFlow(route.Edge)))
+                .ToList();
             unmovedUnits.ForEach(unit => _assignees[unit] = _units[unit].Owner);
             var quotas = toCohorts.Select(route => (route.Cohort, network.GetFlow(route.Edge)));
             DistributeRoundRobin(
@@ -252,7 +253,9 @@ internal sealed class PartitionBalancer
         }
     }
 
-    /// <summary>Picks evenly spaced units, so that a member that must release some keeps a part of each topic.</summary>
+    /// <summary>
+    /// Picks evenly spaced units, so that a member that must release some keeps a part of each topic.
+    /// </summary>
     private static IEnumerable<int> PickEvenly(List<int> units, int count) =>
         Enumerable.Range(0, count).Select(index => units[(int)((long)index * units.Count / count)]);
 

@@ -419,7 +419,9 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
 
         var hasPreferredReplica = position.PreferredReplica >= 0 && position.PreferredReplicaExpiresAt > now;
-        if (position.Stage == PositionStage.Known && hasPreferredReplica && view.Brokers.ContainsKey(position.PreferredReplica))
+        if (position.Stage == PositionStage.Known
+            && hasPreferredReplica
+            && view.Brokers.ContainsKey(position.PreferredReplica))
         {
             return position.PreferredReplica;
         }

@@ -189,7 +189,8 @@ internal sealed partial class PartitionFetch(
     {
         var view = cluster.View;
         var epochsToValidate = new Dictionary<TopicPartition, (int Last, int Current)>();
-        foreach (var position in positions.Where(position => position is { Stage: PositionStage.Known, PreferredReplica: < 0 }))
+        foreach (var position in positions.Where(
+            position => position is { Stage: PositionStage.Known, PreferredReplica: < 0 }))
         {
             var current = view.Topics.GetValueOrDefault(position.Partition.Topic)?.Find(
                 position.Partition.Partition)?.LeaderEpoch

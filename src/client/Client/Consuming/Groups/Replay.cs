@@ -14,7 +14,8 @@ internal sealed partial class Replay(
 {
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
 
-    public string CommitMetadata { get; } = $"replayed from {from.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)}";
+    public string CommitMetadata { get; } =
+        $"replayed from {from.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)}";
 
     /// <summary>Finds the start offsets. None is above the committed offset, because that would skip records.</summary>
     public async Task<OffsetCommitter.Found> FindStartOffsetsAsync(
@@ -27,7 +28,8 @@ internal sealed partial class Replay(
             .Where(partition => found.Offsets.GetValueOrDefault(partition).Metadata != CommitMetadata)
             .ToList();
 
-        // Query the end offsets first. In the reverse order, a record that arrives between the queries would be skipped.
+        // Query the end offsets first. In the reverse order, a record that arrives between the queries would be
+        // skipped.
         var ends = await QueryOffsetsAsync(OffsetQuery.End).ConfigureAwait(false);
         var offsetsAtTime = await QueryOffsetsAsync(Math.Max(0, from.ToUnixTimeMilliseconds())).ConfigureAwait(false);
         foreach (var (partition, first) in offsetsAtTime)

@@ -92,7 +92,8 @@ internal sealed partial class ShareMember(
             {
                 var topics = _topics;
                 _mayBeRegistered = true;
-                var request = CreateHeartbeatRequest(topics, haveTopicsChanged: !ReferenceEquals(lastSentTopics, topics));
+                var request = CreateHeartbeatRequest(
+                    topics, haveTopicsChanged: !ReferenceEquals(lastSentTopics, topics));
                 using var result =
                     await coordinator.RequestAsync(ConnectionUse.Group, request, stopping).ConfigureAwait(false);
                 var response = result.Message;

@@ -31,7 +31,8 @@ internal static class TableCreator
             (_, SchemaType.Float32) => "Float32",
             (_, SchemaType.Float64) => "Float64",
             (_, SchemaType.Boolean) => "UInt8",
-            (_, SchemaType.Array) when schema.ValueSchema is { } element => $"Array({GetColumnType(element, hasModernTypes)})",
+            (_, SchemaType.Array) when schema.ValueSchema is { } element =>
+                $"Array({GetColumnType(element, hasModernTypes)})",
             (_, SchemaType.Map) when hasModernTypes && schema is { KeySchema: { } key, ValueSchema: { } value } =>
                 $"Map({GetColumnType(key with { IsOptional = false }, hasModernTypes)}, {GetColumnType(value, hasModernTypes)})",
             _ => "String",

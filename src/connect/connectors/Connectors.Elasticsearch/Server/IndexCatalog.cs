@@ -55,7 +55,8 @@ internal sealed class IndexCatalog(
         var response = await SendAsync(HttpMethod.Put, path, body: null, cancellation);
         if (targets.AreStreams && response.Reason.Contains("no matching index template", StringComparison.Ordinal))
         {
-            // A data stream needs an index template. Elasticsearch ships some for common names, but OpenSearch does not.
+            // A data stream needs an index template. Elasticsearch ships some for common names, but OpenSearch does
+            // not.
             var template = JsonSerializer.SerializeToUtf8Bytes(
                 new { index_patterns = new[] { target }, priority = TemplatePriority, data_stream = new { } });
             response = await SendAsync(

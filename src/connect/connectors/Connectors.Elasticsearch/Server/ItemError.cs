@@ -9,8 +9,8 @@ namespace Milena.Connectors.Elasticsearch;
 internal sealed partial record ItemError(string Type, string Reason)
 {
     /// <summary>
-    /// Phrases that show that an <c>illegal_argument_exception</c> was caused by the document. The server also uses that
-    /// type for a missing pipeline, an alias without a write index, and more.
+    /// Phrases that show that an <c>illegal_argument_exception</c> was caused by the document. The server also uses
+    /// that type for a missing pipeline, an alias without a write index, and more.
     /// </summary>
     private static readonly string[] DocumentErrorPhrases =
     [

@@ -39,9 +39,12 @@ internal sealed class CellReader(DateNotations dates)
             (_, SchemaType.String) when type.Spelling is not null => ReadDateAsIsoText,
             (_, SchemaType.String) => ReadText,
             (_, SchemaType.Boolean) => ReadBoolean,
-            (_, SchemaType.Int8) => CreateIntegerParser(decimalSign, sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
-            (_, SchemaType.Int16) => CreateIntegerParser(decimalSign, short.MinValue, short.MaxValue, number => (short)number),
-            (_, SchemaType.Int32) => CreateIntegerParser(decimalSign, int.MinValue, int.MaxValue, number => (int)number),
+            (_, SchemaType.Int8) =>
+                CreateIntegerParser(decimalSign, sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
+            (_, SchemaType.Int16) =>
+                CreateIntegerParser(decimalSign, short.MinValue, short.MaxValue, number => (short)number),
+            (_, SchemaType.Int32) =>
+                CreateIntegerParser(decimalSign, int.MinValue, int.MaxValue, number => (int)number),
             (_, SchemaType.Int64) => CreateIntegerParser(decimalSign, long.MinValue, long.MaxValue, number => number),
             (_, SchemaType.Float32) =>
                 CreateFloatParser(decimalSign, number => float.IsFinite((float)number) ? (float)number : null),

@@ -31,7 +31,11 @@ internal sealed record CellType(CellKind Kind, char Point = '.', DateNotation? S
 /// </summary>
 /// <param name="typedColumns">The columns to which the user's schema gives another type than text.</param>
 internal sealed class ColumnTypes(
-    CsvTable table, IReadOnlyList<CsvColumn> typedColumns, CsvSettings settings, SchemaSettings schemas, ReadingRules rules)
+    CsvTable table,
+    IReadOnlyList<CsvColumn> typedColumns,
+    CsvSettings settings,
+    SchemaSettings schemas,
+    ReadingRules rules)
 {
     // The decimal sign of the file: the user's setting, or else the sign on which all columns of numbers agree. Columns
     // of text are not asked, because '1,2' in them may be a list.
@@ -44,7 +48,9 @@ internal sealed class ColumnTypes(
 
     private readonly DateOrder? _order =
         FindUnanimousValue(
-            table.Columns.Where(column => column.Cells.Dates.AllCellsFit).Union(typedColumns).Select(column => column.Cells.Order));
+            table.Columns.Where(column => column.Cells.Dates.AllCellsFit)
+                .Union(typedColumns)
+                .Select(column => column.Cells.Order));
 
     /// <summary>
     /// The type of a column that no schema describes. It stays a text unless all of its cells have one other type.

@@ -18,7 +18,8 @@ internal sealed class CsvFormat(CsvSettings settings, SchemaSettings schemas, bo
         var mayHaveBadRows = table.Problem is not null || schemas.Value is not null || layout.Clock is not null;
         if (!isTolerant && mayHaveBadRows)
         {
-            // Validate the whole file first. If part of a bad file were sent, the corrected file would create duplicates.
+            // Validate the whole file first. If part of a bad file were sent, the corrected file would create
+            // duplicates.
             try
             {
                 if (table.Problem is { } problem)

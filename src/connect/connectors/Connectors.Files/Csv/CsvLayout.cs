@@ -43,7 +43,8 @@ internal sealed record CsvLayout(
         {
             fields =
             [
-                .. pairs.Select(pair => (pair.Field, pair.Column, types.ResolveDeclaredType(pair.Column.Cells, pair.Field.Schema))),
+                .. pairs.Select(
+                    pair => (pair.Field, pair.Column, types.ResolveDeclaredType(pair.Column.Cells, pair.Field.Schema))),
             ];
         }
 

@@ -50,7 +50,9 @@ internal static class CsvSniffer
     /// <summary>A separator is certain if this share of the rows has the table's number of cells.</summary>
     private const double SureShare = 0.9;
 
-    /// <summary>The candidates in order of preference. The comma is last, because numbers and text contain it.</summary>
+    /// <summary>
+    /// The candidates in order of preference. The comma is last, because numbers and text contain it.
+    /// </summary>
     private static readonly char[] Separators = ['\t', ';', '|', ','];
 
     public static CsvSample Find(OpenedFile file, CsvSettings settings, Encoding encoding)

@@ -35,8 +35,8 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
     public TableStart? Table { get; init; }
 
     /// <summary>
-    /// The stored value of <see cref="OpenedFile.LastHandledRecord"/>. It exceeds <see cref="Offset"/> if bad records were skipped
-    /// after the last good record.
+    /// The stored value of <see cref="OpenedFile.LastHandledRecord"/>. It exceeds <see cref="Offset"/> if bad records
+    /// were skipped after the last good record.
     /// </summary>
     public long Passed { get; init; }
 

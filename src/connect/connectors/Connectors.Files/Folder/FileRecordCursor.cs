@@ -100,7 +100,12 @@ internal sealed class FileRecordCursor : IDisposable
 
     private SourceRecord CreateSourceRecord(FileRecord record, bool isLast)
     {
-        CurrentOffset = CurrentOffset with { Offset = record.Number, IsFinished = isLast, Passed = File.LastHandledRecord };
+        CurrentOffset = CurrentOffset with
+        {
+            Offset = record.Number,
+            IsFinished = isLast,
+            Passed = File.LastHandledRecord,
+        };
         var timestamp = _timestamps switch
         {
             TimestampMode.FIELD => record.Timestamp,

@@ -71,7 +71,8 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
             name = name[..^GzipExtension.Length];
         }
 
-        return extensions.Count == 0 || extensions.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
+        return extensions.Count == 0
+            || extensions.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>Divides the files among the tasks by a hash (FNV-1a) that is the same in every process.</summary>

@@ -355,7 +355,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         {
             // The file has changed, so its last record may be incomplete. That record is held back until the file is
             // opened again.
-            _states.Postpone(file, cursor.CurrentOffset with { Passed = cursor.File.LastHandledRecord }, Time.GetTimestamp());
+            _states.Postpone(
+                file, cursor.CurrentOffset with { Passed = cursor.File.LastHandledRecord }, Time.GetTimestamp());
         }
         else
         {

@@ -47,7 +47,8 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
             var fields = (Struct)data.Read(valueSchema, document.RootElement, "The object")!;
             return new FileRecord(
-                number, json.Length, valueSchema, fields, keySchema, SchemaSettings.ExtractKey(keySchema, fields), clock?.Read(fields));
+                number, json.Length, valueSchema, fields, keySchema, SchemaSettings.ExtractKey(keySchema, fields),
+                clock?.Read(fields));
         }
     }
 

@@ -4,15 +4,19 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Generates records from an Avro schema, whose <c>arg.properties</c> describe the values: options, range, iteration, regex, length, odds, prefix,
-/// suffix, keys.
+/// Generates records from an Avro schema, whose <c>arg.properties</c> describe the values: options, range, iteration,
+/// regex, length, odds, prefix, suffix, keys.
 /// </summary>
 internal sealed class AvroSamples
 {
     private const string ArgumentsProperty = "arg.properties";
     private const int MaxDepth = 32;
 
-    private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+    private static readonly JsonDocumentOptions Lenient = new()
+    {
+        CommentHandling = JsonCommentHandling.Skip,
+        AllowTrailingCommas = true,
+    };
 
     private readonly Dictionary<string, Part> _namedTypes = [];
     private readonly SampleText _texts = new();
@@ -21,7 +25,9 @@ internal sealed class AvroSamples
     /// <summary>Generates a value for the record with the given sequence number.</summary>
     private delegate object? Maker(long number, Random random);
 
-    /// <exception cref="ConfigException">The text is not the schema of a record, or uses an unsupported feature.</exception>
+    /// <exception cref="ConfigException">
+    /// The text is not the schema of a record, or uses an unsupported feature.
+    /// </exception>
     public static SampleKind Read(string setting, string text)
     {
         try
@@ -36,8 +42,10 @@ internal sealed class AvroSamples
 
             return new SampleKind(part.Schema, null, (number, random) => GenerateFieldValues(part, number, random));
         }
-        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or KeyNotFoundException or DataException
-            or OverflowException)
+        catch (Exception e)
+            when (e is JsonException or FormatException or InvalidOperationException or KeyNotFoundException
+                or DataException
+                or OverflowException)
         {
             throw new ConfigException($"The value of {setting} is not valid: {e.Message}", e);
         }
@@ -88,7 +96,9 @@ internal sealed class AvroSamples
 
     private Part ParseUnion(JsonElement types, JsonElement arguments)
     {
-        var nonNullTypes = types.EnumerateArray().Where(type => type.ValueKind != JsonValueKind.String || type.GetString() != "null").ToList();
+        var nonNullTypes = types.EnumerateArray()
+            .Where(type => type.ValueKind != JsonValueKind.String || type.GetString() != "null")
+            .ToList();
         if (nonNullTypes.Count != 1)
         {
             throw new FormatException("A union may have null and one other type");
@@ -118,20 +128,34 @@ internal sealed class AvroSamples
             ("map", _) => ParseMap(type, hints),
             ("fixed", _) => ParseFixed(type),
             ("int", "date") =>
-                CreateScalar(LogicalTypes.DateSchema, hints.CreateIntegerGenerator(0, 20_000), value => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)value)),
+                CreateScalar(
+                    LogicalTypes.DateSchema,
+                    hints.CreateIntegerGenerator(0, 20_000),
+                    value => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)value)),
             ("int", "time-millis") =>
-                CreateScalar(LogicalTypes.TimeSchema, hints.CreateIntegerGenerator(0, 86_400_000), value => new TimeOnly(value * TimeSpan.TicksPerMillisecond)),
+                CreateScalar(
+                    LogicalTypes.TimeSchema,
+                    hints.CreateIntegerGenerator(0, 86_400_000),
+                    value => new TimeOnly(value * TimeSpan.TicksPerMillisecond)),
             ("long", "timestamp-millis") =>
-                CreateScalar(LogicalTypes.TimestampSchema, hints.CreateIntegerGenerator(0, 2_000_000_000_000), value => DateTime.UnixEpoch.AddMilliseconds(value)),
+                CreateScalar(
+                    LogicalTypes.TimestampSchema,
+                    hints.CreateIntegerGenerator(0, 2_000_000_000_000),
+                    value => DateTime.UnixEpoch.AddMilliseconds(value)),
             ("bytes", "decimal") => CreateDecimal(FindProperty(type, "scale")?.GetInt32() ?? 0, hints),
-            ("int", _) => CreateScalar(Schema.Int32, hints.CreateIntegerGenerator(int.MinValue, int.MaxValue), value => checked((int)value)),
-            ("long", _) => CreateScalar(Schema.Int64, hints.CreateIntegerGenerator(long.MinValue, long.MaxValue), value => value),
+            ("int", _) => CreateScalar(
+                Schema.Int32, hints.CreateIntegerGenerator(int.MinValue, int.MaxValue), value => checked((int)value)),
+            ("long", _) =>
+                CreateScalar(Schema.Int64, hints.CreateIntegerGenerator(long.MinValue, long.MaxValue), value => value),
             ("float", _) => CreateScalar(Schema.Float32, hints.CreateDoubleGenerator(0, 1), value => (float)value),
             ("double", _) => CreateScalar(Schema.Float64, hints.CreateDoubleGenerator(0, 1), value => value),
             ("boolean", _) => CreateScalar(Schema.Boolean, hints.CreateBooleanGenerator(), value => value),
-            ("string", _) => new Part(Schema.String, FindOptionsGenerator(Schema.String, hints) ?? CreateTextGenerator(hints)),
-            ("bytes", _) => new Part(Schema.Bytes, CreateBytesGenerator(hints.GetLengthRange().Least, hints.GetLengthRange().Greatest)),
-            _ => _namedTypes.GetValueOrDefault(name.Split('.')[^1]) ?? throw new FormatException($"'{name}' is no type"),
+            ("string", _) =>
+                new Part(Schema.String, FindOptionsGenerator(Schema.String, hints) ?? CreateTextGenerator(hints)),
+            ("bytes", _) => new Part(
+                Schema.Bytes, CreateBytesGenerator(hints.GetLengthRange().Least, hints.GetLengthRange().Greatest)),
+            _ => _namedTypes.GetValueOrDefault(name.Split('.')[^1])
+                ?? throw new FormatException($"'{name}' is no type"),
         };
 
         Part CreateScalar<T>(Schema schema, Func<long, Random, T> make, Func<T, object?> convert) =>
@@ -262,7 +286,8 @@ internal sealed class AvroSamples
         }
 
         var data = new JsonData(new DateNotations([], "UTC"));
-        return CreateChoiceGenerator([.. options.EnumerateArray().Select(option => data.Read(schema, option, "An option"))]);
+        return CreateChoiceGenerator(
+            [.. options.EnumerateArray().Select(option => data.Read(schema, option, "An option"))]);
     }
 
     private static Maker CreateChoiceGenerator(object?[] values) => (_, random) => values[random.Next(values.Length)];

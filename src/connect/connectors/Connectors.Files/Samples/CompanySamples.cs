@@ -10,7 +10,8 @@ internal static class CompanySamples
     private const string Capitals = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
     private const string Digits = "0123456789";
 
-    private static readonly string[] Offers = ["bicycle_theft", "pet_health", "storm_damage", "legal_costs", "travel_cover"];
+    private static readonly string[] Offers =
+        ["bicycle_theft", "pet_health", "storm_damage", "legal_costs", "travel_cover"];
 
     private static readonly Schema Location = Schema.OfStruct("location", Double("latitude"), Double("longitude"));
 

@@ -41,7 +41,11 @@ public sealed class DatagenConnector : SourceConnector
             Importance = ConfigImportance.High,
             Width = ConfigWidth.Long,
         },
-        new(SchemaFile, ConfigType.String, "The file with such a schema.") { IsPath = true, Importance = ConfigImportance.High },
+        new(SchemaFile, ConfigType.String, "The file with such a schema.")
+        {
+            IsPath = true,
+            Importance = ConfigImportance.High,
+        },
         new(KeyField, ConfigType.String, "The field that is also the record's key. Left out, it is the one that tells the things apart."),
         new(MaxInterval, ConfigType.Long, "The longest pause between two records, in ms.")
         {
@@ -53,7 +57,8 @@ public sealed class DatagenConnector : SourceConnector
             "Makes the records repeatable: a connector with the same seed makes the same records again, and each of its tasks different ones."),
     ];
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation)
     {
         try
         {
@@ -73,9 +78,14 @@ public sealed class DatagenConnector : SourceConnector
         return System.Threading.Tasks.Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([.. Enumerable.Range(0, max)
-            .Select(index => new Dictionary<string, string?>(_settings) { [TaskId] = index.ToString(CultureInfo.InvariantCulture) })]);
+            .Select(
+                index => new Dictionary<string, string?>(_settings)
+                {
+                    [TaskId] = index.ToString(CultureInfo.InvariantCulture),
+                })]);
 
     public override SourceTask CreateTask() => new DatagenTask();
 
@@ -127,7 +137,8 @@ public sealed class DatagenConnector : SourceConnector
     {
         try
         {
-            return TextFile.Decode(File.ReadAllBytes(path), Comments.Json, notice => reportNotice?.Invoke($"{path}: {notice}"));
+            return TextFile.Decode(
+                File.ReadAllBytes(path), Comments.Json, notice => reportNotice?.Invoke($"{path}: {notice}"));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or EncodingException)
         {
@@ -149,9 +160,11 @@ internal sealed class DatagenTask : SourceTask
     private long _maxIterations;
     private long _nextIteration;
 
-    public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+    public override async Task StartAsync(
+        ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        var task = long.Parse(config.Settings.GetValueOrDefault(DatagenConnector.TaskId) ?? "0", CultureInfo.InvariantCulture);
+        var task = long.Parse(
+            config.Settings.GetValueOrDefault(DatagenConnector.TaskId) ?? "0", CultureInfo.InvariantCulture);
         _topic = config.GetString(DatagenConnector.Topic);
         _kind = DatagenConnector.ResolveKind(config);
         _maxPauseMs = config.GetLong(DatagenConnector.MaxInterval);
@@ -173,7 +186,8 @@ internal sealed class DatagenTask : SourceTask
 
         if (_maxPauseMs > 0)
         {
-            await System.Threading.Tasks.Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.NextInt64(_maxPauseMs + 1)), cancellation);
+            await System.Threading.Tasks.Task.Delay(
+                TimeSpan.FromMilliseconds(Random.Shared.NextInt64(_maxPauseMs + 1)), cancellation);
         }
 
         var count = GetBatchSize();

@@ -9,7 +9,8 @@ internal readonly struct SampleArguments(JsonElement json)
 
     private readonly JsonElement _json = json;
 
-    public JsonElement? Find(string name) => _json.ValueKind == JsonValueKind.Object && _json.TryGetProperty(name, out var value) ? value : null;
+    public JsonElement? Find(string name) =>
+        _json.ValueKind == JsonValueKind.Object && _json.TryGetProperty(name, out var value) ? value : null;
 
     public string GetText(string name) => Find(name)?.ToString() ?? "";
 
@@ -81,7 +82,8 @@ internal readonly struct SampleArguments(JsonElement json)
     }
 
     /// <summary>
-    /// A counter that advances with each record. It begins at <c>start</c>, adds <c>step</c>, and begins again when it reaches <c>restart</c>.
+    /// A counter that advances with each record. It begins at <c>start</c>, adds <c>step</c>, and begins again when it
+    /// reaches <c>restart</c>.
     /// </summary>
     /// <returns>Null if the schema has no iteration.</returns>
     public Func<long, decimal>? FindIteration()
@@ -108,7 +110,8 @@ internal readonly struct SampleArguments(JsonElement json)
         return number => start + (number % period * step);
     }
 
-    private static JsonElement? FindProperty(JsonElement json, string name) => json.TryGetProperty(name, out var value) ? value : null;
+    private static JsonElement? FindProperty(JsonElement json, string name) =>
+        json.TryGetProperty(name, out var value) ? value : null;
 
     private static void EnsureValidBounds(bool areValid)
     {

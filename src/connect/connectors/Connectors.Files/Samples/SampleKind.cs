@@ -5,7 +5,8 @@ namespace Milena.Connectors.Files;
 /// <summary>Makes records of one kind.</summary>
 /// <param name="KeyField">The field that is also the key; null for none.</param>
 /// <param name="Make">
-/// Makes the values of all fields from the record's number, which begins at 0. The same number and random seed give the same values.
+/// Makes the values of all fields from the record's number, which begins at 0. The same number and random seed give the
+/// same values.
 /// </param>
 internal sealed record SampleKind(Schema Schema, string? KeyField, Func<long, Random, object?[]> Make)
 {
@@ -49,23 +50,27 @@ internal static class SampleParts
     /// <summary>A random number between two bounds, both inclusive.</summary>
     public static int Between(this Random random, int least, int greatest) => random.Next(least, greatest + 1);
 
-    public static string Letters(this Random random, string alphabet, int count) => string.Create(count, (random, alphabet), static (text, state) =>
-    {
-        foreach (ref var letter in text)
+    public static string Letters(this Random random, string alphabet, int count) =>
+        string.Create(count, (random, alphabet), static (text, state) =>
         {
-            letter = state.alphabet[state.random.Next(state.alphabet.Length)];
-        }
-    });
+            foreach (ref var letter in text)
+            {
+                letter = state.alphabet[state.random.Next(state.alphabet.Length)];
+            }
+        });
 
-    public static string IpAddress(this Random random) => $"{random.Between(1, 223)}.{random.Next(256)}.{random.Next(256)}.{random.Between(1, 254)}";
+    public static string IpAddress(this Random random) =>
+        $"{random.Between(1, 223)}.{random.Next(256)}.{random.Next(256)}.{random.Between(1, 254)}";
 
     /// <summary>Evenly spaced times from the start of the sample year.</summary>
-    public static DateTime TimeAtStep(long number, int milliseconds) => YearStart.AddMilliseconds(number * milliseconds);
+    public static DateTime TimeAtStep(long number, int milliseconds) =>
+        YearStart.AddMilliseconds(number * milliseconds);
 
     public static long EpochMs(DateTime time) => new DateTimeOffset(time).ToUnixTimeMilliseconds();
 
     /// <summary>A random time in the sample year, in milliseconds since 1970.</summary>
-    public static long TimeMs(this Random random) => EpochMs(TimeAtStep(random.NextInt64(DaysOfYear * TimeSpan.MillisecondsPerDay), 1));
+    public static long TimeMs(this Random random) =>
+        EpochMs(TimeAtStep(random.NextInt64(DaysOfYear * TimeSpan.MillisecondsPerDay), 1));
 
     public static DateOnly Day(this Random random) => DateOnly.FromDateTime(YearStart).AddDays(random.Next(DaysOfYear));
 }

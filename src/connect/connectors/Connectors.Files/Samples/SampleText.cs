@@ -47,7 +47,8 @@ internal sealed partial class SampleText
     {
         // A count with more than four digits is over the limit, and is not parsed because it could overflow.
         if (Repeats().Matches(regex)
-            .Any(match => match.ValueSpan.Length > 4 || int.Parse(match.ValueSpan, CultureInfo.InvariantCulture) > MaxRepeats))
+            .Any(match =>
+                match.ValueSpan.Length > 4 || int.Parse(match.ValueSpan, CultureInfo.InvariantCulture) > MaxRepeats))
         {
             throw new FormatException($"The expression '{regex}' repeats something more than {MaxRepeats} times");
         }
@@ -73,7 +74,9 @@ internal sealed partial class SampleText
     [GeneratedRegex(@"(?<=\{(\d*,)?)\d+(?=(,\d*)?\})")]
     private static partial Regex Repeats();
 
-    /// <summary>Forwards to the current record's random generator, so that an expression needs to be compiled only once.</summary>
+    /// <summary>
+    /// Forwards to the current record's random generator, so that an expression needs to be compiled only once.
+    /// </summary>
     private sealed class Chance : Random
     {
         public Random Source { get; set; } = Shared;

@@ -11,14 +11,25 @@ internal static class ShopSamples
     private const int ShoeCustomerCount = 300;
 
     private static readonly string[] Goods =
-        ["compass", "hammock", "thermos", "lantern", "raincoat", "stove", "paddle", "helmet", "kettle", "backpack", "umbrella", "tent"];
+        [
+            "compass", "hammock", "thermos", "lantern", "raincoat", "stove", "paddle", "helmet", "kettle", "backpack",
+            "umbrella", "tent",
+        ];
     private static readonly string[] Brands = ["Northfell", "Kestrel & Sons", "Solano", "Varga", "Tidewater", "Okapi"];
-    private static readonly string[] Models = ["Ridge Runner", "City Walk", "Summit", "Tempo", "Drift", "Granite", "Breeze"];
-    private static readonly string[] Dishes = ["stone-baked", "deep-pan", "focaccia", "antipasti", "gelato", "lemonade"];
+    private static readonly string[] Models =
+        ["Ridge Runner", "City Walk", "Summit", "Tempo", "Drift", "Granite", "Breeze"];
+    private static readonly string[] Dishes =
+        ["stone-baked", "deep-pan", "focaccia", "antipasti", "gelato", "lemonade"];
 
     private static readonly Schema Address = Schema.OfStruct("address", Text("city"), Text("state"), Long("zipcode"));
     private static readonly Schema OrderLine =
-        Schema.OfStruct("order_line", Int("product_id"), Text("category"), Int("quantity"), Double("unit_price"), Double("net_price"));
+        Schema.OfStruct(
+            "order_line",
+            Int("product_id"),
+            Text("category"),
+            Int("quantity"),
+            Double("unit_price"),
+            Double("net_price"));
 
     public static IReadOnlyDictionary<string, SampleKind> All { get; } = new Dictionary<string, SampleKind>
     {

@@ -8,18 +8,36 @@ namespace Milena.Connectors.Files;
 internal static class WebSamples
 {
     private static readonly (int Code, string Meaning)[] Codes =
-        [(200, "OK"), (301, "Moved Permanently"), (304, "Not Modified"), (403, "Forbidden"), (404, "Not Found"), (503, "Service Unavailable")];
-    private static readonly string[] Pages = ["/", "/products", "/cart", "/search", "/about", "/account", "/static/shop.css"];
+        [
+            (200, "OK"),
+            (301, "Moved Permanently"),
+            (304, "Not Modified"),
+            (403, "Forbidden"),
+            (404, "Not Found"),
+            (503, "Service Unavailable"),
+        ];
+    private static readonly string[] Pages =
+        ["/", "/products", "/cart", "/search", "/about", "/account", "/static/shop.css"];
     private static readonly string[] Agents =
-        ["Mozilla/5.0 (X11; Linux x86_64)", "Mozilla/5.0 (Macintosh; Intel Mac OS X 14_0)", "Mozilla/5.0 (Windows NT 10.0; Win64; x64)"];
+        [
+            "Mozilla/5.0 (X11; Linux x86_64)",
+            "Mozilla/5.0 (Macintosh; Intel Mac OS X 14_0)",
+            "Mozilla/5.0 (Windows NT 10.0; Win64; x64)",
+        ];
 
     private static readonly string[] Opinions =
     [
-        "The seats were fine, the coffee was not", "Two hours late and no word about it", "Friendly crew, I would fly again",
-        "My bag took another route", "Boarding was quick for once", "More room for the knees, please", "Best landing in years",
+        "The seats were fine, the coffee was not",
+        "Two hours late and no word about it",
+        "Friendly crew, I would fly again",
+        "My bag took another route",
+        "Boarding was quick for once",
+        "More room for the knees, please",
+        "Best landing in years",
     ];
 
-    private static readonly Field[] UserFields = [Long("registertime"), Text("userid"), Text("regionid"), Text("gender")];
+    private static readonly Field[] UserFields =
+        [Long("registertime"), Text("userid"), Text("regionid"), Text("gender")];
 
     public static IReadOnlyDictionary<string, SampleKind> All { get; } = new Dictionary<string, SampleKind>
     {
@@ -52,7 +70,11 @@ internal static class WebSamples
             return
             [
                 .. GenerateUser(random),
-                new List<object?> { random.Pick("Chess", "Cooking", "Gardening"), random.Pick("Cycling", "Jazz", "Sailing") },
+                new List<object?>
+                {
+                    random.Pick("Chess", "Cooking", "Gardening"),
+                    random.Pick("Cycling", "Jazz", "Sailing"),
+                },
                 new Dictionary<object, object?>
                 {
                     ["phone"] = $"555-01{random.Next(100):00}",

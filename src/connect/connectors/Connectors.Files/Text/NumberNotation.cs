@@ -217,7 +217,8 @@ internal static class NumberNotation
         }
 
         // Up to 17 digits are accepted if a double prints the same digits: programs write doubles that way.
-        return significant <= MaxExactDigits || (significant <= MaxRoundTripDigits && FormatsWithSameDigits(value, number));
+        return significant <= MaxExactDigits
+            || (significant <= MaxRoundTripDigits && FormatsWithSameDigits(value, number));
     }
 
     private static bool FormatsWithSameDigits(double value, ReadOnlySpan<byte> text)

@@ -62,7 +62,11 @@ internal static class SinkKeys
             Group = "Request",
             AllowedValues = ["POST", "PUT", "PATCH", "DELETE"]
         },
-        new(AdditionalHeaders, ConfigType.String, "Headers: name:value,name2:value2.") { Default = "", Group = "Request" },
+        new(AdditionalHeaders, ConfigType.String, "Headers: name:value,name2:value2.")
+        {
+            Default = "",
+            Group = "Request",
+        },
         new(Headers, ConfigType.String, "Headers: name:value|name2:value2.") { Default = "", Group = "Request" },
         new(HeaderSeparator, ConfigType.String, "What stands between them.")
         {

@@ -16,7 +16,9 @@ internal static class Moments
     private const decimal Year10000EpochMs = 253_402_300_800_000;
     private const int MaxOptionalParts = 4;
 
-    /// <summary>Formats a time in ISO 8601. As in Java, whole seconds have no fraction and whole milliseconds have three digits.</summary>
+    /// <summary>
+    /// Formats a time in ISO 8601. As in Java, whole seconds have no fraction and whole milliseconds have three digits.
+    /// </summary>
     public static string Write(DateTimeOffset time)
     {
         var fraction = time.Ticks % TimeSpan.TicksPerSecond;

@@ -83,7 +83,9 @@ internal sealed class Position
         return isLastRecord ? 1 : 0;
     }
 
-    /// <summary>Whether the item has this position's timestamp or, if there are no timestamps, the same properties.</summary>
+    /// <summary>
+    /// Whether the item has this position's timestamp or, if there are no timestamps, the same properties.
+    /// </summary>
     public bool IsAt(Item item)
     {
         if (item.Time is { } time)

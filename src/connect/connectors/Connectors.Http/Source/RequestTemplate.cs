@@ -55,12 +55,18 @@ internal sealed class RequestTemplate
     /// Whether requests contain the offset. Otherwise the service responds with the same list each time.
     /// </summary>
     public bool UsesOffset =>
-        _url.HasPlaceholders || _body.HasPlaceholders || _params.Concat(_headers).Any(param => param.Value.HasPlaceholders);
+        _url.HasPlaceholders
+        || _body.HasPlaceholders
+        || _params.Concat(_headers).Any(param => param.Value.HasPlaceholders);
 
-    /// <param name="offset">The values to fill in. Parameters and headers that need a missing value are omitted.</param>
+    /// <param name="offset">
+    /// The values to fill in. Parameters and headers that need a missing value are omitted.
+    /// </param>
     /// <param name="page">The URL of the next page, which replaces the configured URL and parameters; or null.</param>
     /// <param name="pageParams">The query parameters that select the page.</param>
-    /// <exception cref="ConnectException">The URL or the body needs a value that the offset does not have yet.</exception>
+    /// <exception cref="ConnectException">
+    /// The URL or the body needs a value that the offset does not have yet.
+    /// </exception>
     public HttpCall CreateCall(
         IReadOnlyDictionary<string, string?> offset, Uri? page, IReadOnlyList<KeyValuePair<string, string>> pageParams)
     {

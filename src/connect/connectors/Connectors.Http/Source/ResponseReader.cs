@@ -31,7 +31,10 @@ internal sealed class ResponseReader
         }
         else
         {
-            _keyPointers = [.. offsetPointers.Where(entry => entry.Name == Position.KeyName).Select(entry => entry.Pointer)];
+            _keyPointers =
+            [
+                .. offsetPointers.Where(entry => entry.Name == Position.KeyName).Select(entry => entry.Pointer),
+            ];
         }
 
         if (config.Find(SourceKeys.TimePointer) is { Length: > 0 } legacyTimePointer)
@@ -44,7 +47,9 @@ internal sealed class ResponseReader
         }
 
         _properties = [.. offsetPointers.Where(entry => entry.Name is not (Position.KeyName or Position.TimeName))];
-        _timestampFormats = config.Find(SourceKeys.TimePattern) is { Length: > 0 } pattern ? Moments.ToFormats(pattern) : null;
+        _timestampFormats = config.Find(SourceKeys.TimePattern) is { Length: > 0 } pattern
+            ? Moments.ToFormats(pattern)
+            : null;
         _zone = TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(config.GetString(SourceKeys.TimeZone)));
     }
 
@@ -102,7 +107,8 @@ internal sealed class ResponseReader
         }
 
         var text = JsonPointer.ToText(_timestampPointer.Get(record, "a record of the response"))
-            ?? throw new ConnectException($"A record of the response has null for its time at {_timestampPointer.Text}.");
+            ?? throw new ConnectException(
+                $"A record of the response has null for its time at {_timestampPointer.Text}.");
         if (!TryParseTime(text, out var time))
         {
             var hint = _timestampFormats is null ? "" : $" by {SourceKeys.TimePattern}";
@@ -114,7 +120,9 @@ internal sealed class ResponseReader
     }
 
     private bool TryParseTime(string text, out DateTimeOffset time) =>
-        _timestampFormats is null ? Moments.TryRead(text, _zone, out time) : Moments.TryRead(text, _timestampFormats, _zone, out time);
+        _timestampFormats is null
+            ? Moments.TryRead(text, _zone, out time)
+            : Moments.TryRead(text, _timestampFormats, _zone, out time);
 }
 
 /// <summary>Pairs in a setting: <c>key=/id, timestamp=/updated</c>.</summary>

@@ -4,7 +4,8 @@ using Milena.Platform;
 namespace Milena.Connectors.Http;
 
 /// <summary>
-/// The source's settings. The names match castorm's Java HTTP connector; the paging, token and limit settings are specific to Milena.
+/// The source's settings. The names match castorm's Java HTTP connector; the paging, token and limit settings are
+/// specific to Milena.
 /// </summary>
 internal static class SourceKeys
 {

@@ -81,7 +81,8 @@ internal sealed class Template
         Fill(offset, (value, _) => escape(value));
 
     /// <summary>
-    /// Fills in a JSON template. Inside quotes, a value is escaped. Outside quotes, numbers, booleans and null are inserted unchanged, and any other value becomes a JSON string.
+    /// Fills in a JSON template. Inside quotes, a value is escaped. Outside quotes, numbers, booleans and null are
+    /// inserted unchanged, and any other value becomes a JSON string.
     /// </summary>
     /// <inheritdoc cref="Fill(IReadOnlyDictionary{string, string?}, Func{string, string})"/>
     public string? FillJson(IReadOnlyDictionary<string, string?> offset) => Fill(offset, EscapeJson);

@@ -23,7 +23,8 @@ internal static class Signatures
         {
             WebhookProof.Secret => FindSecretProblem(settings, headers[settings.SecretHeader].ToString()),
             WebhookProof.GitHub => FindGitHubProblem(settings.Secret, headers["X-Hub-Signature-256"].ToString(), body),
-            WebhookProof.Stripe => FindStripeProblem(settings.Secret, headers["Stripe-Signature"].ToString(), body, now),
+            WebhookProof.Stripe =>
+                FindStripeProblem(settings.Secret, headers["Stripe-Signature"].ToString(), body, now),
             _ => null,
         };
 

@@ -17,7 +17,9 @@ public sealed class WebhookSourceConnector : SourceConnector
     {
         _settings = config.Settings;
         var isUnauthenticated = WebhookSettings.From(config).Proof == WebhookProof.None;
-        var warning = isUnauthenticated ? $"Every request is taken, because {WebhookSettings.SecretKey} is not set." : null;
+        var warning = isUnauthenticated
+            ? $"Every request is taken, because {WebhookSettings.SecretKey} is not set."
+            : null;
         context.ReportStatus("security", warning);
         return Task.CompletedTask;
     }

@@ -4,7 +4,8 @@ using System.Threading.Channels;
 namespace Milena.Connectors.Http;
 
 /// <summary>
-/// Passes webhook requests to the worker as records, and completes each request once its record is written to the topic.
+/// Passes webhook requests to the worker as records, and completes each request once its record is written to the
+/// topic.
 /// </summary>
 internal sealed class WebhookSourceTask : SourceTask
 {

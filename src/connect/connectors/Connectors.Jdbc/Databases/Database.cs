@@ -18,7 +18,8 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
     public string? BeforeWriting { get; private init; }
 
     /// <summary>
-    /// Whether SQL is blocked from accessing files other than the database. False if the configured SQL may need other files; the worker then decides whether the connector may run.
+    /// Whether SQL is blocked from accessing files other than the database. False if the configured SQL may need other
+    /// files; the worker then decides whether the connector may run.
     /// </summary>
     private bool RestrictsFileAccess { get; init; }
 

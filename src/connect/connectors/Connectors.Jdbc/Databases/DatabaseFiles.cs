@@ -3,9 +3,12 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Finds the files on the worker that a database driver would open, by inspecting its connection string.</summary>
+/// <summary>
+/// Finds the files on the worker that a database driver would open, by inspecting its connection string.
+/// </summary>
 /// <remarks>
-/// The rules for Milena's optional driver packages are also kept here, because a node may still run an older version of such a package.
+/// The rules for Milena's optional driver packages are also kept here, because a node may still run an older version of
+/// such a package.
 /// </remarks>
 internal static partial class DatabaseFiles
 {
@@ -45,7 +48,8 @@ internal static partial class DatabaseFiles
 
         if (FindUnconfinedSqlSettings(database.Dialect, config) is { Count: > 0 } names)
         {
-            // Include the URL setting. Otherwise, changing only the URL could make SQL that was accepted for a database server run on an embedded database.
+            // Include the URL setting. Otherwise, changing only the URL could make SQL that was accepted for a database
+            // server run on an embedded database.
             return names.Append(Database.Url).Select(name => new ConfigFile(name, Path: null));
         }
 
@@ -74,7 +78,9 @@ internal static partial class DatabaseFiles
         }
     }
 
-    /// <summary>Finds the settings whose SQL may access any file. All other SQL runs with file access restricted.</summary>
+    /// <summary>
+    /// Finds the settings whose SQL may access any file. All other SQL runs with file access restricted.
+    /// </summary>
     public static IReadOnlyList<string> FindUnconfinedSqlSettings(Dialect dialect, ConfigValues config)
     {
         var sqlSettings = SqlKeys.Where(name => !string.IsNullOrWhiteSpace(config.Settings.GetValueOrDefault(name)));
@@ -87,13 +93,18 @@ internal static partial class DatabaseFiles
         };
     }
 
-    /// <summary>Matches SQLite statements that can access files. The first statement is skipped, because it is always the connector's SELECT.</summary>
+    /// <summary>
+    /// Matches SQLite statements that can access files. The first statement is skipped, because it is always the
+    /// connector's SELECT.
+    /// </summary>
     [GeneratedRegex(@"\A[^;]*;.*\b(attach|vacuum|pragma)\b", RegexOptions.IgnoreCase | RegexOptions.Singleline)]
     private static partial Regex FileStatement();
 
     private static string NormalizeKey(string key) => string.Concat(key.Where(char.IsLetter)).ToLowerInvariant();
 
-    /// <returns>The paths that one connection setting refers to. A null entry means that any file may be accessed.</returns>
+    /// <returns>
+    /// The paths that one connection setting refers to. A null entry means that any file may be accessed.
+    /// </returns>
     private static string?[] FindPaths(Dialect dialect, string key, string value) => (dialect.Name, key) switch
     {
         _ when PathKeys.Contains(key) => value.Length == 0 ? [] : [value],

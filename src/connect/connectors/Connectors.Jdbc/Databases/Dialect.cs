@@ -290,7 +290,9 @@ internal abstract class Dialect
     /// </summary>
     public virtual string TimeIn(Column column) => Select(column);
 
-    /// <summary>The SQL condition for rows whose timestamp is missing or invalid, and so cannot serve as a source offset.</summary>
+    /// <summary>
+    /// The SQL condition for rows whose timestamp is missing or invalid, and so cannot serve as a source offset.
+    /// </summary>
     public virtual string HasNoTime(Column column) => $"{TimeIn(column)} IS NULL";
 
     public virtual void SetTime(DbParameter parameter, WideTime time, string columnType) =>

@@ -14,7 +14,9 @@ internal static class Dialects
         ["firebirdsql"] = "Milena.Connectors.Firebird",
     };
 
-    /// <param name="installed">The dialects from installed packages. Enumerated only if the scheme is not built in.</param>
+    /// <param name="installed">
+    /// The dialects from installed packages. Enumerated only if the scheme is not built in.
+    /// </param>
     public static Dialect GetByScheme(string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed) =>
         FindDialect(scheme, quotesNames, installed) ?? throw new ConfigException(
             $"No driver for 'jdbc:{scheme}:' is known. There are {string.Join(", ", ListSchemes(installed).Select(item => $"jdbc:{item}:"))}. "

@@ -374,7 +374,10 @@ internal sealed class MySqlDialect : Dialect
 
     public override bool IsDataError(DbException error) => MySqlErrors.IsDataError(error);
 
-    /// <remarks>The MyISAM, Aria and MEMORY engines are not transactional. A view has no engine, and is assumed to be transactional.</remarks>
+    /// <remarks>
+    /// The MyISAM, Aria and MEMORY engines are not transactional. A view has no engine, and is assumed to be
+    /// transactional.
+    /// </remarks>
     public override async Task<bool> HasTransactionsAsync(
         DbConnection connection, TableName table, CancellationToken cancellation)
     {

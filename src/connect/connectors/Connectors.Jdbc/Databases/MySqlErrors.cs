@@ -6,7 +6,8 @@ namespace Milena.Connectors.Jdbc;
 internal static class MySqlErrors
 {
     /// <summary>
-    /// MariaDB's error for an exhausted auto-increment counter. It is not a data error, although it has the SQLSTATE of an out-of-range value.
+    /// MariaDB's error for an exhausted auto-increment counter. It is not a data error, although it has the SQLSTATE of
+    /// an out-of-range value.
     /// </summary>
     private const int CounterOutOfRange = 167;
 
@@ -20,7 +21,10 @@ internal static class MySqlErrors
         1047, 1053, 1317, 1927, 1969, 3024,
     ];
 
-    /// <summary>Errors that a row's data causes, but that are outside the SQLSTATE classes 22 (data exception) and 23 (constraint violation).</summary>
+    /// <summary>
+    /// Errors that a row's data causes, but that are outside the SQLSTATE classes 22 (data exception) and 23
+    /// (constraint violation).
+    /// </summary>
     private static readonly HashSet<int> DataErrors =
     [
         // A value is missing, too large or of another type, or violates a check.

@@ -321,7 +321,8 @@ internal sealed class PostgreSqlDialect : Dialect
 
     public override bool IsDataError(DbException error) => error is PostgresException failure && failure.SqlState switch
     {
-        // An exhausted sequence (2200H) or a missing partition blocks all new rows, so neither is the fault of one record.
+        // An exhausted sequence (2200H) or a missing partition blocks all new rows, so neither is the fault of one
+        // record.
         "2200H" => false,
         PostgresErrorCodes.CheckViolation => failure.Routine != "ExecFindPartition",
 

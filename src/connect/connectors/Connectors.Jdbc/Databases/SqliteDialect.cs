@@ -32,7 +32,9 @@ internal sealed class SqliteDialect : Dialect
 
     public override bool KeepsAnyValue => true;
 
-    /// <remarks>SQLite stores values as strings if the column's type name contains <c>TEXT</c>, so no digits are lost.</remarks>
+    /// <remarks>
+    /// SQLite stores values as strings if the column's type name contains <c>TEXT</c>, so no digits are lost.
+    /// </remarks>
     public override string VariableDecimalColumn => DebeziumTypes.DecimalText;
 
     protected override (char Open, char Close) Quotes => ('"', '"');
@@ -87,7 +89,10 @@ internal sealed class SqliteDialect : Dialect
         builder.Pooling = false;
     }
 
-    /// <summary>Blocks SQL from accessing any file but the database. This also blocks <c>VACUUM INTO</c>, which attaches its target.</summary>
+    /// <summary>
+    /// Blocks SQL from accessing any file but the database. This also blocks <c>VACUUM INTO</c>, which attaches its
+    /// target.
+    /// </summary>
     public static void DenyOtherFiles(DbConnection connection)
     {
         var handle = ((SqliteConnection)connection).Handle;

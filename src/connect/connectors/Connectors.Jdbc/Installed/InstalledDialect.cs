@@ -7,7 +7,8 @@ using DataException = Milena.Connect.Api.DataException;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>
-/// Adapts the <see cref="DatabaseDialect"/> of an installed package. Anything that the package does not specify falls back to the ADO.NET provider's metadata or to standard SQL.
+/// Adapts the <see cref="DatabaseDialect"/> of an installed package. Anything that the package does not specify falls
+/// back to the ADO.NET provider's metadata or to standard SQL.
 /// </summary>
 internal sealed partial class InstalledDialect(DatabaseDialect description) : Dialect
 {
@@ -122,7 +123,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         throw new ConfigException(
             $"{SourceConfig.Isolation} cannot be set for {Name}: the source reads with the provider's default.");
 
-    public override string Marker(int index) => _parameterMarker == '?' ? "?" : $"{_parameterMarker}{ParameterName(index)}";
+    public override string Marker(int index) =>
+        _parameterMarker == '?' ? "?" : $"{_parameterMarker}{ParameterName(index)}";
 
     public override string ParameterName(int index) => string.Create(CultureInfo.InvariantCulture, $"p{index}");
 
@@ -218,7 +220,9 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         }
     }
 
-    /// <remarks>Normalizes the number, because the database may return forms such as <c>.5</c> or <c>1E+40</c>.</remarks>
+    /// <remarks>
+    /// Normalizes the number, because the database may return forms such as <c>.5</c> or <c>1E+40</c>.
+    /// </remarks>
     public override string ReadNumber(DbDataReader reader, int ordinal)
     {
         var text = base.ReadNumber(reader, ordinal);

@@ -55,7 +55,8 @@ internal static class StandardTypes
     };
 
     /// <summary>
-    /// Returns the provider's type name for a result column. If that name would be classified incorrectly, returns the standard SQL name for the column's .NET type instead.
+    /// Returns the provider's type name for a result column. If that name would be classified incorrectly, returns the
+    /// standard SQL name for the column's .NET type instead.
     /// </summary>
     /// <param name="values">The .NET type of the column's values.</param>
     public static string ResolveTypeName(

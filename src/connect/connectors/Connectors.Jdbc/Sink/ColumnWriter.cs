@@ -246,7 +246,8 @@ internal sealed class ColumnWriter(
     {
         var number = ToBigDecimal(value);
         var maxUnscaledDigits = _type.Precision - _type.Scale + number.Scale;
-        if (_type.Precision > 0 && BigInteger.Abs(number.Unscaled) >= BigInteger.Pow(10, Math.Max(maxUnscaledDigits, 0)))
+        if (_type.Precision > 0
+            && BigInteger.Abs(number.Unscaled) >= BigInteger.Pow(10, Math.Max(maxUnscaledDigits, 0)))
         {
             throw CreateValueError(number, "The number has too many digits.");
         }

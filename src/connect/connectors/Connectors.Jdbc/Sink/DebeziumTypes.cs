@@ -22,18 +22,22 @@ internal static class DebeziumTypes
     /// <summary>The scale of a new column for <see cref="VariableDecimal"/>, where the database needs one.</summary>
     private const int Scale = 18;
 
-    /// <summary>Maps a Debezium type to the Connect logical type that determines the SQL type of a new column.</summary>
+    /// <summary>
+    /// Maps a Debezium type to the Connect logical type that determines the SQL type of a new column.
+    /// </summary>
     public static Schema ForNewColumn(Schema schema) => schema.Name switch
     {
         $"{TimePrefix}Date" => LogicalTypes.DateSchema,
         $"{TimePrefix}Time" or $"{TimePrefix}MicroTime" or $"{TimePrefix}NanoTime" => LogicalTypes.TimeSchema,
-        $"{TimePrefix}Timestamp" or $"{TimePrefix}MicroTimestamp" or $"{TimePrefix}NanoTimestamp" => LogicalTypes.TimestampSchema,
+        $"{TimePrefix}Timestamp" or $"{TimePrefix}MicroTimestamp" or $"{TimePrefix}NanoTimestamp" =>
+            LogicalTypes.TimestampSchema,
         VariableDecimal => LogicalTypes.DecimalSchema(Scale),
         _ => schema,
     };
 
     public static bool HasMicroseconds(Schema schema) =>
-        schema.Name is $"{TimePrefix}MicroTime" or $"{TimePrefix}NanoTime" or $"{TimePrefix}MicroTimestamp" or $"{TimePrefix}NanoTimestamp";
+        schema.Name is $"{TimePrefix}MicroTime" or $"{TimePrefix}NanoTime" or $"{TimePrefix}MicroTimestamp"
+            or $"{TimePrefix}NanoTimestamp";
 
     /// <summary>Finds the function that converts a Debezium field's values for the given column.</summary>
     /// <returns>
@@ -48,13 +52,15 @@ internal static class DebeziumTypes
             (VariableDecimal, SchemaType.Struct) => value => JsonText.Serialize(value, schema),
             _ when column.IsNumber => null,
             ($"{TimePrefix}Date", SchemaType.Int32) => value => WideTime.OfDays((int)value).ToString(""),
-            ($"{TimePrefix}Time", SchemaType.Int32) => value => FormatTimeOfDay((int)value * TimeSpan.TicksPerMillisecond),
+            ($"{TimePrefix}Time", SchemaType.Int32) =>
+                value => FormatTimeOfDay((int)value * TimeSpan.TicksPerMillisecond),
             ($"{TimePrefix}MicroTime", SchemaType.Int64) =>
                 value => FormatTimeOfDay((long)value * TimeSpan.TicksPerMicrosecond),
             ($"{TimePrefix}NanoTime", SchemaType.Int64) =>
                 value => FormatTimeOfDay((long)value / TimeSpan.NanosecondsPerTick),
             ($"{TimePrefix}Timestamp", SchemaType.Int64) => value => FormatTimestamp((long)value, perSecond: 1_000),
-            ($"{TimePrefix}MicroTimestamp", SchemaType.Int64) => value => FormatTimestamp((long)value, perSecond: 1_000_000),
+            ($"{TimePrefix}MicroTimestamp", SchemaType.Int64) =>
+                value => FormatTimestamp((long)value, perSecond: 1_000_000),
             ($"{TimePrefix}NanoTimestamp", SchemaType.Int64) =>
                 value => FormatTimestamp((long)value, perSecond: 1_000_000_000),
             // Add the unit, because PostgreSQL interprets a plain number as seconds.

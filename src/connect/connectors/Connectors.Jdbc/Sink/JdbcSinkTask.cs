@@ -6,7 +6,8 @@ using DataException = Milena.Connect.Api.DataException;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>
-/// Writes each batch in one transaction. If a bad record fails the transaction, the batch is split and each half is retried in its own transaction.
+/// Writes each batch in one transaction. If a bad record fails the transaction, the batch is split and each half is
+/// retried in its own transaction.
 /// </summary>
 /// <remarks>
 /// Savepoints cannot be used instead: some databases lack them, and in SQL Server and SQLite an error can end the whole
@@ -147,7 +148,9 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
 
     private static SinkPartition GetPartition(SinkRecord record) => new(record.Origin.Topic, record.Origin.Partition);
 
-    /// <exception cref="BatchRejectedException">Nothing was written. The caller may split the batch and retry.</exception>
+    /// <exception cref="BatchRejectedException">
+    /// Nothing was written. The caller may split the batch and retry.
+    /// </exception>
     private async Task CommitBatchAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         bool wasWritten;
@@ -176,7 +179,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     }
 
     /// <summary>
-    /// Finds and rejects the first bad record by bisecting the batch with dry runs, so that no rows are committed. Each dry run also replays the valid records that precede the part being tested.
+    /// Finds and rejects the first bad record by bisecting the batch with dry runs, so that no rows are committed. Each
+    /// dry run also replays the valid records that precede the part being tested.
     /// </summary>
     private Task RejectFirstBadRecordAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
@@ -191,7 +195,9 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             (record, error) => RejectAsync(record, error, cancellation));
     }
 
-    /// <returns>False if no write was attempted, because it might need a rollback and a table is not transactional.</returns>
+    /// <returns>
+    /// False if no write was attempted, because it might need a rollback and a table is not transactional.
+    /// </returns>
     /// <exception cref="BatchRejectedException">A record is bad, and nothing was written.</exception>
     private async Task<bool> TryWriteAsync(
         IReadOnlyList<SinkRecord> records, bool isDryRun, CancellationToken cancellation)

@@ -9,7 +9,9 @@ namespace Milena.Connectors.Jdbc;
 /// </summary>
 internal sealed class RowWriter(Dialect dialect, TableManager tables)
 {
-    /// <summary>The maximum number of statements in one message to the server. Larger batches are barely faster.</summary>
+    /// <summary>
+    /// The maximum number of statements in one message to the server. Larger batches are barely faster.
+    /// </summary>
     private const int MaxStatements = 500;
 
     /// <summary>The maximum size of a message that contains several statements.</summary>

@@ -9,7 +9,8 @@ namespace Milena.Connectors.Jdbc;
 /// <param name="Delete">The DELETE. Null if the rows have no key.</param>
 /// <param name="Columns">In the order of a row's values.</param>
 /// <param name="FirstWritten">
-/// The index of the row value that is the first parameter of <paramref name="Write"/>. It is not 0 for an UPDATE, in which the keys come last.
+/// The index of the row value that is the first parameter of <paramref name="Write"/>. It is not 0 for an UPDATE, in
+/// which the keys come last.
 /// </param>
 internal sealed record TableStatements(
     string? Write, string? Delete, IReadOnlyList<ColumnWriter> Columns, int FirstWritten = 0)

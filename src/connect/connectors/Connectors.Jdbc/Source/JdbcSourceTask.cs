@@ -116,7 +116,8 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         }
         catch (DbException e)
         {
-            throw new ConnectException($"{nextTable!.Name} cannot be read from {_database.Where}: {Reasons.Describe(e)}", e);
+            throw new ConnectException(
+                $"{nextTable!.Name} cannot be read from {_database.Where}: {Reasons.Describe(e)}", e);
         }
     }
 

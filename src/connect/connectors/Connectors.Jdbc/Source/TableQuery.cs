@@ -160,7 +160,8 @@ internal static class TableQuery
     }
 
     /// <summary>
-    /// Builds a query for the row with the highest counter that does not exceed the value. If there is no such row or no value, the query returns the table's last row.
+    /// Builds a query for the row with the highest counter that does not exceed the value. If there is no such row or
+    /// no value, the query returns the table's last row.
     /// </summary>
     public static DbCommand CreateLookup(
         DbConnection connection,

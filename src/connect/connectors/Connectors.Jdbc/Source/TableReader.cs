@@ -32,7 +32,9 @@ internal sealed class TableReader(
     private List<ColumnReader> _columns = [];
     private Schema _schema = Schema.OfStruct(null);
 
-    /// <summary>The columns of the running query: the table's columns, followed by any computed timestamp columns.</summary>
+    /// <summary>
+    /// The columns of the running query: the table's columns, followed by any computed timestamp columns.
+    /// </summary>
     private List<Column> _selectedColumns = [];
     private bool _isServerClockResolved;
     private int _counterOrdinal;
@@ -40,12 +42,17 @@ internal sealed class TableReader(
     private RowFingerprint _emptyFingerprint;
     private bool _isMissing;
 
-    /// <summary>Whether the running query is a catch-up query, which reads rows that the timestamp query would miss. See <see cref="Cursor.CatchUp"/>.</summary>
+    /// <summary>
+    /// Whether the running query is a catch-up query, which reads rows that the timestamp query would miss. See
+    /// <see cref="Cursor.CatchUp"/>.
+    /// </summary>
     private bool _isCatchUp;
     private bool _isCatchUpNext = true;
     private long _catchUpDueAt;
 
-    /// <summary>The counter and fingerprint of the table's last row at the start of the running catch-up query.</summary>
+    /// <summary>
+    /// The counter and fingerprint of the table's last row at the start of the running catch-up query.
+    /// </summary>
     private (long Counter, long Print)? _catchUpEnd;
 
     /// <summary>
@@ -228,7 +235,8 @@ internal sealed class TableReader(
         var limit = _dialect.ReadsInPages && _cursor.IsExact ? settings.BatchRows : (int?)null;
         _selectedColumns = [.. columns, .. cursor.Times.Where(time => time.Formula is not null)];
         _command = await TableQuery.CreateAsync(
-            connection, _dialect, settings, FromClause, _selectedColumns, cursor, _isCatchUp, _position, limit, cancellation);
+            connection, _dialect, settings, FromClause, _selectedColumns, cursor, _isCatchUp, _position, limit,
+            cancellation);
         var schema = Schema.OfStruct(table?.Name, [.. _columns.Select(column => column.Field)]);
         if (!schema.Equals(_schema))
         {
@@ -298,18 +306,21 @@ internal sealed class TableReader(
             ? null
             : await FindLastRowAsync(connection, columns, counter, cancellation);
         var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
-        if (_position is not { Counter: { } lastCounter, Incarnation: { } previousIncarnation } || previousIncarnation == incarnation)
+        if (_position is not { Counter: { } lastCounter, Incarnation: { } previousIncarnation }
+            || previousIncarnation == incarnation)
         {
             _position = _position with { Row = current?.Print ?? _position.Row };
         }
         else
         {
-            if (await FindLastRowAsync(connection, columns, counter, cancellation) is not var (foundCounter, fingerprint))
+            if (await FindLastRowAsync(connection, columns, counter, cancellation)
+                is not var (foundCounter, fingerprint))
             {
                 return false;
             }
 
-            var isComparable = _position.Row is { } storedFingerprint && RowFingerprint.HaveSameColumns(storedFingerprint, fingerprint);
+            var isComparable = _position.Row is { } storedFingerprint
+                && RowFingerprint.HaveSameColumns(storedFingerprint, fingerprint);
             var lastRowText = string.Create(CultureInfo.InvariantCulture, $"{counter.Name} = {lastCounter}");
             var isLastRowMissing = isComparable ? fingerprint != _position.Row : foundCounter != lastCounter;
             if (isLastRowMissing)

@@ -55,5 +55,8 @@ public sealed class MqttSinkConnector : SinkConnector
     public override SinkTask CreateTask() => new MqttSinkTask();
 
     private Dictionary<string, string?> CreateTaskSettings(int index) =>
-        new(_settings.WithConverters()) { [MqttSourceConnector.TaskIndexKey] = index.ToString(CultureInfo.InvariantCulture) };
+        new(_settings.WithConverters())
+        {
+            [MqttSourceConnector.TaskIndexKey] = index.ToString(CultureInfo.InvariantCulture),
+        };
 }

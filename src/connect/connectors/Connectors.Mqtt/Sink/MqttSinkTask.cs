@@ -152,7 +152,8 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
             UserProperties = CreateUserProperties(record),
         };
 
-        // Check the size here: the broker would close the connection on an oversized packet, which looks like an outage.
+        // Check the size here: the broker would close the connection on an oversized packet, which looks like an
+        // outage.
         if (_maxPacketBytes is { } max && GetPacketSize(message) > max)
         {
             throw new DataException(

@@ -162,7 +162,9 @@ internal sealed class Inbox
         }
     }
 
-    /// <summary>Forgets all packet ids when the broker starts a new session, because that session reuses the ids.</summary>
+    /// <summary>
+    /// Forgets all packet ids when the broker starts a new session, because that session reuses the ids.
+    /// </summary>
     public void ForgetSession()
     {
         lock (_lock)

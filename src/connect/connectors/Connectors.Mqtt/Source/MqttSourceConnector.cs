@@ -48,7 +48,8 @@ public sealed class MqttSourceConnector : SourceConnector
     {
         var sharedProblems = MqttConfig.FindProblems(config);
         var topicsKey = config.Find(MqttConfig.Kcql) is null ? Topics : MqttConfig.Kcql;
-        return new([.. sharedProblems, .. ConfigChecks.CatchProblems(topicsKey, () => Subscription.FromConfig(config))]);
+        return new(
+            [.. sharedProblems, .. ConfigChecks.CatchProblems(topicsKey, () => Subscription.FromConfig(config))]);
     }
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)

@@ -4,7 +4,9 @@ using MQTTnet.Protocol;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>Converts messages to records, and acknowledges each message once its record is written to the topic.</summary>
+/// <summary>
+/// Converts messages to records, and acknowledges each message once its record is written to the topic.
+/// </summary>
 internal sealed class MqttSourceTask : SourceTask
 {
     private const string ClientIdKey = "client";

@@ -27,9 +27,12 @@ internal sealed class Subscriber(
     private Task _connectionLoop = Task.CompletedTask;
     private volatile Exception? _failure;
 
-    /// <summary>Starts the connection loop. A lost connection is thrown as retriable, which makes the loop reconnect.</summary>
+    /// <summary>
+    /// Starts the connection loop. A lost connection is thrown as retriable, which makes the loop reconnect.
+    /// </summary>
     public void Start() =>
-        _connectionLoop = SupervisedLoop.Restarts((error, _) => reportFailure($"Waits for {broker.Name}: {error.Message}"))
+        _connectionLoop = SupervisedLoop.Restarts(
+            (error, _) => reportFailure($"Waits for {broker.Name}: {error.Message}"))
             .Unless(error => error is not RetriableException, error => _failure = error)
             .Start(async () => throw new RetriableException(await RunConnectionAsync()), _stopping.Token);
 
@@ -52,7 +55,8 @@ internal sealed class Subscriber(
         {
             if (disconnect.ClientWasConnected)
             {
-                var reason = disconnect.ReasonString ?? disconnect.Exception?.GetBaseException().Message ?? disconnect.Reason.ToString();
+                var reason = disconnect.ReasonString
+                    ?? disconnect.Exception?.GetBaseException().Message ?? disconnect.Reason.ToString();
                 connectionLost.TrySetResult($"the connection was lost: {reason}");
             }
 

@@ -35,7 +35,9 @@ internal sealed partial record Subscription(string Filter, string Target)
         return subscriptions;
     }
 
-    /// <summary>Selects one task's subscriptions: every shared subscription, plus a round-robin share of the rest.</summary>
+    /// <summary>
+    /// Selects one task's subscriptions: every shared subscription, plus a round-robin share of the rest.
+    /// </summary>
     public static IReadOnlyList<Subscription> ForTask(IReadOnlyList<Subscription> all, int task, int tasks) =>
         [.. all.Where(subscription => subscription.IsShared),
             .. all.Where(subscription => !subscription.IsShared).Where((_, index) => index % tasks == task)];

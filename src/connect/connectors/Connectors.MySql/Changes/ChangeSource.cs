@@ -33,7 +33,9 @@ internal sealed class ChangeSource(
     public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) =>
         MissedChangesHandler.WatchAsync(ReadSnapshotAndChangesAsync(cancellation), DescribeMissingLog, cancellation);
 
-    /// <summary>Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.</summary>
+    /// <summary>
+    /// Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.
+    /// </summary>
     public IReadOnlyDictionary<string, object?>? FindRest()
     {
         if (_stream?.IdlePosition is not { } idlePosition || ReferenceEquals(idlePosition, _lastIdlePosition))
@@ -55,7 +57,9 @@ internal sealed class ChangeSource(
 
     public ConnectException Explain(Exception error) => server.Explain(error);
 
-    /// <summary>Saves the position. The connections are closed when the enumeration of <see cref="ReadAsync"/> ends.</summary>
+    /// <summary>
+    /// Saves the position. The connections are closed when the enumeration of <see cref="ReadAsync"/> ends.
+    /// </summary>
     public ValueTask DisposeAsync()
     {
         _position = _stream?.Position ?? _position;
@@ -205,7 +209,9 @@ internal sealed class ChangeSource(
         return LogReader.ReadAsync(server, from.Point, gtids, serverId, cancellation);
     }
 
-    /// <summary>Adds the GTIDs and the binlog file's creation time, which a later run needs to validate the position.</summary>
+    /// <summary>
+    /// Adds the GTIDs and the binlog file's creation time, which a later run needs to validate the position.
+    /// </summary>
     private async Task<Position> CompletePositionAsync(
         Session session, ServerState state, Position resumePosition, CancellationToken cancellation)
     {
@@ -215,10 +221,15 @@ internal sealed class ChangeSource(
             return resumePosition;
         }
 
-        return resumePosition with { FileCreated = await LogReader.FindFileCreationTimeAsync(server, resumePosition.Point.File, cancellation) };
+        return resumePosition with
+        {
+            FileCreated = await LogReader.FindFileCreationTimeAsync(server, resumePosition.Point.File, cancellation),
+        };
     }
 
-    /// <summary>Returns the reason why streaming from a position would miss changes, or null if none is found.</summary>
+    /// <summary>
+    /// Returns the reason why streaming from a position would miss changes, or null if none is found.
+    /// </summary>
     /// <remarks>
     /// After a binlog reset, new transactions reuse the GTIDs and file positions of transactions that were already
     /// read, so the server would skip them.

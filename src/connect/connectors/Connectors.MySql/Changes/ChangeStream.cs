@@ -4,7 +4,8 @@ namespace Milena.Connectors.MySql;
 
 /// <summary>Turns the events of the log into records.</summary>
 /// <param name="from">
-/// The position to resume from. If the next transaction was partly read, the server resends all of it, and the rows already delivered are skipped.
+/// The position to resume from. If the next transaction was partly read, the server resends all of it, and the rows
+/// already delivered are skipped.
 /// </param>
 internal sealed class ChangeStream(
     MySqlSettings settings,
@@ -16,7 +17,9 @@ internal sealed class ChangeStream(
     Envelope envelope,
     Position from)
 {
-    /// <summary>The current transaction's tables by table id. The value is null for a table that is not captured.</summary>
+    /// <summary>
+    /// The current transaction's tables by table id. The value is null for a table that is not captured.
+    /// </summary>
     private readonly Dictionary<long, LoggedTable?> _tables = [];
     private readonly Position _resumePosition = from;
     private GtidSet? _gtids = from.Gtids is null ? null : GtidSet.Parse(from.Gtids, state.IsMariaDb);
@@ -29,7 +32,8 @@ internal sealed class ChangeStream(
     public Position Position { get; private set; } = from;
 
     /// <summary>
-    /// The position after the last transaction, or null while a transaction is being read. Safe to read from any thread.
+    /// The position after the last transaction, or null while a transaction is being read. Safe to read from any
+    /// thread.
     /// </summary>
     public Position? IdlePosition => _idlePosition;
 
@@ -242,7 +246,8 @@ internal sealed class ChangeStream(
                 $"the log has a statement on {affectedTable} in place of its rows before {end}. Every session needs binlog_format=ROW");
         }
 
-        // Do not warn about system tables: managed servers log their heartbeats as statements on them, and they cannot have triggers.
+        // Do not warn about system tables: managed servers log their heartbeats as statements on them, and they cannot
+        // have triggers.
         if (!statement.Tables.Any(table => table.Database == "mysql"))
         {
             warnings.WarnOfLoggedStatement(end);

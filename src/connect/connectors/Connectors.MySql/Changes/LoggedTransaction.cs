@@ -104,7 +104,8 @@ internal sealed class LoggedTransaction
                 _savepoints[statement.SavepointName] = _rowCount;
                 break;
             case StatementKind.Rollback when _rowCount > 0:
-            case StatementKind.RollbackToSavepoint when _rowCount > _savepoints.GetValueOrDefault(statement.SavepointName):
+            case StatementKind.RollbackToSavepoint when _rowCount
+                > _savepoints.GetValueOrDefault(statement.SavepointName):
                 throw new MissedChangesException(
                     $"a rollback before {end} takes back rows that the log has, and that were delivered");
         }

@@ -9,9 +9,12 @@ namespace Milena.Connectors.MySql;
 /// </summary>
 /// <param name="Point">The end of the last transaction that was read in full.</param>
 /// <param name="Gtids">
-/// The GTID set of all transactions read, or null if the server does not use GTIDs. If set, it takes precedence over <paramref name="Point"/>.
+/// The GTID set of all transactions read, or null if the server does not use GTIDs. If set, it takes precedence over
+/// <paramref name="Point"/>.
 /// </param>
-/// <param name="LogOf">The id of the server whose binlog <paramref name="Point"/> refers to. Null in offsets that Debezium wrote.</param>
+/// <param name="LogOf">
+/// The id of the server whose binlog <paramref name="Point"/> refers to. Null in offsets that Debezium wrote.
+/// </param>
 internal sealed record Position(BinlogPosition Point, string? Gtids, string? LogOf)
 {
     private const string FileKey = "file";

@@ -25,10 +25,15 @@ internal sealed class ServerState
 
     public bool LogsColumns => HasVariable("binlog_row_metadata", "FULL");
 
-    /// <summary>Whether foreign key cascades appear in the binlog. MySQL logs them since 9.6, unless InnoDB handles foreign keys natively.</summary>
+    /// <summary>
+    /// Whether foreign key cascades appear in the binlog. MySQL logs them since 9.6, unless InnoDB handles foreign keys
+    /// natively.
+    /// </summary>
     public bool LogsCascades => HasVariable("innodb_native_foreign_keys", "OFF");
 
-    /// <summary>The server's unique id. Offsets include it because a binlog file position is valid on one server only.</summary>
+    /// <summary>
+    /// The server's unique id. Offsets include it because a binlog file position is valid on one server only.
+    /// </summary>
     public string Identity => _variables.GetValueOrDefault("server_uuid") ?? _variables["server_id"];
 
     public static async Task<ServerState> ReadAsync(Session session, CancellationToken cancellation)
@@ -76,7 +81,8 @@ internal sealed class ServerState
     }
 
     /// <summary>
-    /// Converts a table name from a statement to the form used in row events. On a case-insensitive server, the two may differ in case.
+    /// Converts a table name from a statement to the form used in row events. On a case-insensitive server, the two may
+    /// differ in case.
     /// </summary>
     public TableName NormalizeName(TableName written)
     {
@@ -105,7 +111,9 @@ internal sealed class ServerState
             ParseBinlogPosition(status["binlog_snapshot_file"], status["binlog_snapshot_position"]), null, Identity);
     }
 
-    /// <summary>Adds the GTIDs to a file position. Only MariaDB supports this; the server scans the file up to the position.</summary>
+    /// <summary>
+    /// Adds the GTIDs to a file position. Only MariaDB supports this; the server scans the file up to the position.
+    /// </summary>
     public async Task<Position> WithGtidsAsync(Session session, Position position, CancellationToken cancellation)
     {
         if (!IsMariaDb || position.Gtids is not null)
@@ -132,7 +140,9 @@ internal sealed class ServerState
         return GtidSet.Parse(purged, IsMariaDb).ToString()!;
     }
 
-    /// <returns>The reason why this server's binlog cannot be resumed from the position, or null if none is found.</returns>
+    /// <returns>
+    /// The reason why this server's binlog cannot be resumed from the position, or null if none is found.
+    /// </returns>
     public async Task<string?> FindGapAsync(Session session, Position position, CancellationToken cancellation)
     {
         if (position.Gtids is null)

@@ -22,7 +22,10 @@ internal sealed class Snapshot(
     /// </summary>
     private readonly List<(BinlogPosition End, Statement Statement)> _ddlSinceStart = [];
 
-    /// <summary>How far the binlog has been scanned for DDL. Null in snapshot-only mode, which must not require binlog privileges.</summary>
+    /// <summary>
+    /// How far the binlog has been scanned for DDL. Null in snapshot-only mode, which must not require binlog
+    /// privileges.
+    /// </summary>
     private BinlogPosition? _scannedUpTo;
 
     /// <summary>Starts the transaction in which the rows are read.</summary>
@@ -131,7 +134,8 @@ internal sealed class Snapshot(
 
     /// <summary>
     /// Restarts the snapshot if the table was renamed. Snapshot isolation hides later row changes, but not renames.
-    /// After a migration tool such as gh-ost swaps in a copy, a query would read that copy in its earlier, incomplete state.
+    /// After a migration tool such as gh-ost swaps in a copy, a query would read that copy in its earlier, incomplete
+    /// state.
     /// </summary>
     private async Task CheckNotRenamedAsync(TableName name, CancellationToken cancellation)
     {

@@ -38,14 +38,16 @@ internal sealed class AddedTables : IAsyncDisposable
     public Watermarks Watermarks { get; }
 
     /// <summary>
-    /// DDL statements later in the binlog that changed rows without logging them. The binlog alone cannot reproduce the contents of their tables.
+    /// DDL statements later in the binlog that changed rows without logging them. The binlog alone cannot reproduce the
+    /// contents of their tables.
     /// </summary>
     public IReadOnlyList<Statement> Rewrites { get; init; } = [];
 
     public IncrementalSnapshot Snapshot { get; private set; }
 
     /// <summary>
-    /// Discards the progress of tables that are no longer captured. Call this before the offset advances, because changes to those tables are skipped from then on.
+    /// Discards the progress of tables that are no longer captured. Call this before the offset advances, because
+    /// changes to those tables are skipped from then on.
     /// </summary>
     public async Task StartAsync(CancellationToken cancellation)
     {
@@ -88,7 +90,8 @@ internal sealed class AddedTables : IAsyncDisposable
             }
             else if (definition.CreatesTable && !mayHaveExisted && !Rewrites.Any(statement => statement.Touches(name)))
             {
-                // A new table needs no snapshot, because all its rows will be in the binlog. Wait until the table is visible, so that the next listing includes it.
+                // A new table needs no snapshot, because all its rows will be in the binlog. Wait until the table is
+                // visible, so that the next listing includes it.
                 await _catalog.WaitForAsync(name, cancellation);
                 _progress.Include(ChunkSource.ToListedTable(name));
             }

@@ -30,13 +30,16 @@ internal sealed class ChunkSource(
         "SET lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_mode = 'ALLOW_INVALID_DATES'";
 
     /// <summary>
-    /// Each DDL statement cancels the running listing. This delay avoids opening a connection per statement in a burst of DDL.
+    /// Each DDL statement cancels the running listing. This delay avoids opening a connection per statement in a burst
+    /// of DDL.
     /// </summary>
     private static readonly TimeSpan ListDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<TableName, string?> _keyOrders = [];
 
-    /// <summary>The tables that cannot be paged, because a chunk ended at a key value that may have been decoded lossily.</summary>
+    /// <summary>
+    /// The tables that cannot be paged, because a chunk ended at a key value that may have been decoded lossily.
+    /// </summary>
     private readonly ConcurrentDictionary<TableName, bool> _hasLossyKey = [];
     private Session? _session;
 

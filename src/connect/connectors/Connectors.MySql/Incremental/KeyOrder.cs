@@ -11,7 +11,8 @@ internal sealed class KeyOrder
     private KeyOrder(List<Column> columns) => _columns = columns;
 
     /// <returns>
-    /// Null unless the table has a key with an ordered index and with values that can be written exactly as SQL literals.
+    /// Null unless the table has a key with an ordered index and with values that can be written exactly as SQL
+    /// literals.
     /// </returns>
     public static KeyOrder? ForTable(TableDefinition table)
     {
@@ -28,8 +29,12 @@ internal sealed class KeyOrder
             throw new ConnectException($"The offset's last key of {query.Table} does not fit the table's key.");
         }
 
-        var after = query.After is null ? "TRUE" : BuildKeyComparison(query.After, index: 0, strictOperator: ">", lastOperator: ">");
-        var upTo = query.UpTo is null ? "TRUE" : BuildKeyComparison(query.UpTo, index: 0, strictOperator: "<", lastOperator: "<=");
+        var after = query.After is null
+            ? "TRUE"
+            : BuildKeyComparison(query.After, index: 0, strictOperator: ">", lastOperator: ">");
+        var upTo = query.UpTo is null
+            ? "TRUE"
+            : BuildKeyComparison(query.UpTo, index: 0, strictOperator: "<", lastOperator: "<=");
         var direction = query.IsDescending ? " DESC" : "";
         var order = _columns.Select(column => Session.Quote(column.Name) + direction);
         return $"WHERE {after} AND {upTo} ORDER BY {string.Join(", ", order)} LIMIT {query.MaxRows}";
@@ -77,7 +82,9 @@ internal sealed class KeyOrder
         var kind => kind is ColumnKind.Binary or ColumnKind.Uuid or ColumnKind.Inet4 or ColumnKind.Inet6,
     };
 
-    /// <summary>Compares column by column, because MySQL and MariaDB do not use an index range scan for tuple comparisons.</summary>
+    /// <summary>
+    /// Compares column by column, because MySQL and MariaDB do not use an index range scan for tuple comparisons.
+    /// </summary>
     private string BuildKeyComparison(string?[] key, int index, string strictOperator, string lastOperator)
     {
         if (index == _columns.Count - 1)

@@ -4,7 +4,10 @@ namespace Milena.Connectors.MySql;
 /// Synchronizes incremental snapshot queries with the change stream. It tracks the stream's position, and checks that a
 /// chunk query can see every change up to that position.
 /// </summary>
-/// <remarks>MySQL and MariaDB may both stream a commit before it is visible to queries. This class writes nothing to the database.</remarks>
+/// <remarks>
+/// MySQL and MariaDB may both stream a commit before it is visible to queries. This class writes nothing to the
+/// database.
+/// </remarks>
 internal sealed class Watermarks(ServerState state, MySqlSettings settings, Position from)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
@@ -12,12 +15,14 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     private readonly Lock _lock = new();
 
     /// <summary>
-    /// The key of each table's last changed row. Recorded only if locking that row is the only way to tell whether its transaction has ended.
+    /// The key of each table's last changed row. Recorded only if locking that row is the only way to tell whether its
+    /// transaction has ended.
     /// </summary>
     private readonly Dictionary<TableName, string?[]> _lastKeys = [];
 
     /// <summary>
-    /// How far the server has sent its binlog. Unlike <see cref="Position"/>, this also advances over events between transactions.
+    /// How far the server has sent its binlog. Unlike <see cref="Position"/>, this also advances over events between
+    /// transactions.
     /// </summary>
     private BinlogPosition? _receivedUpTo = from.LogOf == state.Identity ? from.Point : null;
 
@@ -45,7 +50,8 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     }
 
     /// <param name="isXa">
-    /// Whether the change is part of an XA commit. MariaDB reports a snapshot's binlog position, but an XA commit before that position may still be invisible.
+    /// Whether the change is part of an XA commit. MariaDB reports a snapshot's binlog position, but an XA commit
+    /// before that position may still be invisible.
     /// </param>
     public void TrackChange(CapturedTable table, string?[] values, bool isXa)
     {
@@ -56,7 +62,9 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
         }
     }
 
-    /// <summary>Forgets the last keys of the affected tables: DDL waits for all transactions on a table, and may change its key.</summary>
+    /// <summary>
+    /// Forgets the last keys of the affected tables: DDL waits for all transactions on a table, and may change its key.
+    /// </summary>
     public void OnDefinition(Statement statement)
     {
         foreach (var name in _lastKeys.Keys.Where(statement.Touches).ToList())
@@ -103,7 +111,8 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     }
 
     /// <summary>
-    /// Waits for the last change's transaction by briefly locking its row. No other lock is held, so this cannot deadlock.
+    /// Waits for the last change's transaction by briefly locking its row. No other lock is held, so this cannot
+    /// deadlock.
     /// </summary>
     private async Task WaitForLastChangeAsync(Session session, TableName name, CancellationToken cancellation)
     {

@@ -154,7 +154,8 @@ internal static class BinaryJson
     }
 
     /// <summary>
-    /// Formats a double with the fewest digits that round-trip. Like the server, it uses an exponent below 1e-15 and for integers from 1e15 on.
+    /// Formats a double with the fewest digits that round-trip. Like the server, it uses an exponent below 1e-15 and
+    /// for integers from 1e15 on.
     /// </summary>
     private static string FormatDouble(double value)
     {

@@ -62,7 +62,8 @@ internal sealed class MariaDbGtids(ImmutableDictionary<long, (long Server, long 
 }
 
 /// <summary>
-/// The ranges of transaction numbers per originating server, as in UUID:1-5:7. The ranges are sorted, and adjacent ranges are merged.
+/// The ranges of transaction numbers per originating server, as in UUID:1-5:7. The ranges are sorted, and adjacent
+/// ranges are merged.
 /// </summary>
 internal sealed class MySqlGtids(ImmutableDictionary<Guid, (long First, long Last)[]> ranges) : GtidSet
 {

@@ -78,7 +78,9 @@ internal sealed record LogEvent(
     /// <summary>Whether this is a GTID event, which begins a transaction.</summary>
     public bool IsGtid => Type is EventType.Gtid or EventType.AnonymousGtid or EventType.MariaDbGtid;
 
-    /// <summary>Tests a MariaDB GTID flag. The flags byte follows the 8-byte sequence number and the 4-byte domain.</summary>
+    /// <summary>
+    /// Tests a MariaDB GTID flag. The flags byte follows the 8-byte sequence number and the 4-byte domain.
+    /// </summary>
     public bool HasMariaDbFlag(MariaDbGtidFlags flag) =>
         Type == EventType.MariaDbGtid && ((MariaDbGtidFlags)Body.Span[12]).HasFlag(flag);
 

@@ -38,9 +38,12 @@ internal static class LogReader
 
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
-    /// <param name="gtids">The transactions that the server should skip, or null to start at <paramref name="from"/>.</param>
+    /// <param name="gtids">
+    /// The transactions that the server should skip, or null to start at <paramref name="from"/>.
+    /// </param>
     /// <param name="serverId">
-    /// The replica id, which must be unique among the server's replicas. With 0, reading stops at the end of the log instead of waiting for new events.
+    /// The replica id, which must be unique among the server's replicas. With 0, reading stops at the end of the log
+    /// instead of waiting for new events.
     /// </param>
     public static async IAsyncEnumerable<LogEvent> ReadAsync(
         Server server,
@@ -107,7 +110,8 @@ internal static class LogReader
     }
 
     /// <returns>When the server created a file, in seconds since 1970; null if it has no such file.</returns>
-    public static async Task<long?> FindFileCreationTimeAsync(Server server, string file, CancellationToken cancellation)
+    public static async Task<long?> FindFileCreationTimeAsync(
+        Server server, string file, CancellationToken cancellation)
     {
         try
         {
@@ -211,11 +215,13 @@ internal static class LogReader
             return new LogEvent(type, time, serverId, last.Position, last, isIgnorable, reader.Remaining);
         }
 
-        return new LogEvent(type, time, serverId, end - size, last with { Position = end }, isIgnorable, reader.Remaining);
+        return new LogEvent(
+            type, time, serverId, end - size, last with { Position = end }, isIgnorable, reader.Remaining);
     }
 
     /// <summary>
-    /// Unpacks a compressed MySQL transaction. Its header is a list of type-length-value fields, terminated by type 0; the events follow.
+    /// Unpacks a compressed MySQL transaction. Its header is a list of type-length-value fields, terminated by type 0;
+    /// the events follow.
     /// </summary>
     private static IEnumerable<LogEvent> UnpackTransaction(LogEvent payload)
     {

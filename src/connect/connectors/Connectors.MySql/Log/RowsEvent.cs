@@ -9,7 +9,9 @@ internal sealed class RowsEvent(LogEvent logEvent)
 
     public long TableId { get; } = new ByteReader(logEvent.Body).ReadLittleEndian(6);
 
-    /// <returns>Debezium's operation code: c (create), u (update) or d (delete). Null if the event has no rows.</returns>
+    /// <returns>
+    /// Debezium's operation code: c (create), u (update) or d (delete). Null if the event has no rows.
+    /// </returns>
     public static string? FindOperation(EventType type) => type switch
     {
         EventType.WriteRows or EventType.WriteRowsV1 or EventType.CompressedWriteRows => "c",
@@ -61,6 +63,8 @@ internal sealed class RowsEvent(LogEvent logEvent)
             }
         }
 
-        return logEvent.Type >= EventType.CompressedWriteRows ? new ByteReader(LogEvent.Inflate(reader.Remaining)) : reader;
+        return logEvent.Type >= EventType.CompressedWriteRows
+            ? new ByteReader(LogEvent.Inflate(reader.Remaining))
+            : reader;
     }
 }

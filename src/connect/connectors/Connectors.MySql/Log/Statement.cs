@@ -24,7 +24,9 @@ internal enum StatementKind
     Rows,
 }
 
-/// <summary>An SQL statement from the binlog, parsed just enough to determine its kind and the tables it affects.</summary>
+/// <summary>
+/// An SQL statement from the binlog, parsed just enough to determine its kind and the tables it affects.
+/// </summary>
 internal sealed partial class Statement
 {
     private readonly string _text;
@@ -55,7 +57,9 @@ internal sealed partial class Statement
     /// </summary>
     public IReadOnlyList<TableName> Tables { get; }
 
-    /// <summary>Whether the statement may rename or swap tables, so that a name refers to different rows afterwards.</summary>
+    /// <summary>
+    /// Whether the statement may rename or swap tables, so that a name refers to different rows afterwards.
+    /// </summary>
     public bool RenamesTable => Kind == StatementKind.Definition && GetWord(0) != "DROP" && Tables.Count > 1;
 
     public bool CreatesTable =>
@@ -70,7 +74,8 @@ internal sealed partial class Statement
     public bool DropsTables => Kind == StatementKind.Definition && GetWord(0) == "DROP" && GetWord(1) != "INDEX";
 
     /// <summary>
-    /// Whether this is DDL that may remove, add or convert rows, or change their keys. Such changes produce no row events.
+    /// Whether this is DDL that may remove, add or convert rows, or change their keys. Such changes produce no row
+    /// events.
     /// </summary>
     public bool RewritesRows => Kind == StatementKind.Definition && GetWord(0) switch
     {
@@ -89,7 +94,9 @@ internal sealed partial class Statement
     /// </summary>
     public bool IsLoggedInsteadOfRows => Kind == StatementKind.Rows || (CreatesTable && HasQuery);
 
-    /// <summary>The transaction id of an XA statement. Servers log it in a canonical form, after two keywords such as XA COMMIT.</summary>
+    /// <summary>
+    /// The transaction id of an XA statement. Servers log it in a canonical form, after two keywords such as XA COMMIT.
+    /// </summary>
     public string Xid => _text.Split(' ', 3)[^1];
 
     public long Thread { get; private init; }
@@ -124,7 +131,8 @@ internal sealed partial class Statement
     }
 
     /// <summary>
-    /// Whether the statement may affect the table. The comparison ignores case, as some servers do. A name that is not valid UTF-8 is assumed to match any non-ASCII name.
+    /// Whether the statement may affect the table. The comparison ignores case, as some servers do. A name that is not
+    /// valid UTF-8 is assumed to match any non-ASCII name.
     /// </summary>
     public bool Touches(TableName table) =>
         Tables.Any(

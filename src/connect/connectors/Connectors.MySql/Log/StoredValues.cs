@@ -85,7 +85,9 @@ internal static class StoredValues
         return $"{year:0000}-{month:00}-{day:00} {FormatTime(time, digits)}";
     }
 
-    /// <summary>Reads a TIME. The time and its fraction are stored as one unsigned number, offset by half of its range.</summary>
+    /// <summary>
+    /// Reads a TIME. The time and its fraction are stored as one unsigned number, offset by half of its range.
+    /// </summary>
     public static string ReadTime(ByteReader reader, int digits)
     {
         var fractionBytes = GetFractionBytes(digits);

@@ -2,10 +2,12 @@ namespace Milena.Connectors.MySql;
 
 /// <summary>How a column is stored in the log.</summary>
 /// <param name="Kind">
-/// String and binary columns are both <see cref="ColumnKind.Binary"/> here, because only the character set distinguishes them.
+/// String and binary columns are both <see cref="ColumnKind.Binary"/> here, because only the character set
+/// distinguishes them.
 /// </param>
 /// <param name="Size">
-/// The size in bytes of a fixed-length value, or of a variable-length value's length prefix. For decimals, times and bits, the same as <see cref="Column.Length"/>.
+/// The size in bytes of a fixed-length value, or of a variable-length value's length prefix. For decimals, times and
+/// bits, the same as <see cref="Column.Length"/>.
 /// </param>
 /// <param name="Padded">The full size in bytes of a CHAR or BINARY column. The binlog omits the padding.</param>
 internal sealed record StoredColumn(
@@ -109,7 +111,8 @@ internal sealed class TableMap
     /// Builds the table's definition from the optional metadata; requires <see cref="HasNames"/>. Each metadata field
     /// has entries only for the columns to whose type it applies.
     /// </summary>
-    public async Task<TableDefinition> BuildDefinitionAsync(CharacterSets sets, bool isMariaDb, CancellationToken cancellation)
+    public async Task<TableDefinition> BuildDefinitionAsync(
+        CharacterSets sets, bool isMariaDb, CancellationToken cancellation)
     {
         var names = OpenPart(Part.Names);
         var shapes = OpenPart(Part.Shapes);

@@ -7,12 +7,14 @@ namespace Milena.Connectors.MySql;
 /// changes of a transaction that is rolled back are dropped.
 /// </summary>
 /// <remarks>
-/// Offsets do not record prepared transactions. If a transaction was prepared before the stored offset, the binlog is searched for it when its commit arrives.
+/// Offsets do not record prepared transactions. If a transaction was prepared before the stored offset, the binlog is
+/// searched for it when its commit arrives.
 /// </remarks>
 internal sealed class XaTransactions(Server server, Session session)
 {
     /// <summary>
-    /// The total buffer size for prepared transactions. A transaction that does not fit is reread from the binlog when it commits.
+    /// The total buffer size for prepared transactions. A transaction that does not fit is reread from the binlog when
+    /// it commits.
     /// </summary>
     private const int MaxBufferedBytes = 8 << 20;
 
@@ -64,7 +66,8 @@ internal sealed class XaTransactions(Server server, Session session)
     }
 
     /// <summary>
-    /// Searches the binlog files, newest first. Other prepared transactions found on the way are remembered, so their commits need no search.
+    /// Searches the binlog files, newest first. Other prepared transactions found on the way are remembered, so their
+    /// commits need no search.
     /// </summary>
     private async Task<Prepared> FindPrepareInLogAsync(
         string xid, BinlogPosition commit, CancellationToken cancellation)

@@ -25,7 +25,9 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
 
     public byte ReadByte() => ReadBytes(1).Span[0];
 
-    /// <summary>Reads an unsigned little-endian integer. An 8-byte value above the range of long becomes negative.</summary>
+    /// <summary>
+    /// Reads an unsigned little-endian integer. An 8-byte value above the range of long becomes negative.
+    /// </summary>
     public long ReadLittleEndian(int length)
     {
         var span = ReadBytes(length);
@@ -57,7 +59,9 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
         return value;
     }
 
-    /// <summary>Reads a length-encoded integer, whose first byte determines its size. Returns -1 for SQL NULL.</summary>
+    /// <summary>
+    /// Reads a length-encoded integer, whose first byte determines its size. Returns -1 for SQL NULL.
+    /// </summary>
     public long ReadPackedInt() => ReadByte() switch
     {
         251 => -1,

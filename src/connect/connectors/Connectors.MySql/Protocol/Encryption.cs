@@ -25,7 +25,8 @@ internal sealed class Encryption
         Options = new SslClientAuthenticationOptions
         {
             TargetHost = config.GetString(ChangeConfig.Host),
-            RemoteCertificateValidationCallback = (_, _, _, errors) => (errors & ~toleratedErrors) == SslPolicyErrors.None,
+            RemoteCertificateValidationCallback = (_, _, _, errors) =>
+                (errors & ~toleratedErrors) == SslPolicyErrors.None,
         };
         if (LoadCertificates(config, MySqlConfig.TrustStore, MySqlConfig.TrustSecret) is { } roots)
         {
@@ -52,7 +53,8 @@ internal sealed class Encryption
 
     public SslClientAuthenticationOptions Options { get; }
 
-    private static X509Certificate2Collection? LoadCertificates(ConfigValues config, string setting, string passwordSetting)
+    private static X509Certificate2Collection? LoadCertificates(
+        ConfigValues config, string setting, string passwordSetting)
     {
         if (config.Find(setting) is not { Length: > 0 } path)
         {

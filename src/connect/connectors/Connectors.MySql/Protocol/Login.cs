@@ -14,7 +14,8 @@ internal sealed class Login(string user, string password, Encryption encryption)
     private const string Sha2 = "caching_sha2_password";
 
     /// <summary>
-    /// CLIENT_LONG_PASSWORD, CLIENT_PROTOCOL_41, CLIENT_TRANSACTIONS, CLIENT_SECURE_CONNECTION and CLIENT_PLUGIN_AUTH. CLIENT_LOCAL_FILES is not set.
+    /// CLIENT_LONG_PASSWORD, CLIENT_PROTOCOL_41, CLIENT_TRANSACTIONS, CLIENT_SECURE_CONNECTION and CLIENT_PLUGIN_AUTH.
+    /// CLIENT_LOCAL_FILES is not set.
     /// </summary>
     private const int Capabilities = 0x1 | 0x200 | 0x2000 | 0x8000 | 0x80000;
     private const int TlsCapability = 0x800;
@@ -53,7 +54,13 @@ internal sealed class Login(string user, string password, Encryption encryption)
 
         var authResponse = ScramblePassword(plugin, nonce);
         byte[] handshake =
-            [.. head, .. EncodeNullTerminated(user), (byte)authResponse.Length, .. authResponse, .. EncodeNullTerminated(plugin)];
+            [
+                .. head,
+                .. EncodeNullTerminated(user),
+                (byte)authResponse.Length,
+                .. authResponse,
+                .. EncodeNullTerminated(plugin),
+            ];
         await packets.SendAsync(handshake, cancellation);
         await CompleteAuthenticationAsync(packets, nonce, cancellation);
     }

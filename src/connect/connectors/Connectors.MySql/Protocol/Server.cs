@@ -10,7 +10,8 @@ namespace Milena.Connectors.MySql;
 internal sealed class Server(ConfigValues config)
 {
     /// <summary>
-    /// The server's write timeout is raised to a day, because a paused connector does not read. The idle timeout is raised to a year.
+    /// The server's write timeout is raised to a day, because a paused connector does not read. The idle timeout is
+    /// raised to a year.
     /// </summary>
     private const string SessionSetupSql = "SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = '', autocommit = 1, sql_select_limit = 18446744073709551615, "
         + "net_write_timeout = 86400, wait_timeout = 31536000";

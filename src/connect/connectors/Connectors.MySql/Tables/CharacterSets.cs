@@ -52,7 +52,9 @@ internal sealed class CharacterSets(Session session, IReadOnlyDictionary<int, st
             $"CONVERT(CONVERT(x'{hex}' USING {Session.Quote(set)}) USING utf8mb4)", cancellation);
     }
 
-    /// <summary>Formats an IPv6 address on the server, so that it is abbreviated exactly as in MariaDB's query results.</summary>
+    /// <summary>
+    /// Formats an IPv6 address on the server, so that it is abbreviated exactly as in MariaDB's query results.
+    /// </summary>
     public Task<string> DecodeInet6Async(byte[] bytes, CancellationToken cancellation) =>
         EvaluateOnServerAsync($"CAST(x'{Convert.ToHexString(bytes)}' AS INET6)", cancellation);
 

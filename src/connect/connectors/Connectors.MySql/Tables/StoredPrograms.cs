@@ -1,7 +1,8 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Determines which tables a statement may change through views, triggers and routines. This is needed when the binlog has the statement instead of its rows.
+/// Determines which tables a statement may change through views, triggers and routines. This is needed when the binlog
+/// has the statement instead of its rows.
 /// </summary>
 /// <remarks>
 /// Every name in a program's body is assumed to be a changed table. The catalog hides triggers from users who lack the

@@ -6,7 +6,9 @@ namespace Milena.Connectors.MySql;
 /// <summary>Reads the current table definitions from the server's catalog.</summary>
 internal sealed partial class TableCatalog(Session session, MySqlSettings settings, bool isMariaDb)
 {
-    /// <summary>Lists the tables that match the include and exclude lists, and on which the user has any privilege.</summary>
+    /// <summary>
+    /// Lists the tables that match the include and exclude lists, and on which the user has any privilege.
+    /// </summary>
     public async Task<List<TableName>> ListAsync(CancellationToken cancellation)
     {
         // Exclude information_schema: MariaDB would materialize each of its tables just to determine the table type.
@@ -166,7 +168,10 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         return column with { Default = defaultValue };
     }
 
-    /// <summary>Parses a constant default. MariaDB reports it as an SQL literal; MySQL reports the unquoted value, and flags expressions in EXTRA.</summary>
+    /// <summary>
+    /// Parses a constant default. MariaDB reports it as an SQL literal; MySQL reports the unquoted value, and flags
+    /// expressions in EXTRA.
+    /// </summary>
     private string? ParseDefault(Column column, string written, string extra) => column.Kind switch
     {
         ColumnKind.DateTime or ColumnKind.Timestamp

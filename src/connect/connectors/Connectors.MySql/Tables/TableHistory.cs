@@ -29,7 +29,9 @@ internal sealed class TableHistory(
     /// <summary>The names of the captured tables.</summary>
     public IReadOnlyCollection<TableName> Names => _names;
 
-    /// <summary>Reads the catalog up front, so that the current columns are still known if a table is altered later.</summary>
+    /// <summary>
+    /// Reads the catalog up front, so that the current columns are still known if a table is altered later.
+    /// </summary>
     public async Task LoadAsync(CancellationToken cancellation)
     {
         _names.UnionWith(await _catalog.ListAsync(cancellation));
@@ -129,7 +131,8 @@ internal sealed class TableHistory(
     /// </summary>
     private TableDefinition CompleteFromCatalog(TableDefinition logged, TableMap map, TableDefinition? current)
     {
-        var columns = logged.Columns.Select((column, i) => CompleteColumn(column, map.StoredColumns[i], current)).ToList();
+        var columns = logged.Columns.Select((column, i) => CompleteColumn(column, map.StoredColumns[i], current))
+            .ToList();
 
         // The hidden columns of MariaDB's long unique keys, and of MySQL's indexes on expressions, come last.
         var hiddenPrefix = state.IsMariaDb ? "DB_ROW_HASH_" : "!hidden!";
@@ -188,7 +191,8 @@ internal sealed class TableHistory(
 
         var extraColumns = map.StoredColumns.Count - current.Columns.Count;
         var hasExpectedWidth = extraColumns >= 0 && extraColumns <= current.MaxHiddenColumns;
-        if (!hasExpectedWidth || current.Columns.Where((column, i) => !column.CanBeStoredAs(map.StoredColumns[i])).Any())
+        if (!hasExpectedWidth
+            || current.Columns.Where((column, i) => !column.CanBeStoredAs(map.StoredColumns[i])).Any())
         {
             throw CreateError("they differ from those that the server shows to the user");
         }

@@ -39,7 +39,8 @@ internal static class TableRows
         (ColumnKind.Float or ColumnKind.Double, var name) => $"{name} * 1e0",
         // The binlog stores a YEAR(2) with its century, so select the full year. YEAR() returns 1900 for the zero year.
         (ColumnKind.Year, var name) when column.Length == 2 => $"IF(YEAR({name}) = 1900, 0, YEAR({name}))",
-        // Adding 0 removes ZEROFILL's leading zeros. This matters because snapshot and binlog keys are compared as strings.
+        // Adding 0 removes ZEROFILL's leading zeros. This matters because snapshot and binlog keys are compared as
+        // strings.
         (var kind, var name) when column.IsUnsigned || kind == ColumnKind.Year => $"{name} + 0",
         (_, var name) => name,
     };

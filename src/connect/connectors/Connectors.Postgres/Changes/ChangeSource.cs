@@ -22,7 +22,8 @@ internal sealed class ChangeSource(
     private ChangeStream? _stream;
 
     /// <summary>
-    /// The earlier position from which changes are replayed after a repeated snapshot, or null to stream from the snapshot's position.
+    /// The earlier position from which changes are replayed after a repeated snapshot, or null to stream from the
+    /// snapshot's position.
     /// </summary>
     private Position? _replayFrom;
 
@@ -43,7 +44,10 @@ internal sealed class ChangeSource(
     /// <summary>Whether the server sends changes.</summary>
     public bool IsConnected => _replication is not null;
 
-    /// <summary>Whether changes are streamed. A preview never streams, because it must not leave a slot or publication on the server.</summary>
+    /// <summary>
+    /// Whether changes are streamed. A preview never streams, because it must not leave a slot or publication on the
+    /// server.
+    /// </summary>
     private bool StreamsChanges => settings.Snapshot != "initial_only" && !context.IsPreview;
 
     private bool IsInitialSnapshotPending => _position is null or { IsComplete: false };
@@ -92,7 +96,8 @@ internal sealed class ChangeSource(
         }
 
         _replication = await server.OpenReplicationAsync(cancellation);
-        _stream = new ChangeStream(server, settings, _catalog, _envelope, context, progress, _removedRowNotes, _position!);
+        _stream = new ChangeStream(
+            server, settings, _catalog, _envelope, context, progress, _removedRowNotes, _position!);
         using var watchCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var watchTask = _unreadTables.WatchAsync(watchCancellation.Token);
         try
@@ -109,7 +114,9 @@ internal sealed class ChangeSource(
         }
     }
 
-    /// <summary>Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.</summary>
+    /// <summary>
+    /// Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.
+    /// </summary>
     public IReadOnlyDictionary<string, object?>? FindRest()
     {
         if (_replication is not { LastReceivedLsn: var received })
@@ -258,7 +265,10 @@ internal sealed class ChangeSource(
         return needsSnapshot;
     }
 
-    /// <summary>Rereads the stored offset. An earlier instance of this task, on a partitioned node, may have advanced it since this one started.</summary>
+    /// <summary>
+    /// Rereads the stored offset. An earlier instance of this task, on a partitioned node, may have advanced it since
+    /// this one started.
+    /// </summary>
     private async Task AdoptNewerStoredOffsetAsync(Position current, CancellationToken cancellation)
     {
         if (await context.FindOffsetAsync(Partition, cancellation) is not { Count: > 0 } offset)

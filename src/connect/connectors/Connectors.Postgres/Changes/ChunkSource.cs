@@ -5,7 +5,9 @@ using Npgsql.Replication.PgOutput.Messages;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>Lists PostgreSQL tables and reads their chunks for incremental snapshots.</summary>
-/// <param name="delivered">Returns the LSN up to which changes have been delivered. Called between transactions.</param>
+/// <param name="delivered">
+/// Returns the LSN up to which changes have been delivered. Called between transactions.
+/// </param>
 internal sealed class ChunkSource(
     Server server,
     CaptureSettings settings,

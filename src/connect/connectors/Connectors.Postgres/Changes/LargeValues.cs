@@ -4,10 +4,12 @@ using Npgsql.Replication.PgOutput.Messages;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// Queries the unchanged TOAST values that the server omitted from a row whose key is new. Consumers cannot take these values from an earlier record, because none exists for that key.
+/// Queries the unchanged TOAST values that the server omitted from a row whose key is new. Consumers cannot take these
+/// values from an earlier record, because none exists for that key.
 /// </summary>
 /// <remarks>
-/// The query may see newer values than the change being processed. In that case, the changes that wrote them come later in the stream.
+/// The query may see newer values than the change being processed. In that case, the changes that wrote them come later
+/// in the stream.
 /// </remarks>
 internal sealed class LargeValues(Server server, IPluginContext context) : IAsyncDisposable
 {
@@ -21,7 +23,8 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
     private bool _isVisible;
 
     /// <summary>
-    /// Fills in the omitted entries of <paramref name="values"/>. Values that cannot be read stay unavailable, and are reported in the status.
+    /// Fills in the omitted entries of <paramref name="values"/>. Values that cannot be read stay unavailable, and are
+    /// reported in the status.
     /// </summary>
     public async Task FillMissingValuesAsync(
         RelationMessage relation,
@@ -70,7 +73,9 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
     }
 
-    /// <returns>The reason why some values could not be read. Null if all were read, or if the row no longer exists.</returns>
+    /// <returns>
+    /// The reason why some values could not be read. Null if all were read, or if the row no longer exists.
+    /// </returns>
     private static async Task<string?> ReadMissingValuesAsync(
         NpgsqlConnection connection,
         RelationMessage relation,

@@ -1,7 +1,8 @@
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// Reports in the status which topics may still contain rows that no longer exist in their tables. Thread-safe, because both the change stream and the table listing call it.
+/// Reports in the status which topics may still contain rows that no longer exist in their tables. Thread-safe, because
+/// both the change stream and the table listing call it.
 /// </summary>
 internal sealed class RemovedRowNotes(IPluginContext context)
 {

@@ -16,7 +16,8 @@ internal sealed record RowChange(
     bool IsBeforeWhole = false)
 {
     /// <summary>
-    /// Whether the row has a new key and the server omitted unchanged TOAST values. This can also happen for an insert, because an update is sent as an insert when the row starts to match a row filter.
+    /// Whether the row has a new key and the server omitted unchanged TOAST values. This can also happen for an insert,
+    /// because an update is sent as an insert when the row starts to match a row filter.
     /// </summary>
     public bool LacksValuesOfNewKey
     {
@@ -36,7 +37,9 @@ internal sealed record RowChange(
         }
     }
 
-    /// <param name="find">Returns the captured table for a relation and an operation, or null to skip the change.</param>
+    /// <param name="find">
+    /// Returns the captured table for a relation and an operation, or null to skip the change.
+    /// </param>
     public static async ValueTask<IReadOnlyList<RowChange>> ReadAsync(
         PgOutputReplicationMessage message,
         Func<RelationMessage, string, CapturedTable?> find,

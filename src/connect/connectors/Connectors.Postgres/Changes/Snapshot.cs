@@ -20,7 +20,9 @@ internal sealed class Snapshot(
 {
     private const string StatusKey = "snapshot";
 
-    /// <summary>Returns one string with the names, data files and columns of a table and of the partition that stores its rows.</summary>
+    /// <summary>
+    /// Returns one string with the names, data files and columns of a table and of the partition that stores its rows.
+    /// </summary>
     private const string DefinitionSql = $"""
         SELECT string_agg(concat_ws(' ', n.nspname, c.relname, c.relfilenode, a.attname, {TableCatalog.Signature}), ',' ORDER BY c.oid, a.attnum)
         FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid
@@ -49,7 +51,8 @@ internal sealed class Snapshot(
         NpgsqlConnection connection, IPluginContext context, CancellationToken cancellation)
     {
         var nextTransactionId = (await Visibility.ReadAsync(connection, cancellation)).Next;
-        while (await Visibility.ReadAsync(connection, cancellation) is { Oldest: var oldest } && oldest < nextTransactionId)
+        while (await Visibility.ReadAsync(connection, cancellation) is { Oldest: var oldest }
+            && oldest < nextTransactionId)
         {
             context.ReportStatus(
                 StatusKey,
@@ -62,8 +65,8 @@ internal sealed class Snapshot(
     /// <param name="connection">The connection on which <see cref="BeginAsync"/> started the transaction.</param>
     /// <param name="publication">Null to list all tables of the database, as in snapshot-only mode.</param>
     /// <param name="isRepeated">
-    /// Whether the changes since an earlier offset are replayed after the snapshot. The replay would overwrite rows that
-    /// later DDL produced, so new or rewritten tables are read by an incremental snapshot instead.
+    /// Whether the changes since an earlier offset are replayed after the snapshot. The replay would overwrite rows
+    /// that later DDL produced, so new or rewritten tables are read by an incremental snapshot instead.
     /// </param>
     public async Task<List<StoredTable>> ListAsync(
         NpgsqlConnection connection, string? publication, bool isRepeated, CancellationToken cancellation)
@@ -133,7 +136,8 @@ internal sealed class Snapshot(
             var isLocked = await TryLockAsync(connection, table, cancellation);
             if (isLocked && await HasSameDefinitionAsync(connection, liveConnection, table, cancellation))
             {
-                // Reuse one description for all partitions of a table, so that the first-row and last-row markers treat them as a single table.
+                // Reuse one description for all partitions of a table, so that the first-row and last-row markers treat
+                // them as a single table.
                 if (described?.Oid != table.Oid)
                 {
                     var (captured, columns) = await catalog.DescribeAsync(connection, table, cancellation);

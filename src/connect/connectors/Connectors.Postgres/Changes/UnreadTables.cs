@@ -3,7 +3,8 @@ using Npgsql;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// Reports configured tables that are not being captured. It polls, because the server sends no notification when a table leaves the publication.
+/// Reports configured tables that are not being captured. It polls, because the server sends no notification when a
+/// table leaves the publication.
 /// </summary>
 internal sealed class UnreadTables(Server server, CaptureSettings settings, IPluginContext context)
 {

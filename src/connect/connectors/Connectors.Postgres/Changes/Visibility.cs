@@ -12,7 +12,8 @@ namespace Milena.Connectors.Postgres;
 internal sealed record Visibility(long Oldest, long End, long Next, long[] Running)
 {
     /// <summary>
-    /// age() returns an id's distance from the next id. Adding it to xmax yields the next id without allocating one, and works on a standby.
+    /// age() returns an id's distance from the next id. Adding it to xmax yields the next id without allocating one,
+    /// and works on a standby.
     /// </summary>
     private const string Query = """
         SELECT txid_snapshot_xmin(s), txid_snapshot_xmax(s), txid_snapshot_xmax(s) + age((txid_snapshot_xmax(s) % 4294967296)::text::xid),

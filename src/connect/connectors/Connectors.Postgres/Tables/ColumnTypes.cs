@@ -67,7 +67,8 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
             text => text.Replace("$", "", StringComparison.Ordinal).Replace(",", "", StringComparison.Ordinal)),
         "json" or "jsonb" => CreateStringType(Named(Schema.String, "io.debezium.data.Json")),
         "hstore" =>
-            new ColumnType(Named(Schema.String, "io.debezium.data.Json"), HstoreText.ToJson, "{}", _unavailablePlaceholder),
+            new ColumnType(
+                Named(Schema.String, "io.debezium.data.Json"), HstoreText.ToJson, "{}", _unavailablePlaceholder),
         "xml" => CreateStringType(Named(Schema.String, "io.debezium.data.Xml")),
         "uuid" => CreateStringType(Named(Schema.String, "io.debezium.data.Uuid")),
         "ltree" => CreateStringType(Named(Schema.String, "io.debezium.data.Ltree")),
@@ -108,8 +109,10 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
             _ when element.Unavailable is { } text => [text],
             SchemaType.String => [_unavailablePlaceholder],
             SchemaType.Int16 => [.. _unavailablePlaceholder.Select(letter => (object)(short)letter)],
-            SchemaType.Int32 when element.Missing is int => [.. _unavailablePlaceholder.Select(letter => (object)(int)letter)],
-            SchemaType.Int64 when element.Missing is long => [.. _unavailablePlaceholder.Select(letter => (object)(long)letter)],
+            SchemaType.Int32 when element.Missing is int =>
+                [.. _unavailablePlaceholder.Select(letter => (object)(int)letter)],
+            SchemaType.Int64 when element.Missing is long =>
+                [.. _unavailablePlaceholder.Select(letter => (object)(long)letter)],
             SchemaType.Float32 => [.. _unavailablePlaceholder.Select(letter => (object)(float)letter)],
             SchemaType.Float64 => [.. _unavailablePlaceholder.Select(letter => (object)(double)letter)],
             _ => null,

@@ -19,7 +19,9 @@ internal sealed record StoredTable(
 {
     /// <summary>
     /// Lists the tables. <see cref="ListAsync"/> shows which property each result column fills.
-    /// <para>The id includes the table's publication entry, so it changes if the table is removed and added again.</para>
+    /// <para>
+    /// The id includes the table's publication entry, so it changes if the table is removed and added again.
+    /// </para>
     /// <para>
     /// A table counts as logged since its creation if the publication already covered it then, and it still has its
     /// original name and data file. A rename or move is detected because it updates the table's row in pg_type, whereas

@@ -71,7 +71,8 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     public async Task<IReadOnlyList<(string Schema, string Name)>> ListAsync(
         NpgsqlConnection connection, string? publication, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand(publication is null ? AllTablesSql : PublishedTablesSql, connection);
+        await using var command =
+            new NpgsqlCommand(publication is null ? AllTablesSql : PublishedTablesSql, connection);
         if (publication is not null)
         {
             command.Parameters.Add(new NpgsqlParameter { Value = publication });

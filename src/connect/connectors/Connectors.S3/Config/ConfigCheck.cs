@@ -42,7 +42,9 @@ internal static class ConfigCheck
     public static IEnumerable<(string Subject, string? Sentence)> Describe(ConfigValues config, StoreKind kind)
     {
         yield return ("format",
-            IsExplicitlySet(config, FormatConfig.ValuesFormat) ? null : $"JSON, because {FormatConfig.ValuesFormat} is not set.");
+            IsExplicitlySet(config, FormatConfig.ValuesFormat)
+                ? null
+                : $"JSON, because {FormatConfig.ValuesFormat} is not set.");
         yield return ("objects", DescribeCompletion(config));
         yield return ("settings", DescribeIgnored(config, SinkConfig.IgnoredSettings.Concat(kind.WithoutEffect)));
     }
@@ -66,5 +68,6 @@ internal static class ConfigCheck
             + $"With {SinkConfig.RotateSchedule}, objects appear by the clock too.";
     }
 
-    public static bool IsExplicitlySet(ConfigValues config, string name) => config.Settings.GetValueOrDefault(name) is not null;
+    public static bool IsExplicitlySet(ConfigValues config, string name) =>
+        config.Settings.GetValueOrDefault(name) is not null;
 }

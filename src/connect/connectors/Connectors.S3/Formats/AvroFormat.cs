@@ -25,7 +25,8 @@ internal sealed class AvroFormat(string codec, bool hasMetaData) : RecordFormat
         {
             var schemaJson = new FileAvroSchemaWriter(hasMetaData).Write(schema);
 
-            // Derive the sync marker from the schema instead of choosing it randomly, so that a replay writes an identical object.
+            // Derive the sync marker from the schema instead of choosing it randomly, so that a replay writes an
+            // identical object.
             var marker = SHA256.HashData(Encoding.UTF8.GetBytes(schemaJson))[..AvroContainerWriter.MarkerBytes];
             var file = new AvroContainerWriter(to, codec, marker);
             file.WriteHeader(schemaJson);

@@ -54,7 +54,8 @@ internal sealed partial class FileAvroSchemaWriter(bool hasMetaData) : AvroSchem
         WriteRecord(json, NextMapEntryName(), fields);
         if (isNumbered)
         {
-            // Converters recognize a map entry by its default name. An entry with a numbered name needs this property instead.
+            // Converters recognize a map entry by its default name. An entry with a numbered name needs this property
+            // instead.
             json.WriteString(AvroNames.ConnectInternalType, AvroNames.MapEntry);
         }
     }
@@ -92,7 +93,9 @@ internal sealed partial class FileAvroSchemaWriter(bool hasMetaData) : AvroSchem
     [GeneratedRegex("^[A-Za-z_][A-Za-z0-9_]*$")]
     private static partial Regex FieldName();
 
-    /// <summary>Matches a character that Avro names do not allow, or the position before a name's leading digit.</summary>
+    /// <summary>
+    /// Matches a character that Avro names do not allow, or the position before a name's leading digit.
+    /// </summary>
     [GeneratedRegex("[^A-Za-z0-9_.]|(?<=^|\\.)(?=[0-9])")]
     private static partial Regex NotInNames();
 }

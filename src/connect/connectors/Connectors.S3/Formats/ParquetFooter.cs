@@ -14,7 +14,8 @@ internal sealed class ParquetFooter(ParquetWriter writer)
     private readonly FileMetaData _metadata = (FileMetaData)ReadField(ReadField(writer, "_footer"), "_fileMeta");
 
     /// <summary>
-    /// Sets all field ids. The library supports ids only on leaf columns, but Iceberg also requires them on structs, lists and maps.
+    /// Sets all field ids. The library supports ids only on leaf columns, but Iceberg also requires them on structs,
+    /// lists and maps.
     /// </summary>
     /// <param name="ids">One for each element of the schema below its root, depth first; null for none.</param>
     public void SetFieldIds(IReadOnlyList<int?> ids)

@@ -62,7 +62,8 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
             }
             else if (table?.PlannedSchema.LastColumnId == 0)
             {
-                // The table has no columns yet, and all values so far are null. Validate the fields now, because they become the first columns unless a later record has a value.
+                // The table has no columns yet, and all values so far are null. Validate the fields now, because they
+                // become the first columns unless a later record has a value.
                 _ = TableSchema.Empty.MergeWith(SchemaGuess.ResolveUnknownTypes(guessed));
             }
         }

@@ -157,9 +157,10 @@ internal sealed class ParquetRow
             new ParquetColumn<DateOnly>(new DataField(name, typeof(DateOnly), isOptional), value => (DateOnly)value),
         (LogicalTypes.Time, SchemaType.Int32) => CreateTimeColumn(name, isOptional),
         (LogicalTypes.Timestamp, SchemaType.Int64) => CreateTimestampColumn(name, isOptional),
-        (LogicalTypes.Decimal, SchemaType.Bytes) when IsDecimalWrittenAsString(schema) => new ParquetColumn<ReadOnlyMemory<char>>(
-            new DataField(name, typeof(string), isOptional),
-            value => ((BigDecimal)value).ToString().TrimEnd('0').TrimEnd('.').AsMemory()),
+        (LogicalTypes.Decimal, SchemaType.Bytes) when IsDecimalWrittenAsString(schema) =>
+            new ParquetColumn<ReadOnlyMemory<char>>(
+                new DataField(name, typeof(string), isOptional),
+                value => ((BigDecimal)value).ToString().TrimEnd('0').TrimEnd('.').AsMemory()),
         (LogicalTypes.Decimal, SchemaType.Bytes) => CreateDecimalColumn(name, LogicalTypes.ScaleOf(schema), isOptional),
         (_, SchemaType.Boolean) =>
             new ParquetColumn<bool>(new DataField(name, typeof(bool), isOptional), value => (bool)value),

@@ -9,7 +9,8 @@ namespace Milena.Connectors.S3;
 internal static class SchemaGuess
 {
     /// <summary>
-    /// Limits the number of fields. Otherwise JSON objects that use data as keys, such as user ids, would add columns without bound.
+    /// Limits the number of fields. Otherwise JSON objects that use data as keys, such as user ids, would add columns
+    /// without bound.
     /// </summary>
     private const int MaxFields = 1000;
 
@@ -30,7 +31,9 @@ internal static class SchemaGuess
 
     /// <summary>Widens the inferred schema so that it also fits the given value.</summary>
     /// <param name="known">The schema of the earlier values; null for the first one.</param>
-    /// <param name="keepsDigits">Whether to refuse to mix doubles with integers that a double cannot represent exactly.</param>
+    /// <param name="keepsDigits">
+    /// Whether to refuse to mix doubles with integers that a double cannot represent exactly.
+    /// </param>
     /// <param name="place">Identifies the value in error messages.</param>
     /// <returns><paramref name="known"/> itself if the value already fits it.</returns>
     /// <exception cref="DataException">No schema fits all values.</exception>
@@ -79,7 +82,10 @@ internal static class SchemaGuess
         _ when ReferenceEquals(schema, UnknownSchema) => StringSchema,
         { Type: SchemaType.Array } => schema with { ValueSchema = ResolveUnknownTypes(schema.ValueSchema!) },
         { Type: SchemaType.Struct } =>
-            schema with { Fields = [.. schema.Fields.Select(field => field with { Schema = ResolveUnknownTypes(field.Schema) })] },
+            schema with
+            {
+                Fields = [.. schema.Fields.Select(field => field with { Schema = ResolveUnknownTypes(field.Schema) })],
+            },
         _ => schema,
     };
 
@@ -88,7 +94,8 @@ internal static class SchemaGuess
     {
         (_, null) => null,
         (SchemaType.Struct, KeyValuePair<object, object?>[] map) => FitFields(schema, map),
-        (SchemaType.Array, object?[] list) => Array.ConvertAll(list, item => ConvertToSchema(schema.ValueSchema!, item)),
+        (SchemaType.Array, object?[] list) =>
+            Array.ConvertAll(list, item => ConvertToSchema(schema.ValueSchema!, item)),
         (SchemaType.Int64, sbyte or short or int) => Convert.ToInt64(value, CultureInfo.InvariantCulture),
         (SchemaType.Float64, not double) => Convert.ToDouble(value, CultureInfo.InvariantCulture),
         // An empty object in a field that never had members becomes null.

@@ -11,10 +11,15 @@ internal abstract class TableContent : ObjectContent
     private Schema? _inferredSchema;
     private Schema? _sealedSchema;
 
-    /// <summary>Whether the format supports dates and timestamps outside the years 1 to 9999. Connect represents those as numbers.</summary>
+    /// <summary>
+    /// Whether the format supports dates and timestamps outside the years 1 to 9999. Connect represents those as
+    /// numbers.
+    /// </summary>
     public virtual bool TakesAllYears => true;
 
-    /// <summary>Whether the format supports negative times of day and times from 24:00 on. Connect represents those as numbers.</summary>
+    /// <summary>
+    /// Whether the format supports negative times of day and times from 24:00 on. Connect represents those as numbers.
+    /// </summary>
     public virtual bool TakesAllTimes => true;
 
     /// <summary>

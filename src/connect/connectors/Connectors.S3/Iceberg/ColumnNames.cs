@@ -47,21 +47,23 @@ internal static class ColumnNames
         return null;
     }
 
-    private static string? FindProblem(TableColumn column, string key, TableColumn? conflictingColumn) => column.Path switch
-    {
-        [.., ""] => "has an empty name",
-        [.., var name] when Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(name)) != name =>
-            "has half a surrogate pair in its name",
-        [_] when Reserved.Contains(key) => "has the name of a hidden column of Trino",
-        { Count: > MaxDepth } => $"is nested in more than {MaxDepth} levels",
-        _ when conflictingColumn is null => null,
-        _ when conflictingColumn.FullName == column.FullName =>
-            $"has the same full name as the column {conflictingColumn}: {column.FullName}",
-        _ => $"differs only in case from the column {conflictingColumn}",
-    };
+    private static string? FindProblem(TableColumn column, string key, TableColumn? conflictingColumn) =>
+        column.Path switch
+        {
+            [.., ""] => "has an empty name",
+            [.., var name] when Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(name)) != name =>
+                "has half a surrogate pair in its name",
+            [_] when Reserved.Contains(key) => "has the name of a hidden column of Trino",
+            { Count: > MaxDepth } => $"is nested in more than {MaxDepth} levels",
+            _ when conflictingColumn is null => null,
+            _ when conflictingColumn.FullName == column.FullName =>
+                $"has the same full name as the column {conflictingColumn}: {column.FullName}",
+            _ => $"differs only in case from the column {conflictingColumn}",
+        };
 
     /// <summary>
-    /// Applies both case conversions, because engines compare names in either lower or upper case. U+0130 is special: Java lowercases it to two characters.
+    /// Applies both case conversions, because engines compare names in either lower or upper case. U+0130 is special:
+    /// Java lowercases it to two characters.
     /// </summary>
     private static string FoldCase(string name) =>
         name.Replace("\u0130", "i\u0307", StringComparison.Ordinal).ToLowerInvariant().ToUpperInvariant();

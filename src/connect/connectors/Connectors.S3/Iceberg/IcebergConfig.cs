@@ -35,7 +35,8 @@ internal static class IcebergConfig
         if (IsEnabled(config)
             && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.ValuesFormat)) != FormatConfig.Parquet)
         {
-            return new ConfigProblem(Enabled, $"Iceberg tables need {FormatConfig.ValuesFormat}={FormatConfig.Parquet}.");
+            return new ConfigProblem(
+                Enabled, $"Iceberg tables need {FormatConfig.ValuesFormat}={FormatConfig.Parquet}.");
         }
 
         return null;

@@ -117,7 +117,9 @@ internal sealed class IcebergTable(TableFolder folder)
         }
     }
 
-    /// <param name="findChange">Returns the change to apply to a version, or null if the version already contains it.</param>
+    /// <param name="findChange">
+    /// Returns the change to apply to a version, or null if the version already contains it.
+    /// </param>
     private async Task CommitWithRetriesAsync(
         Func<TableVersion, TableChange?> findChange, CancellationToken cancellation)
     {

@@ -29,7 +29,9 @@ internal sealed record Manifest(
 /// Writes and reads the Avro files of an unpartitioned table in Iceberg's format version 2, with the fields that it
 /// requires.
 /// </summary>
-/// <remarks>The reader supports only files that this class wrote: a fixed schema, one block and no compression.</remarks>
+/// <remarks>
+/// The reader supports only files that this class wrote: a fixed schema, one block and no compression.
+/// </remarks>
 internal static class Manifests
 {
     private const string EntrySchema =
@@ -135,7 +137,9 @@ internal static class Manifests
         Added: (Files: (long)row[7], Rows: (long)row[10]),
         Existing: (Files: (long)row[8], Rows: (long)row[11]));
 
-    /// <param name="rows">Rows of strings and longs. Longs also serve for ints and union indexes, which Avro encodes identically.</param>
+    /// <param name="rows">
+    /// Rows of strings and longs. Longs also serve for ints and union indexes, which Avro encodes identically.
+    /// </param>
     private static byte[] WriteAvroFile(string schema, (string Key, string Value)[] metadata, List<object[]> rows)
     {
         var block = new ArrayBufferWriter<byte>();

@@ -19,7 +19,9 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
 
     public string GetAddress(string name) => $"{bucket.Address}/{name}";
 
-    /// <summary>Loads the newest version. Also updates the version hint if that version's writer has not done so yet.</summary>
+    /// <summary>
+    /// Loads the newest version. Also updates the version hint if that version's writer has not done so yet.
+    /// </summary>
     /// <param name="known">A cached version, which is reused if the hint still points to it.</param>
     public async Task<TableVersion> LoadAsync(TableVersion? known, CancellationToken cancellation)
     {
@@ -34,7 +36,8 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
             }
 
             if (newest.Number == hinted
-                || await bucket.TryReplaceAsync(VersionHintName, Encoding.ASCII.GetBytes($"{newest.Number}"), hint, cancellation))
+                || await bucket.TryReplaceAsync(
+                    VersionHintName, Encoding.ASCII.GetBytes($"{newest.Number}"), hint, cancellation))
             {
                 return newest;
             }

@@ -10,7 +10,9 @@ namespace Milena.Connectors.S3.Iceberg;
 /// <param name="lastId">The highest id that was given to a column.</param>
 internal sealed class TableSchema(JsonArray fields, int lastId)
 {
-    /// <summary>Limits the number of columns. Otherwise JSON objects that use data as keys would add columns without bound.</summary>
+    /// <summary>
+    /// Limits the number of columns. Otherwise JSON objects that use data as keys would add columns without bound.
+    /// </summary>
     private const int MaxIds = 5000;
 
     private const string DecimalPrefix = "decimal(";
@@ -51,7 +53,8 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     public string? FindProblem() => ColumnNames.FindProblem(ListColumns(_root, []), acceptedId: 0);
 
     /// <summary>
-    /// Returns the field ids for a file, in the order of its Parquet schema elements. The table must already have all of the file's columns.
+    /// Returns the field ids for a file, in the order of its Parquet schema elements. The table must already have all
+    /// of the file's columns.
     /// </summary>
     /// <returns>Null for the repeated group within a list or a map, which has no id.</returns>
     public IEnumerable<int?> GetFieldIds(Schema file) => GetFieldIds(file, _root);

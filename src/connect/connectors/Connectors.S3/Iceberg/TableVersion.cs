@@ -10,9 +10,12 @@ namespace Milena.Connectors.S3.Iceberg;
 /// </summary>
 /// <param name="Next">The offset after the last record.</param>
 /// <param name="LatestMs">
-/// The latest timestamp among the records. A record with a lower offset but a later timestamp shows that the topic was recreated.
+/// The latest timestamp among the records. A record with a lower offset but a later timestamp shows that the topic was
+/// recreated.
 /// </param>
-/// <param name="File">The name of the commit's first data file. It lets a task recognize its own commit after a lost response.</param>
+/// <param name="File">
+/// The name of the commit's first data file. It lets a task recognize its own commit after a lost response.
+/// </param>
 internal sealed record Mark(long Next, long LatestMs, string File);
 
 /// <summary>What one commit changes: it adds columns, or it adds files and moves the mark of their partition.</summary>
@@ -27,7 +30,10 @@ internal sealed class TableVersion
     /// <summary>The number of snapshots that a version lists for time travel queries.</summary>
     public const int MaxSnapshots = 100;
 
-    /// <summary>The property that stores the version number. Other writers copy it unchanged, so a mismatch with the file name reveals them.</summary>
+    /// <summary>
+    /// The property that stores the version number. Other writers copy it unchanged, so a mismatch with the file name
+    /// reveals them.
+    /// </summary>
     private const string NumberKey = "milena.version";
 
     private static readonly JsonDocumentOptions ReaderOptions = new() { MaxDepth = 4 * ColumnNames.MaxDepth };
@@ -109,7 +115,8 @@ internal sealed class TableVersion
     }
 
     /// <summary>
-    /// Whether this version lists a different snapshot under the attempt's sequence number, which proves that the attempt was not committed.
+    /// Whether this version lists a different snapshot under the attempt's sequence number, which proves that the
+    /// attempt was not committed.
     /// </summary>
     public bool ExcludesSnapshotOf(TableVersion attempt) => _json["snapshots"]!.AsArray().Any(
         snapshot => (long)snapshot!["sequence-number"]! == attempt.Number

@@ -16,9 +16,11 @@ internal abstract class FolderPartitioner
                 [.. config.GetList(PartitionConfig.Fields).Where(name => name.Length > 0)], delimiter),
             PartitionConfig.ByTime =>
                 new TimePartitioner(config, GetPathFormat(config), config.GetLong(PartitionConfig.Duration)),
-            PartitionConfig.ByDay => new TimePartitioner(config, TimePartitioner.GetDailyFormat(delimiter), duration: 0),
+            PartitionConfig.ByDay =>
+                new TimePartitioner(config, TimePartitioner.GetDailyFormat(delimiter), duration: 0),
             PartitionConfig.ByHour =>
-                new TimePartitioner(config, $"{TimePartitioner.GetDailyFormat(delimiter)}{delimiter}'hour'=HH", duration: 0),
+                new TimePartitioner(
+                    config, $"{TimePartitioner.GetDailyFormat(delimiter)}{delimiter}'hour'=HH", duration: 0),
             _ => new KafkaPartitioner(),
         };
     }
@@ -111,7 +113,8 @@ internal sealed class TimePartitioner : FolderPartitioner
         _zone = Zones.Find(config.GetString(PartitionConfig.TimeZone))!;
         _durationTicks = duration * TimeSpan.TicksPerMillisecond;
         var language = config.GetString(PartitionConfig.Locale);
-        var hasLocalizedNames = _pattern.Parts.Any(part => part is { Letter: 'E' or 'a' or 'G' } or { Letter: 'M', Count: > 2 });
+        var hasLocalizedNames = _pattern.Parts.Any(
+            part => part is { Letter: 'E' or 'a' or 'G' } or { Letter: 'M', Count: > 2 });
         if (hasLocalizedNames && language.Length > 0 && !language.StartsWith("en", StringComparison.OrdinalIgnoreCase))
         {
             throw new ConfigException(

@@ -32,7 +32,8 @@ internal static class Zones
     }
 
     /// <summary>
-    /// Returns the end of the current period. Periods are counted from midnight, and the last period of a day is cut off at midnight.
+    /// Returns the end of the current period. Periods are counted from midnight, and the last period of a day is cut
+    /// off at midnight.
     /// </summary>
     public static DateTimeOffset GetPeriodEnd(this TimeZoneInfo zone, DateTimeOffset now, TimeSpan period)
     {

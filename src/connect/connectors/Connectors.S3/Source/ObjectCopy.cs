@@ -7,7 +7,8 @@ namespace Milena.Connectors.S3;
 internal sealed record StoredRecord(SchemaAndValue Key, SchemaAndValue Value, IReadOnlyList<Header> Headers);
 
 /// <summary>
-/// A local copy of a values object and its companion objects for keys and headers. It reassembles the records that the sink split by <see cref="ObjectPart"/>.
+/// A local copy of a values object and its companion objects for keys and headers. It reassembles the records that the
+/// sink split by <see cref="ObjectPart"/>.
 /// </summary>
 internal sealed class ObjectCopy(SinkObject original) : IDisposable
 {
@@ -147,7 +148,8 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
     }
 
     /// <summary>
-    /// Checks, before any record is returned, that all parts have the same record count. A separator inside a key or value would misalign all later records.
+    /// Checks, before any record is returned, that all parts have the same record count. A separator inside a key or
+    /// value would misalign all later records.
     /// </summary>
     private async Task CheckCountsAsync(ISourceTaskContext context, ConfigValues config)
     {

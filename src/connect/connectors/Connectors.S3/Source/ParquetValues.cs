@@ -177,7 +177,9 @@ internal static class ParquetValues
 
         public abstract int Definition { get; }
 
-        /// <summary>The current entry's repetition level. It is 0 at the start of a row and after the last entry.</summary>
+        /// <summary>
+        /// The current entry's repetition level. It is 0 at the start of a row and after the last entry.
+        /// </summary>
         public abstract int Repetition { get; }
 
         public abstract Task LoadAsync(ParquetRowGroupReader group);

@@ -14,7 +14,9 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
 
     private readonly (int TaskIndex, int TaskCount) _share = ParseShare(config);
 
-    /// <summary>The names in the last listing that do not follow the sink's naming scheme. Null before the first listing.</summary>
+    /// <summary>
+    /// The names in the last listing that do not follow the sink's naming scheme. Null before the first listing.
+    /// </summary>
     private HashSet<string>? _foreignNames;
 
     /// <summary>The read position of each <see cref="SinkObject.Series"/>.</summary>
@@ -86,7 +88,9 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
 
     private bool IsUnread(SinkObject stored) => Positions[stored.Series].HasUnreadRecordsIn(stored);
 
-    /// <summary>All folders of a partition are assigned to the same task, so that the task can read their objects in order.</summary>
+    /// <summary>
+    /// All folders of a partition are assigned to the same task, so that the task can read their objects in order.
+    /// </summary>
     private bool IsAssignedToThisTask(SinkObject stored)
     {
         long topicHash = Crc32.HashToUInt32(Encoding.UTF8.GetBytes(stored.Topic));

@@ -8,7 +8,8 @@ namespace Milena.Connectors.S3;
 /// if the sink wrote it into a second object after a crash.
 /// </param>
 /// <param name="Written">
-/// The latest modification time among the fully read objects, in milliseconds. If one of them now has a later time, it was replaced.
+/// The latest modification time among the fully read objects, in milliseconds. If one of them now has a later time, it
+/// was replaced.
 /// </param>
 /// <param name="IsDone">Whether <paramref name="Object"/> is read to its end.</param>
 internal sealed record ReadPosition(long Object, long Next, long Written, bool IsDone)

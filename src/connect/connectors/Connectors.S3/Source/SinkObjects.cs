@@ -8,7 +8,8 @@ namespace Milena.Connectors.S3;
 /// The objects that a sink has written for a range of records: their values, and optionally their keys and headers.
 /// </summary>
 /// <param name="Series">
-/// The name prefix before the offset, shared by one partition's objects in one folder. The objects of a series are written in offset order.
+/// The name prefix before the offset, shared by one partition's objects in one folder. The objects of a series are
+/// written in offset order.
 /// </param>
 /// <param name="Offset">The offset of the first record.</param>
 /// <param name="Values">Null for tombstones.</param>
@@ -113,7 +114,8 @@ internal sealed class SinkObjects
             found[(series, offset)] = name["part"].Value switch
             {
                 ".keys" => stored with { Keys = part },
-                // The sink never writes headers in the bytes format, so parse them as JSON even if .json values are read as bytes.
+                // The sink never writes headers in the bytes format, so parse them as JSON even if .json values are
+                // read as bytes.
                 ".headers" when format == FormatConfig.Bytes =>
                     stored with { Headers = part with { Format = FormatConfig.Json } },
                 ".headers" => stored with { Headers = part },
@@ -130,7 +132,8 @@ internal sealed class SinkObjects
     private bool IsWanted(SinkObject stored) => _topics.Count == 0 || _topics.Contains(stored.Topic);
 
     /// <summary>
-    /// A keys object without values holds tombstones only if it is in the tombstone folder. Elsewhere, its values object was deleted or has an unknown extension.
+    /// A keys object without values holds tombstones only if it is in the tombstone folder. Elsewhere, its values
+    /// object was deleted or has an unknown extension.
     /// </summary>
     private bool HasRecords(SinkObject stored) =>
         stored.Values is not null

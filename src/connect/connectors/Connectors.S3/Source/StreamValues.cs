@@ -47,7 +47,9 @@ internal static class StreamValues
         }
     }
 
-    /// <returns>The pieces between separators. They share a buffer, so each is valid only until the next is read.</returns>
+    /// <returns>
+    /// The pieces between separators. They share a buffer, so each is valid only until the next is read.
+    /// </returns>
     private static IEnumerable<ReadOnlyMemory<byte>> SplitStream(Stream content, byte[] separator)
     {
         var buffer = new byte[StagingArea.BlockBytes];

@@ -20,7 +20,9 @@ internal sealed partial class ObjectStore(ConfigValues config, StoreKind kind, I
 
     public ObjectUpload Upload(string key, long expectedBytes) => Bucket.Upload(key, _partBytes, expectedBytes);
 
-    /// <summary>Aborts the incomplete multipart uploads that a crash left for an object, if the store can list them.</summary>
+    /// <summary>
+    /// Aborts the incomplete multipart uploads that a crash left for an object, if the store can list them.
+    /// </summary>
     /// <exception cref="StoreException">The store is unavailable or overloaded.</exception>
     public async Task AbortIncompleteUploadsAsync(string key, CancellationToken cancellation)
     {

@@ -29,7 +29,9 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
         {
             Bucket = config.GetString(StoreConfig.Bucket),
             Prefix = "",
-            Region = ConfigCheck.IsExplicitlySet(config, StoreConfig.Region) ? FindNonEmpty(config, StoreConfig.Region) : null,
+            Region = ConfigCheck.IsExplicitlySet(config, StoreConfig.Region)
+                ? FindNonEmpty(config, StoreConfig.Region)
+                : null,
             PathStyle = config.GetBoolean(StoreConfig.PathStyle),
             Accelerates = config.GetBoolean(StoreConfig.Accelerates),
             KeyId = FindNonEmpty(config, StoreConfig.KeyId),

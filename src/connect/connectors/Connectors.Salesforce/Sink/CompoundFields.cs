@@ -5,12 +5,14 @@ namespace Milena.Connectors.Salesforce;
 /// accepts writes to them only as separate top-level fields.
 /// </summary>
 /// <param name="ignored">
-/// The names of fields that are not written. A component may also be named by its path in an event, such as <c>MailingAddress.City</c>.
+/// The names of fields that are not written. A component may also be named by its path in an event, such as
+/// <c>MailingAddress.City</c>.
 /// </param>
 internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string> ignored)
 {
     /// <summary>
-    /// Replaces each compound field with its components. If the record already has a component as a top-level field, that value is kept.
+    /// Replaces each compound field with its components. If the record already has a component as a top-level field,
+    /// that value is kept.
     /// </summary>
     /// <exception cref="DataException">A part has a value, and the type has no field for it.</exception>
     public void Flatten(Dictionary<string, object?> fields)

@@ -35,7 +35,9 @@ internal sealed class ChangeSource(
     public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) =>
         MissedChangesHandler.WatchAsync(ReadSnapshotAndChangesAsync(cancellation), findReason: null, cancellation);
 
-    /// <summary>Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.</summary>
+    /// <summary>
+    /// Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.
+    /// </summary>
     public IReadOnlyDictionary<string, object?>? FindRest()
     {
         if (_stream?.IdlePosition is not { } idlePosition || ReferenceEquals(idlePosition, _lastIdlePosition))
@@ -56,7 +58,8 @@ internal sealed class ChangeSource(
     public bool IsServerError(Exception error) => error is SqlException;
 
     /// <remarks>
-    /// A missing table is retriable: it may have been dropped after the catalog was read, and the retry reads the catalog again.
+    /// A missing table is retriable: it may have been dropped after the catalog was read, and the retry reads the
+    /// catalog again.
     /// </remarks>
     public ConnectException Explain(Exception error)
     {
@@ -69,7 +72,9 @@ internal sealed class ChangeSource(
         return new ConnectException(message, error);
     }
 
-    /// <summary>Saves the position. The connection is closed when the enumeration of <see cref="ReadAsync"/> ends.</summary>
+    /// <summary>
+    /// Saves the position. The connection is closed when the enumeration of <see cref="ReadAsync"/> ends.
+    /// </summary>
     public ValueTask DisposeAsync()
     {
         _position = _stream?.Position ?? _position;

@@ -44,7 +44,8 @@ internal sealed class ChangeStream(
                 }
             }
 
-            // Read the end LSN before listing the change tables. A change table created after the listing then has no rows up to that LSN.
+            // Read the end LSN before listing the change tables. A change table created after the listing then has no
+            // rows up to that LSN.
             var (end, zone) = await catalog.FindEndAsync(cancellation);
             if (HasBegun && end == Position.Commit && Position.Within is null)
             {

@@ -2,7 +2,9 @@ namespace Milena.Connectors.SqlServer;
 
 /// <summary>An insert, a delete, or both rows of an update.</summary>
 /// <param name="Place">The position of the change's last row in the change table.</param>
-/// <param name="Committed">The commit time in the server's local time. Null if the cleanup job has just removed that entry.</param>
+/// <param name="Committed">
+/// The commit time in the server's local time. Null if the cleanup job has just removed that entry.
+/// </param>
 /// <param name="Old">The row before an update.</param>
 internal sealed record Change(
     ChangePosition Place, WideTime? Committed, CapturedTable Table, string?[] Values, string?[]? Old);

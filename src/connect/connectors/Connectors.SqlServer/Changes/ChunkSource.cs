@@ -142,7 +142,8 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         var order = string.Join(", ", names.Select(name => query.IsDescending ? $"{name} DESC" : name));
         return $" WHERE {string.Join(" AND ", conditions)} ORDER BY {order} OFFSET 0 ROWS FETCH NEXT @rows ROWS ONLY";
 
-        // Transact-SQL has no tuple comparison. The expanded condition starts with a range on the first column, so that it can use an index seek.
+        // Transact-SQL has no tuple comparison. The expanded condition starts with a range on the first column, so that
+        // it can use an index seek.
         string? BuildKeyBound(string?[]? values, string strictOperator, string lastOperator)
         {
             if (values is null)

@@ -59,5 +59,6 @@ internal readonly record struct ChangePosition(Lsn Commit, int Command, Lsn Sequ
 
     private (UInt128, int, UInt128, int) Parts => (Commit.Value, Command, Sequence.Value, Operation);
 
-    public static ChangePosition StartOf(Lsn commit) => new(commit, Command: int.MinValue, Sequence: default, Operation: 0);
+    public static ChangePosition StartOf(Lsn commit) =>
+        new(commit, Command: int.MinValue, Sequence: default, Operation: 0);
 }

@@ -22,7 +22,9 @@ internal sealed record Position(Lsn Commit)
     /// <summary>The last row read within the transaction, or null if the whole transaction has been read.</summary>
     public ChangePosition? Within { get; init; }
 
-    /// <summary>The number of rows read that share the last row's sequence value. Stored in offsets only for Debezium.</summary>
+    /// <summary>
+    /// The number of rows read that share the last row's sequence value. Stored in offsets only for Debezium.
+    /// </summary>
     public long Serial { get; init; }
 
     /// <summary>Whether a snapshot is still in progress.</summary>

@@ -4,8 +4,9 @@ namespace Milena.Connectors.SqlServer;
 
 /// <summary>Reads the existing rows, table by table.</summary>
 /// <remarks>
-/// The capture job lags behind the writers, so locking could not align the snapshot with a captured commit. Instead, the
-/// position is taken before the first row. A change may appear in both the snapshot and the stream, but none is lost.
+/// The capture job lags behind the writers, so locking could not align the snapshot with a captured commit. Instead,
+/// the position is taken before the first row. A change may appear in both the snapshot and the stream, but none is
+/// lost.
 /// </remarks>
 internal sealed class Snapshot(
     ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, ISourceTaskContext context)
@@ -32,7 +33,8 @@ internal sealed class Snapshot(
     private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(
         Captures captures, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var newest = captures.Instances.Where(instance => settings.IsInSnapshot(instance.Table.Schema, instance.Table.Name))
+        var newest = captures.Instances.Where(
+            instance => settings.IsInSnapshot(instance.Table.Schema, instance.Table.Name))
             .GroupBy(instance => instance.Table.Id, (_, ofTable) => ofTable.Last()).ToList();
         foreach (var (index, instance) in newest.Index())
         {

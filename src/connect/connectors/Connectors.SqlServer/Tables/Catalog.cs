@@ -9,7 +9,8 @@ internal sealed record SourceTable(int Id, string Schema, string Name)
 
 /// <summary>A change table. A table has at most two, so that its columns can change without a gap.</summary>
 /// <param name="Start">
-/// The earliest commit that the change table covers, or null until the capture job has begun. The cleanup job advances it.
+/// The earliest commit that the change table covers, or null until the capture job has begun. The cleanup job advances
+/// it.
 /// </param>
 /// <param name="Version">Changes when the table or the change table is altered.</param>
 internal sealed record CaptureInstance(SourceTable Table, int Id, string ChangeTable, Lsn? Start, string Version);
@@ -33,7 +34,8 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         """;
 
     /// <summary>
-    /// Selects each column's definition in the change table (c) and in the source table (t). A CLR type has no system type, so its user type is used.
+    /// Selects each column's definition in the change table (c) and in the source table (t). A CLR type has no system
+    /// type, so its user type is used.
     /// </summary>
     private const string ColumnsSql =
         """
@@ -136,7 +138,8 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
     }
 
     /// <param name="isSnapshot">
-    /// True to describe the source table, false for the change table. After an ALTER, the source table's types change first.
+    /// True to describe the source table, false for the change table. After an ALTER, the source table's types change
+    /// first.
     /// </param>
     public async Task<TableShape> DescribeAsync(
         CaptureInstance instance, bool isSnapshot, CancellationToken cancellation)
@@ -150,7 +153,8 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
                 $"The columns of cdc.{instance.ChangeTable} are not in the catalog. It may just have been dropped.");
         }
 
-        var columns = rows.Where(row => keys.Contains(row[0]!) || settings.IsColumnIncluded(table.Schema, table.Name, row[0]!))
+        var columns = rows.Where(
+            row => keys.Contains(row[0]!) || settings.IsColumnIncluded(table.Schema, table.Name, row[0]!))
             .Select(ParseColumn)
             .ToList();
         if (keys.Find(key => !columns.Exists(column => column.Name == key)) is { } missing)

@@ -31,7 +31,9 @@ internal sealed partial class ColumnTypes(SqlServerSettings settings) : CommonTy
     public ColumnType ResolveType(ServerType type) => FindKnownType(type) ?? Binary(Convert.FromHexString);
 
     /// <param name="definition">The default's SQL in the catalog, such as <c>((0))</c> or <c>(N'new')</c>.</param>
-    /// <returns>The default in the same format as row values, or null if it is not a numeric or string constant.</returns>
+    /// <returns>
+    /// The default in the same format as row values, or null if it is not a numeric or string constant.
+    /// </returns>
     public static string? ParseDefault(string? definition, ServerType type)
     {
         if (type.Name.EndsWith("binary", StringComparison.Ordinal))

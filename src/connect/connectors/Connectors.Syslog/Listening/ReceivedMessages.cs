@@ -6,7 +6,8 @@ namespace Milena.Connectors.Syslog;
 internal readonly record struct Received(byte[] Bytes, string From, DateTimeOffset Time);
 
 /// <summary>
-/// A bounded buffer of messages that are waiting to be written to the topic. While it is full, reading from the network pauses.
+/// A bounded buffer of messages that are waiting to be written to the topic. While it is full, reading from the network
+/// pauses.
 /// </summary>
 internal sealed class ReceivedMessages
 {

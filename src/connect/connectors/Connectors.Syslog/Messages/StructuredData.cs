@@ -3,7 +3,8 @@ using System.Text;
 namespace Milena.Connectors.Syslog;
 
 /// <summary>
-/// Parses the structured data that precedes the text in an RFC 5424 message: <c>[origin ip="10.0.0.1" software="su"][meta sequenceId="7"]</c>.
+/// Parses the structured data that precedes the text in an RFC 5424 message:
+/// <c>[origin ip="10.0.0.1" software="su"][meta sequenceId="7"]</c>.
 /// </summary>
 internal static class StructuredData
 {
@@ -80,7 +81,9 @@ internal static class StructuredData
 
             // Skip the closing quote. The values of a repeated name are joined with commas.
             i++;
-            values[name] = values.TryGetValue(name, out var earlierValue) ? $"{earlierValue},{value}" : value.ToString();
+            values[name] = values.TryGetValue(name, out var earlierValue)
+                ? $"{earlierValue},{value}"
+                : value.ToString();
         }
 
         return false;

@@ -5,9 +5,9 @@ namespace Milena.RestProxy.V3.Consuming;
 
 /// <summary>Reads a topic for one request, and tracks the client's position.</summary>
 /// <remarks>
-/// With a consumer group, the records of an event stream are committed only some seconds after they were sent. So if the
-/// client or its connection fails, the group reads the undelivered records again. A reconnecting client continues at
-/// its own position. The records of a JSON array are committed only after the whole array has been sent.
+/// With a consumer group, the records of an event stream are committed only some seconds after they were sent. So if
+/// the client or its connection fails, the group reads the undelivered records again. A reconnecting client continues
+/// at its own position. The records of a JSON array are committed only after the whole array has been sent.
 /// </remarks>
 internal sealed class RecordSource : IAsyncDisposable
 {

@@ -2,11 +2,13 @@ using System.Globalization;
 
 namespace Milena.RestProxy.V3.Consuming;
 
-/// <summary>Where reading starts: at the beginning or the end of each partition, at a time, or at given offsets.</summary>
+/// <summary>
+/// Where reading starts: at the beginning or the end of each partition, at a time, or at given offsets.
+/// </summary>
 /// <param name="Spec">The beginning, the end or a time; null if offsets are given.</param>
 /// <param name="Offsets">
-/// The start offset of each partition; null if <paramref name="Spec"/> is set. A partition that is not listed is assumed
-/// to be new, and is read from its first record.
+/// The start offset of each partition; null if <paramref name="Spec"/> is set. A partition that is not listed is
+/// assumed to be new, and is read from its first record.
 /// </param>
 internal sealed record StartPoint(OffsetSpec? Spec, IReadOnlyDictionary<int, long>? Offsets)
 {

@@ -7,7 +7,8 @@ using Milena.RestProxy.V3.Documentation;
 namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>
-/// The produce endpoints. A request is a stream of records, and the response has one result for each, in the same order.
+/// The produce endpoints. A request is a stream of records, and the response has one result for each, in the same
+/// order.
 /// </summary>
 /// <remarks>
 /// One task reads the body and sends records, a second waits until they are written, and a third writes the responses

@@ -21,7 +21,9 @@ internal sealed class RecordSender(
 
     public bool TopicExists => _topicExists;
 
-    /// <returns>Completes when the producer has queued the record, which fixes its order within its partition.</returns>
+    /// <returns>
+    /// Completes when the producer has queued the record, which fixes its order within its partition.
+    /// </returns>
     public async ValueTask<SentRecord> SendAsync(RecordRequest request)
     {
         try

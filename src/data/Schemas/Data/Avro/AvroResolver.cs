@@ -4,8 +4,8 @@ namespace Milena.Schemas;
 
 /// <summary>Builds the <see cref="AvroReadPlan"/> for reading a writer's data with a reader's schema.</summary>
 /// <remarks>
-/// The compatibility rules, and the choice of union branches, come from <see cref="AvroResolution"/>. An incompatibility,
-/// such as an enum symbol that the reader lacks, fails only the data that actually uses it.
+/// The compatibility rules, and the choice of union branches, come from <see cref="AvroResolution"/>. An
+/// incompatibility, such as an enum symbol that the reader lacks, fails only the data that actually uses it.
 /// </remarks>
 internal sealed class AvroResolver
 {

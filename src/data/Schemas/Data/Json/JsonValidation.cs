@@ -519,8 +519,8 @@ internal sealed class JsonValidation(long length)
         var (isMatch, microseconds) = TimeMatch(pattern, text);
         if (microseconds > SlowMatchMicroseconds)
         {
-            // A paused thread can make a match look slow, which must not reject a valid document. Time it again and take
-            // the shorter run: a pattern that really is slow is slow both times.
+            // A paused thread can make a match look slow, which must not reject a valid document. Time it again and
+            // take the shorter run: a pattern that really is slow is slow both times.
             microseconds = Math.Min(microseconds, TimeMatch(pattern, text).Microseconds);
         }
 

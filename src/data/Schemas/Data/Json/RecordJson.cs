@@ -24,8 +24,8 @@ internal static class RecordJson
     }
 
     /// <summary>
-    /// Applies <see cref="Trim"/>, and replaces each escaped unpaired surrogate with U+FFFD, because neither UTF-8 nor a
-    /// database can store one. Unpaired surrogates occur when a program truncates a string in the middle of an emoji.
+    /// Applies <see cref="Trim"/>, and replaces each escaped unpaired surrogate with U+FFFD, because neither UTF-8 nor
+    /// a database can store one. Unpaired surrogates occur when a program truncates a string in the middle of an emoji.
     /// </summary>
     /// <returns>A part of <paramref name="json"/>, unless characters had to be replaced.</returns>
     public static ReadOnlySpan<byte> Repair(ReadOnlySpan<byte> json)

@@ -119,7 +119,9 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
         private void ReadFields(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
         {
             using var occurrences = ProtoOccurrences.Find(shape, data, depth);
-            ReadOnlySpan<ProtoFieldShape> alwaysWritten = showsDefaults ? shape.AlwaysWrittenFields : shape.RequiredFields;
+            ReadOnlySpan<ProtoFieldShape> alwaysWritten = showsDefaults
+                ? shape.AlwaysWrittenFields
+                : shape.RequiredFields;
             var next = 0;
             while (next < occurrences.Count || alwaysWritten.Length > 0)
             {

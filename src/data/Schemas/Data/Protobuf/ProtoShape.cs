@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>The type of a Protobuf field. Code relies on the order: scalars, then strings and bytes, then messages.</summary>
+/// <summary>
+/// The type of a Protobuf field. Code relies on the order: scalars, then strings and bytes, then messages.
+/// </summary>
 internal enum ProtoKind
 {
     Double,

@@ -174,7 +174,8 @@ internal sealed class ProtoShapes(ProtoTypes types)
         var value = CreateFieldShape(owner, new ProtoField("optional", valueType, "value", 2, []), NoOneOf);
         var key = CreateFieldShape(owner, new ProtoField("optional", keyType, "key", 1, []), NoOneOf);
         // A missing message value counts as an empty message, which may lack required fields. Mark the value as
-        // required, so that ProtoChecker reports such an entry as incomplete and a full read decides whether it is valid.
+        // required, so that ProtoChecker reports such an entry as incomplete and a full read decides whether it is
+        // valid.
         return [key, value with { IsRequired = value.IsMessage }];
     }
 

@@ -117,7 +117,8 @@ internal sealed class ProtoValueReader(ValueForm form)
         ((Dictionary<object, object?>)map)[key] = value;
     }
 
-    private void ReadItems(ProtoFieldPlan field, ref ProtoDecoder decoder, ProtoWire wire, int depth, List<object?> items)
+    private void ReadItems(
+        ProtoFieldPlan field, ref ProtoDecoder decoder, ProtoWire wire, int depth, List<object?> items)
     {
         if (!field.Shape.IsScalar || wire != ProtoWire.Length)
         {

@@ -79,7 +79,8 @@ public sealed class SqlMigrationsCommand : ICommand
             ["destroy-metadata"] => migrator.DestroyAsync,
             _ => throw new CommandException("What is to be done? Try --help behind the command"),
         };
-        return await SqlCommand.RunAndReportErrorsAsync(Connection.ParseServerAddress(project.Server), screen, "milena: ", run);
+        return await SqlCommand.RunAndReportErrorsAsync(
+            Connection.ParseServerAddress(project.Server), screen, "milena: ", run);
     }
 
     private static HttpClient OpenHttpClient(MigrationProject project)

@@ -118,7 +118,8 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
                 throw CreateSyntaxError("'and'");
             }
 
-            var inRange = new And(new Comparison(left, ">=", low), new Comparison(left, "<=", ReadSum(isRightOperand: true)));
+            var inRange =
+                new And(new Comparison(left, ">=", low), new Comparison(left, "<=", ReadSum(isRightOperand: true)));
             return isWanted ? inRange : new And(new Not(new IsNull(left)), new Not(inRange));
         }
 
@@ -281,7 +282,10 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         var end = Input.IndexOf(']', Position);
         if (end <= 0
             || !int.TryParse(
-                Input.AsSpan(Position + 1, end - Position - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var index))
+                Input.AsSpan(Position + 1, end - Position - 1),
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out var index))
         {
             throw CreateSyntaxError("the index of an item, such as [0]");
         }

@@ -66,7 +66,8 @@ internal abstract class ConditionReader(string text)
     {
         Peek();
         var end = Position + word.Length;
-        var continuesAsName = end < Input.Length && (char.IsLetterOrDigit(Input[end]) || Input[end] is '_' or '.' or '[');
+        var continuesAsName = end < Input.Length
+            && (char.IsLetterOrDigit(Input[end]) || Input[end] is '_' or '.' or '[');
         if (!Input.AsSpan(Position).StartsWith(word, StringComparison.OrdinalIgnoreCase) || continuesAsName)
         {
             return false;

@@ -2,7 +2,9 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records.Forms;
 
-/// <summary>Converts a JSON Schema to form fields. Constructs that a form cannot show are entered as raw JSON.</summary>
+/// <summary>
+/// Converts a JSON Schema to form fields. Constructs that a form cannot show are entered as raw JSON.
+/// </summary>
 internal static class JsonSchemaFields
 {
     public static SchemaField Of(string name, JsonSchemaNode node, bool isOptional)

@@ -5,7 +5,8 @@ namespace Milena.Operations.Records.Forms;
 /// <summary>Converts Protobuf messages to form fields.</summary>
 internal static class ProtobufFields
 {
-    public static SchemaField Of(ProtoShape message) => CreateMessageField("", message, isOptional: false, description: null);
+    public static SchemaField Of(ProtoShape message) =>
+        CreateMessageField("", message, isOptional: false, description: null);
 
     private static SchemaField CreateMessageField(
         string name, ProtoShape message, bool isOptional, string? description) => message.Form switch
@@ -28,8 +29,16 @@ internal static class ProtobufFields
                 Description = description,
             },
             ProtoForm.FieldMask =>
-                new SchemaField(name, FieldKind.Text, message.Name) { IsOptional = isOptional, Description = description },
-            _ => new SchemaField(name, FieldKind.Json, message.Name) { IsOptional = isOptional, Description = description },
+                new SchemaField(name, FieldKind.Text, message.Name)
+                {
+                    IsOptional = isOptional,
+                    Description = description,
+                },
+            _ => new SchemaField(name, FieldKind.Json, message.Name)
+            {
+                IsOptional = isOptional,
+                Description = description,
+            },
         };
 
     private static SchemaField Of(ProtoFieldShape field)

@@ -42,7 +42,9 @@ public sealed partial class MaskRules
                 .Select(rule => rule.Field),
         ];
 
-    /// <summary>Matches a topic pattern, a colon, and a dotted field path without wildcards, brackets or "$.".</summary>
+    /// <summary>
+    /// Matches a topic pattern, a colon, and a dotted field path without wildcards, brackets or "$.".
+    /// </summary>
     [GeneratedRegex(@"^(?<topics>[A-Za-z0-9._*-]+) *: *(?<field>(?!\$\.)[^.*\[\];:]+(\.[^.*\[\];:]+)*)$")]
     private static partial Regex Rule();
 }

@@ -33,7 +33,8 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
             const string unknown = "All is masked, because the tags of the topic's schema cannot be read";
             if (rules.Tags.Count > 0 && registry is null)
             {
-                return new PartMask(part, fields: [], rules.Tags, newest: null, $"{unknown}: this node has no schema registry.");
+                return new PartMask(
+                    part, fields: [], rules.Tags, newest: null, $"{unknown}: this node has no schema registry.");
             }
 
             try

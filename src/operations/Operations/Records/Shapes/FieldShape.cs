@@ -19,7 +19,9 @@ internal sealed class FieldShape
 
     public List<string> Tags { get; } = [];
 
-    /// <summary>Whether this is a Protobuf Any. Its type is known only from the data, so it may contain any tag.</summary>
+    /// <summary>
+    /// Whether this is a Protobuf Any. Its type is known only from the data, so it may contain any tag.
+    /// </summary>
     public bool IsAny { get; set; }
 
     /// <summary>Whether a JSON Schema allows a plain string here.</summary>

@@ -30,7 +30,13 @@ internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Inde
         using (var writer = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson))
         {
             CopyValue(
-                new JsonLocation(Parent: null, Name: null, Index: 0, [.. schemas.SelectMany(schema => schema.Root.ApplicableShapes)]), json, writer);
+                new JsonLocation(
+                    Parent: null,
+                    Name: null,
+                    Index: 0,
+                    [.. schemas.SelectMany(schema => schema.Root.ApplicableShapes)]),
+                json,
+                writer);
         }
 
         return isChanged ? buffer.WrittenMemory : default;

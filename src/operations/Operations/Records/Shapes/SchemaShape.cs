@@ -187,8 +187,10 @@ internal sealed class SchemaShape
         shape.CoLocatedShapes.AddRange(subschemas.OfType<JsonData>().Select(GetOrAddShape));
         // The patterns are not evaluated. Each pattern's schema is assumed to apply to every member.
         shape.CoLocatedShapes.AddRange(
-            GetSubschemas("patternProperties").Select(member => new FieldShape { AdditionalMembers = GetOrAddShape(member) }));
-        shape.AdditionalMembers = (json["additionalProperties"] ?? json["unevaluatedProperties"]) is { } additionalProperties
+            GetSubschemas("patternProperties")
+                .Select(member => new FieldShape { AdditionalMembers = GetOrAddShape(member) }));
+        shape.AdditionalMembers = (json["additionalProperties"] ?? json["unevaluatedProperties"])
+            is { } additionalProperties
             ? GetOrAddShape(additionalProperties)
             : null;
         foreach (var (name, member) in json["properties"]?.Members ?? [])

@@ -91,7 +91,9 @@ internal sealed class JsonSchemaOutline(JsonSchemaDocument document)
         }
     }
 
-    /// <remarks>References are shown by name instead of being expanded, which bounds the length of the result.</remarks>
+    /// <remarks>
+    /// References are shown by name instead of being expanded, which bounds the length of the result.
+    /// </remarks>
     private string FormatTypeName(JsonData schema)
     {
         if (ResolveReference(schema) is { } target)

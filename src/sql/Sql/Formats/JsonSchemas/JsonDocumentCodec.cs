@@ -155,7 +155,8 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
         {
             // Most documents have the order of the schema, so the search starts after the previous field.
             var searchOffset = 0;
-            while (searchOffset < values.Length && !json.ValueTextEquals(fields[(nextField + searchOffset) % values.Length].Name))
+            while (searchOffset < values.Length
+                && !json.ValueTextEquals(fields[(nextField + searchOffset) % values.Length].Name))
             {
                 searchOffset++;
             }

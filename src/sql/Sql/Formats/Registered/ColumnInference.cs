@@ -63,7 +63,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
 
         CheckFormatHasSchemas(location, format);
         var registered = ToColumns(location, FetchSchema(location, format), isBare);
-        var mismatchedColumns = columns.Where((column, index) => index >= registered.Count || registered[index] != column)
+        var mismatchedColumns = columns.Where(
+            (column, index) => index >= registered.Count || registered[index] != column)
             .ToList();
         if (mismatchedColumns.Count > 0)
         {

@@ -96,7 +96,9 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
     }
 
-    /// <summary>Finds the subject's newest version if its schema differs from the one derived from the columns.</summary>
+    /// <summary>
+    /// Finds the subject's newest version if its schema differs from the one derived from the columns.
+    /// </summary>
     /// <returns>
     /// The newest version of the subject; null if it is the derived schema, or if the statement names a schema id.
     /// </returns>

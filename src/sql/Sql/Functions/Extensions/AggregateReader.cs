@@ -27,7 +27,8 @@ internal static class AggregateReader
         var stateType = NetTypes.ToSqlType(typeArguments[1]);
         var resultType = NetTypes.ToSqlType(typeArguments[2]);
         List<SqlType> types = [.. columns.Select(column => NetTypes.ToSqlType(column))];
-        var hasUnboundResult = FunctionReader.HasUnboundDecimal(resultType) && !types.Exists(FunctionReader.HasUnboundDecimal);
+        var hasUnboundResult = FunctionReader.HasUnboundDecimal(resultType)
+            && !types.Exists(FunctionReader.HasUnboundDecimal);
         if (FunctionReader.HasUnboundDecimal(stateType) || hasUnboundResult)
         {
             throw new NotSupportedException(

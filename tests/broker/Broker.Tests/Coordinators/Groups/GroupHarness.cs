@@ -290,7 +290,8 @@ internal sealed class GroupHarness
         {
             var ticket = Assert.IsType<Ticket>(replyTo);
             Assert.False(ticket.HasResponse, $"Request {ticket.Number} gets two responses.");
-            var isSingleGroupFetch = response is OffsetFetchResponse && ticket.Version < OffsetFetchForms.ManyGroupsVersion;
+            var isSingleGroupFetch = response is OffsetFetchResponse
+                && ticket.Version < OffsetFetchForms.ManyGroupsVersion;
             var bytes = Encode(
                 isSingleGroupFetch ? OffsetFetchForms.ToOne(((OffsetFetchResponse)response).Groups.Single()) : response,
                 ticket.Version);

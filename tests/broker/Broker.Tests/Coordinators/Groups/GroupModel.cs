@@ -105,7 +105,8 @@ internal sealed class GroupModel
             $"NobodyHoldsAnothersShare: {memberId} {assignment}");
         var key = (group, GetIncarnation(group), generation, IdentityOf(memberId));
         Assert.True(
-            _assignments.TryAdd(key, assignment) || _assignments[key] == assignment, $"OneShareForEachMemberAndGeneration: {key}: {assignment}");
+            _assignments.TryAdd(key, assignment) || _assignments[key] == assignment,
+            $"OneShareForEachMemberAndGeneration: {key}: {assignment}");
     }
 
     private void CheckGeneration(GroupSnapshot group)

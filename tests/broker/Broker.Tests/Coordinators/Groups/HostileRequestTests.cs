@@ -136,7 +136,8 @@ public sealed class HostileRequestTests
         {
             if (random.Next(3) == 0)
             {
-                return CreateInRandomVersion(2, _ => new DeleteGroupsRequest { GroupsNames = CreateRandomList(PickGroupId) });
+                return CreateInRandomVersion(
+                    2, _ => new DeleteGroupsRequest { GroupsNames = CreateRandomList(PickGroupId) });
             }
 
             return CreateInRandomVersion(5, CreateListGroups);
@@ -230,7 +231,8 @@ public sealed class HostileRequestTests
 
         private T Pick<T>(T[] from) => from[random.Next(from.Length)];
 
-        private List<T> CreateRandomList<T>(Func<T> make) => [.. Enumerable.Range(0, random.Next(4)).Select(_ => make())];
+        private List<T> CreateRandomList<T>(Func<T> make) =>
+            [.. Enumerable.Range(0, random.Next(4)).Select(_ => make())];
 
         private string PickGroupId() => random.Next(8) == 0 ? PickWord() : $"group-{random.Next(3)}";
 

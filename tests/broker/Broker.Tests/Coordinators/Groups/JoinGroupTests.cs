@@ -143,7 +143,8 @@ public sealed class JoinGroupTests
     public void A_member_without_protocols_or_type_is_refused_and_leaves_no_group_behind()
     {
         var withoutProtocols = new GroupMemberClient(_harness) { Protocols = [] };
-        Assert.Equal(ErrorCode.InconsistentGroupProtocol, withoutProtocols.Join().GetResponse<JoinGroupResponse>().ErrorCode);
+        Assert.Equal(
+            ErrorCode.InconsistentGroupProtocol, withoutProtocols.Join().GetResponse<JoinGroupResponse>().ErrorCode);
         var untyped = new GroupMemberClient(_harness) { ProtocolType = "" };
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, untyped.Join().GetResponse<JoinGroupResponse>().ErrorCode);
         Assert.Equal(0, _harness.Live.GroupCount);
@@ -236,7 +237,8 @@ public sealed class JoinGroupTests
             new GroupMemberClient(_harness).Join().GetResponse<JoinGroupResponse>().ErrorCode);
         _harness.Advance(TimeSpan.FromSeconds(11));
         Assert.Equal(
-            ErrorCode.MemberIdRequired, new GroupMemberClient(_harness).Join().GetResponse<JoinGroupResponse>().ErrorCode);
+            ErrorCode.MemberIdRequired,
+            new GroupMemberClient(_harness).Join().GetResponse<JoinGroupResponse>().ErrorCode);
     }
 
     [Fact]
@@ -260,7 +262,8 @@ public sealed class JoinGroupTests
         Assert.Equal(
             clients.Select(client => client.MemberId),
             joins.Select(join => join.GetResponse<JoinGroupResponse>().MemberId));
-        Assert.All(clients.Zip(joins), entry => Assert.Equal(1, entry.First.ApplyJoinResponse(entry.Second).GenerationId));
+        Assert.All(
+            clients.Zip(joins), entry => Assert.Equal(1, entry.First.ApplyJoinResponse(entry.Second).GenerationId));
     }
 
     [Fact]
@@ -391,7 +394,8 @@ public sealed class JoinGroupTests
     [Theory]
     [InlineData(6, "", "")]
     [InlineData(7, null, null)]
-    public void Error_responses_have_an_empty_protocol_name_before_version_7_and_null_from_then_on(short version, string? ofUnknownGroup, string? ofUnknownMember)
+    public void Error_responses_have_an_empty_protocol_name_before_version_7_and_null_from_then_on(
+        short version, string? ofUnknownGroup, string? ofUnknownMember)
     {
         var stranger = new GroupMemberClient(_harness) { MemberId = "stranger", Version = version };
         Assert.Equal(ofUnknownGroup, stranger.Join().GetResponse<JoinGroupResponse>().ProtocolName);

@@ -109,7 +109,8 @@ public sealed class LostResponseTests
     [InlineData("librdkafka", 5_000)]
     [InlineData("confluent-kafka-python", 5_000)]
     [InlineData("unknown", 5_000)]
-    public void Only_clients_that_do_not_use_it_as_a_request_timeout_get_a_short_heartbeat_interval(string software, int intervalMs)
+    public void Only_clients_that_do_not_use_it_as_a_request_timeout_get_a_short_heartbeat_interval(
+        string software, int intervalMs)
     {
         foreach (var protocol in (string[])["consumer", "share", "streams"])
         {

@@ -56,7 +56,8 @@ public sealed class OffsetExpiryTests
     public void Offsets_of_unsubscribed_topics_expire_while_the_group_has_members()
     {
         var client =
-            Scenes.CreateStableGroup(_harness, 1, _ => new GroupMemberClient(_harness) { SessionTimeoutMs = 1_800_000 })[0];
+            Scenes.CreateStableGroup(
+                _harness, 1, _ => new GroupMemberClient(_harness) { SessionTimeoutMs = 1_800_000 })[0];
         client.Commit("orders", 0, 5);
         client.Commit("payments", 0, 6);
         for (var minutes = 0; minutes < 70; minutes += 10)

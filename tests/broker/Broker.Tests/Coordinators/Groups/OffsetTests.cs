@@ -303,7 +303,8 @@ public sealed class OffsetTests
     [Fact]
     public void OffsetDelete_treats_all_topics_as_subscribed_if_a_subscription_is_malformed()
     {
-        Scenes.CreateStableGroup(_harness, 1, _ => new GroupMemberClient(_harness) { Metadata = [0, 3, 0x7F, 0xFF, 0xFF, 0xFF] });
+        Scenes.CreateStableGroup(
+            _harness, 1, _ => new GroupMemberClient(_harness) { Metadata = [0, 3, 0x7F, 0xFF, 0xFF, 0xFF] });
         Assert.Equal(
             ErrorCode.GroupSubscribedToTopic,
             DeleteOffsets("group", ("payments", 0)).Topics.Single().Partitions.Single().ErrorCode);

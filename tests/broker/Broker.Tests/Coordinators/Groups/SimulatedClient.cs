@@ -82,7 +82,10 @@ internal sealed class SimulatedClient(
         if (!_isStable)
         {
             _pending = _member.Sync(
-                [.. (_memberIdsToAssign ?? []).Select(id => (id, GroupModel.FormatAssignment(id, _member.Generation)))]);
+                [
+                    .. (_memberIdsToAssign ?? [])
+                        .Select(id => (id, GroupModel.FormatAssignment(id, _member.Generation))),
+                ]);
             return;
         }
 

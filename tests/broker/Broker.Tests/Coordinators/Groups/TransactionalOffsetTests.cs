@@ -90,13 +90,15 @@ public sealed class TransactionalOffsetTests
     public void Commits_of_a_fenced_producer_and_markers_of_a_fenced_coordinator_are_rejected()
     {
         Commit(5, FirstProducer);
-        Assert.Equal(ErrorCode.None, WriteEndMarker(FirstProducer with { Epoch = 1 }, commit: false, coordinatorEpoch: 4));
+        Assert.Equal(
+            ErrorCode.None, WriteEndMarker(FirstProducer with { Epoch = 1 }, commit: false, coordinatorEpoch: 4));
         Assert.Equal(ErrorCode.InvalidProducerEpoch, Commit(6, FirstProducer));
         _harness.FailOver();
         Assert.Equal(ErrorCode.InvalidProducerEpoch, Commit(6, FirstProducer));
         Assert.Equal(ErrorCode.None, Commit(6, FirstProducer with { Epoch = 1 }));
         Assert.Equal(
-            ErrorCode.TransactionCoordinatorFenced, WriteEndMarker(FirstProducer with { Epoch = 1 }, commit: true, coordinatorEpoch: 3));
+            ErrorCode.TransactionCoordinatorFenced,
+            WriteEndMarker(FirstProducer with { Epoch = 1 }, commit: true, coordinatorEpoch: 3));
         Assert.Equal((-1, ErrorCode.None), Fetch());
     }
 
@@ -149,7 +151,8 @@ public sealed class TransactionalOffsetTests
         version: 8,
         producer: producer).GetResponse<OffsetCommitResponse>().Topics[0].Partitions[0].ErrorCode;
 
-    private ErrorCode WriteEndMarker(TransactionalProducer producer, bool commit, int coordinatorEpoch = 0, sbyte transactionVersion = 0) =>
+    private ErrorCode WriteEndMarker(
+        TransactionalProducer producer, bool commit, int coordinatorEpoch = 0, sbyte transactionVersion = 0) =>
         _harness.Send(
             new WriteTxnMarkersRequest
             {

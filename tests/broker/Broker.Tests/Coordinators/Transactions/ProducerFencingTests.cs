@@ -53,7 +53,8 @@ public sealed class ProducerFencingTests
     [InlineData(true, false, LastEpoch - 1)]
     [InlineData(true, true, LastEpoch)]
     [InlineData(true, false, LastEpoch)]
-    public void A_producer_is_not_fenced_when_the_coordinator_crashes_during_its_epoch_bump(bool bumps, bool leavesOpen, short epoch)
+    public void A_producer_is_not_fenced_when_the_coordinator_crashes_during_its_epoch_bump(
+        bool bumps, bool leavesOpen, short epoch)
     {
         var producer = bumps ? _producer : new SimulatedProducer(_coordinator, "payer of the first version", bumps);
         Initiate(producer, bumps, epoch);

@@ -162,7 +162,9 @@ public sealed class ControllerActorTests : TestKit
     {
         var image = Images.WithBrokers((1, null), (2, null))
             .Apply(
-                Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2), Clusters.DecommissionRecord(1));
+                Images.Topic("orders", Images.Orders),
+                Images.Partition(Images.Orders, 0, 1, 2),
+                Clusters.DecommissionRecord(1));
         var reported = new RecordingLog();
         var log = new ScriptedLog(image.Offset + 1);
         var controller = Sys.ActorOf(
@@ -193,7 +195,8 @@ public sealed class ControllerActorTests : TestKit
         return reply.Task;
     }
 
-    private static async Task<CreateTopicsResponse.CreatableTopicResult> GetTopicResultAsync(Task<IResponseMessage> reply) =>
+    private static async Task<CreateTopicsResponse.CreatableTopicResult> GetTopicResultAsync(
+        Task<IResponseMessage> reply) =>
         Assert.Single(((CreateTopicsResponse)await reply.InTime()).Topics);
 
     /// <summary>Returns when the controller has handled all that it was sent before.</summary>

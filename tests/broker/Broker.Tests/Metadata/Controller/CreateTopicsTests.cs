@@ -15,7 +15,8 @@ public sealed class CreateTopicsTests
     {
         var topic = Topic("orders", -1, -1);
         topic.Assignments = [new() { PartitionIndex = 0, BrokerIds = [3] }];
-        var decision = Decide(ThreeBrokers.Apply(new BrokerRegistrationChangeRecord { BrokerId = 3, Fenced = 1 }), topic);
+        var decision = Decide(
+            ThreeBrokers.Apply(new BrokerRegistrationChangeRecord { BrokerId = 3, Fenced = 1 }), topic);
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, Response(decision).Topics[0].ErrorCode);
         Assert.Empty(decision.Records);
     }
@@ -72,7 +73,8 @@ public sealed class CreateTopicsTests
 
     [Theory]
     [MemberData(nameof(Rejected))]
-    public void Invalid_topics_are_rejected_with_the_same_errors_as_in_Kafka(string name, int partitions, int replicationFactor, ErrorCode error)
+    public void Invalid_topics_are_rejected_with_the_same_errors_as_in_Kafka(
+        string name, int partitions, int replicationFactor, ErrorCode error)
     {
         var image = ThreeBrokers.Apply(Images.Topic("orders.eu", Images.Orders), Images.Partition(Images.Orders, 0, 1));
         var decision = Decide(image, Topic(name, partitions, (short)replicationFactor));

@@ -54,7 +54,8 @@ public sealed class DirectoryAssignmentTests
     public void AssignReplicasToDirs_records_directories_and_is_idempotent()
     {
         var image = Topics();
-        Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.None)], Assign(ref image, 2, (Broker2Dir2, 0), (Broker2Dir1, 1)));
+        Assert.Equal(
+            [(0, ErrorCode.None), (1, ErrorCode.None)], Assign(ref image, 2, (Broker2Dir2, 0), (Broker2Dir1, 1)));
         Assert.Equal(
             [Broker2Dir2, Broker2Dir1, DirectoryIds.Unassigned],
             image.FindTopic("orders")!.Partitions.Select(partition => partition.DirectoryOf(2)));
@@ -84,7 +85,8 @@ public sealed class DirectoryAssignmentTests
             ((ElectLeadersResponse)decision.Response).ReplicaElectionResults[0].PartitionResult.Select(
                 result => result.ErrorCode));
         var partition = image.Apply([.. decision.Records]).FindTopic("orders")!.Partitions[0];
-        Assert.Equal((1, Broker1Dir, lostDirectory), (partition.Leader, partition.DirectoryOf(1), partition.DirectoryOf(3)));
+        Assert.Equal(
+            (1, Broker1Dir, lostDirectory), (partition.Leader, partition.DirectoryOf(1), partition.DirectoryOf(3)));
         Assert.Equal([1], partition.Isr.AsEnumerable());
 
         PartitionRecord Lost(int index, params int[] replicas)
@@ -151,7 +153,8 @@ public sealed class DirectoryAssignmentTests
                 }
             ],
         };
-        var response = (AlterPartitionResponse)AlterPartitionDecision.Decide(image, rejoinIsr, Decisions.Context()).Response;
+        var response =
+            (AlterPartitionResponse)AlterPartitionDecision.Decide(image, rejoinIsr, Decisions.Context()).Response;
         Assert.Equal(ErrorCode.IneligibleReplica, response.Topics[0].Partitions[0].ErrorCode);
     }
 
@@ -164,7 +167,8 @@ public sealed class DirectoryAssignmentTests
         Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], DescribeLeaders(image));
         // Broker 2 is not elected when it returns without the failed directory.
         image = image.Apply(
-            Images.Broker(2, fenced: true), new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [Broker2Dir1] });
+            Images.Broker(2, fenced: true),
+            new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [Broker2Dir1] });
         SendHeartbeat(ref image, 2);
         Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], DescribeLeaders(image));
         image = image.Apply(

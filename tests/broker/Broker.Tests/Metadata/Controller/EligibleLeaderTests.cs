@@ -203,7 +203,8 @@ public sealed class EligibleLeaderTests
     [Theory]
     [InlineData(false, ErrorCode.InvalidRegistration)]
     [InlineData(true, ErrorCode.None)]
-    public void A_broker_with_a_wiped_disk_cannot_register_while_it_is_the_last_ELR_member(bool isAnotherEligible, ErrorCode expected)
+    public void A_broker_with_a_wiped_disk_cannot_register_while_it_is_the_last_ELR_member(
+        bool isAnotherEligible, ErrorCode expected)
     {
         FenceAll();
         if (!isAnotherEligible)

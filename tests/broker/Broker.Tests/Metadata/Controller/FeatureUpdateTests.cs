@@ -88,7 +88,9 @@ public sealed class FeatureUpdateTests
     public void One_invalid_update_rejects_the_whole_request()
     {
         var decision = UpdateFeaturesDecision.Decide(
-            ImageAtLevel(20), Request(("metadata.version", 30, Upgrade), ("no.such.version", 1, Upgrade)), Decisions.Context());
+            ImageAtLevel(20),
+            Request(("metadata.version", 30, Upgrade), ("no.such.version", 1, Upgrade)),
+            Decisions.Context());
         Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(decision));
         Assert.Empty(decision.Records);
     }
@@ -97,7 +99,9 @@ public sealed class FeatureUpdateTests
     public void The_last_update_wins_if_a_feature_is_listed_twice()
     {
         var decision = UpdateFeaturesDecision.Decide(
-            ImageAtLevel(20), Request(("metadata.version", 31, Upgrade), ("metadata.version", 25, Upgrade)), Decisions.Context());
+            ImageAtLevel(20),
+            Request(("metadata.version", 31, Upgrade), ("metadata.version", 25, Upgrade)),
+            Decisions.Context());
         Assert.Equal(25, ImageAtLevel(20).Apply([.. decision.Records]).Features["metadata.version"]);
     }
 
@@ -139,7 +143,8 @@ public sealed class FeatureUpdateTests
         Assert.Equal(1, image.Features[Features.EligibleLeadersName]);
         Assert.Equal([new("min.insync.replicas", after)], Assert.Single(image.Configs).Value);
         Assert.Empty(
-            UpdateFeaturesDecision.Decide(image, Request((Features.EligibleLeadersName, 1, Upgrade)), Decisions.Context())
+            UpdateFeaturesDecision.Decide(
+                image, Request((Features.EligibleLeadersName, 1, Upgrade)), Decisions.Context())
                 .Records);
     }
 
@@ -151,7 +156,8 @@ public sealed class FeatureUpdateTests
     {
         Assert.Equal(
             ErrorCode.InvalidUpdateVersion,
-            Error(UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, 1, Upgrade)), Decisions.Context())));
+            Error(
+                UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, 1, Upgrade)), Decisions.Context())));
         var upgraded = Images.Broker(1);
         upgraded.Features.Add(new() { Name = feature, MaxSupportedVersion = 1 });
         var image = ImageAtLevel(30).Apply(upgraded);
@@ -159,7 +165,8 @@ public sealed class FeatureUpdateTests
             [.. UpdateFeaturesDecision.Decide(image, Request((feature, 1, Upgrade)), Decisions.Context()).Records]);
         Assert.Equal(1, image.Features[feature]);
         Assert.Equal(
-            lowering, Error(UpdateFeaturesDecision.Decide(image, Request((feature, 0, SafeDowngrade)), Decisions.Context())));
+            lowering,
+            Error(UpdateFeaturesDecision.Decide(image, Request((feature, 0, SafeDowngrade)), Decisions.Context())));
     }
 
     private static MetadataImage ImageAtLevel(short level) =>

@@ -24,14 +24,17 @@ public sealed class ReplicaPlacementTests
             // The partition count is a multiple of the broker count, so every broker leads equally many partitions.
             var scenario = $"seed {seed}: {racks} racks of {perRack}, factor {factor}, {rounds} rounds";
             Assert.True(
-                brokers.Keys.All(id => placed.Count(replicas => replicas[0] == id) == rounds), $"Leaders of {scenario}.");
+                brokers.Keys.All(id => placed.Count(replicas => replicas[0] == id) == rounds),
+                $"Leaders of {scenario}.");
             Assert.True(
                 placed.All(
                     replicas => replicas.Select(id => brokers[id].Rack).Distinct().Count() == Math.Min(racks, factor)),
                 $"Racks of {scenario}.");
             var replicaCounts = brokers.Keys.Select(id => placed.Count(replicas => replicas.Contains(id))).ToList();
             // Rack spread takes priority over even replica counts. The bound is the worst case of these seeds.
-            Assert.True(replicaCounts.Max() - replicaCounts.Min() <= 2 * rounds, $"Replicas of {scenario}: {string.Join(' ', replicaCounts)}");
+            Assert.True(
+                replicaCounts.Max() - replicaCounts.Min() <= 2 * rounds,
+                $"Replicas of {scenario}: {string.Join(' ', replicaCounts)}");
         }
     }
 

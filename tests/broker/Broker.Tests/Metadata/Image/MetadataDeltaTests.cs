@@ -33,7 +33,8 @@ public sealed class MetadataDeltaTests
         Assert.Equal([1, 2, 3], shrunk.Replicas.AsEnumerable());
         Assert.Equal((1, 0, 1), (shrunk.Leader, shrunk.LeaderEpoch, shrunk.PartitionEpoch));
 
-        var withNewLeader = OneTopic.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2 })
+        var withNewLeader = OneTopic.Apply(
+            new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2 })
             .FindTopic("orders")!.Find(0)!;
         Assert.Equal((2, 1, 1), (withNewLeader.Leader, withNewLeader.LeaderEpoch, withNewLeader.PartitionEpoch));
         Assert.Equal([1, 2, 3], withNewLeader.Isr.AsEnumerable());

@@ -78,7 +78,8 @@ public sealed class MetadataLogCommitTests
                 var operationsUntilCrash = random.Next(1, 40);
                 fixture.Disk.Fault = (operation, _) =>
                 {
-                    if (operation is DiskOperation.Write or DiskOperation.Sync && Interlocked.Decrement(ref operationsUntilCrash) < 0)
+                    if (operation is DiskOperation.Write or DiskOperation.Sync
+                        && Interlocked.Decrement(ref operationsUntilCrash) < 0)
                     {
                         throw new IOException("The machine is gone.");
                     }
@@ -169,7 +170,8 @@ public sealed class MetadataLogCommitTests
     {
         _fixture.Start();
         _fixture.Append(new UnregisterBrokerRecord { BrokerId = 5 });
-        await _fixture.WhenAsync(() => _fixture.LeadershipLossCause is InvalidDataException, "the end of the leadership");
+        await _fixture.WhenAsync(
+            () => _fixture.LeadershipLossCause is InvalidDataException, "the end of the leadership");
         Assert.Throws<NotControllerException>(() => _fixture.Append(Images.Broker(3)));
         await _fixture.Log.DisposeAsync();
     }

@@ -140,7 +140,8 @@ public sealed class MetadataLogSnapshotTests
         await _fixture.StopAsync();
         _fixture.Start();
         var bytesOfTwentyRecords = _fixture.Log.BytesSinceSnapshot;
-        Assert.Equal(_fixture.Disk.FileLength(LogFiles.Path(MetadataLogFixture.Folder, 0, ".log")), bytesOfTwentyRecords);
+        Assert.Equal(
+            _fixture.Disk.FileLength(LogFiles.Path(MetadataLogFixture.Folder, 0, ".log")), bytesOfTwentyRecords);
         _fixture.Log.WriteSnapshot(_fixture.Image);
         Assert.Equal(0, _fixture.Log.BytesSinceSnapshot);
         await _fixture.CommitAsync(Images.Broker(20));

@@ -22,7 +22,8 @@ public sealed class SettingValidationTests
     [InlineData(SettingType.List, "throttled-replicas", "*|0:1,1:2|", "0|a:b|0:1:2")]
     [InlineData(SettingType.Class, "", "org.example.Some", null)]
     [InlineData(SettingType.Password, "", "secret", null)]
-    public void Each_setting_type_accepts_valid_values_and_rejects_invalid_ones(SettingType type, string valid, string good, string? bad)
+    public void Each_setting_type_accepts_valid_values_and_rejects_invalid_ones(
+        SettingType type, string valid, string good, string? bad)
     {
         var setting = new SettingDefinition("some.setting", type, null, valid, []);
         Assert.NotNull(setting.Check(null));

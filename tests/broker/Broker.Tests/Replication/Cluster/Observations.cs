@@ -122,7 +122,8 @@ internal sealed class Observations
     private void Check(
         Replica replica, List<(long Offset, long Id)> acknowledged, List<(long Offset, long Id)> consumed, string who)
     {
-        var idsByOffset = Decode(TestCluster.ReadLogBytes(replica)).ToDictionary(record => record.Offset, record => record.Id);
+        var idsByOffset = Decode(TestCluster.ReadLogBytes(replica))
+            .ToDictionary(record => record.Offset, record => record.Id);
         foreach (var (offset, id) in acknowledged)
         {
             if (!idsByOffset.TryGetValue(offset, out var storedId) || storedId != id)

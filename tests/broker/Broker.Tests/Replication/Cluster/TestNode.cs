@@ -105,7 +105,11 @@ internal sealed class TestNode : IAsyncDisposable
                 new FetchHandler(
                     Context,
                     new FetchSessions(
-                        100, FullScanInterval, time == TimeProvider.System ? FollowerFetchLinger : TimeSpan.Zero, time, new Random(seed))),
+                        100,
+                        FullScanInterval,
+                        time == TimeProvider.System ? FollowerFetchLinger : TimeSpan.Zero,
+                        time,
+                        new Random(seed))),
                 new ListOffsetsHandler(Context),
                 new OffsetForLeaderEpochHandler(Context),
                 new ReadReplicaHandler(Context),

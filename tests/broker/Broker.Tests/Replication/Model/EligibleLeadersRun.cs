@@ -116,7 +116,8 @@ internal sealed class EligibleLeadersRun
             var shared = ModelBroker.CountCommonPrefix(_committed, leader.Log);
             if (shared < Math.Min(_committed.Count, leader.HighWatermark))
             {
-                Assert.Fail($"{when}: {leader.Id} leads and shows other records than were committed, after\n{RecentSteps}");
+                Assert.Fail(
+                    $"{when}: {leader.Id} leads and shows other records than were committed, after\n{RecentSteps}");
             }
 
             var before = _committed.Count;
@@ -276,7 +277,8 @@ internal sealed class EligibleLeadersRun
             RunStep($"{broker.Id} is answered {response.Error}", () =>
             {
                 leader.RaiseMinInSyncReplicas(
-                    GetMinInSync(_history[_random.Next(Math.Max(heard, _appliedImageIndex[broker.Id]), _history.Count)]));
+                    GetMinInSync(
+                        _history[_random.Next(Math.Max(heard, _appliedImageIndex[broker.Id]), _history.Count)]));
                 leader.OnResponse(proposal, response, _nowMs);
                 broker.LearnHighWatermark();
             });

@@ -256,7 +256,8 @@ public sealed class SharePartitionModelTests
                     ? long.MaxValue
                     : random.NextInt64(_pendingDeadLetters[0].First, _pendingDeadLetters[^1].Last + 1);
                 _deadLettered.UnionWith(
-                    _pendingDeadLetters.SelectMany(letter => Offsets(letter.First, letter.Last)).Where(offset => offset < end));
+                    _pendingDeadLetters.SelectMany(letter => Offsets(letter.First, letter.Last))
+                        .Where(offset => offset < end));
                 _partition.SettleDeadLetters(_pendingDeadLetters, end, _nowMs);
             }
 

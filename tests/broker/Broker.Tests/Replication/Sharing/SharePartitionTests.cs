@@ -13,13 +13,15 @@ public sealed class SharePartitionTests
     public void A_record_is_redelivered_when_its_lock_expires()
     {
         var partition = new SharePartition(Limits, 0, []);
-        Assert.Equal([new AcquiredRange(0, 9, 1)], partition.Acquire("a", 0, TenRecords, 500, isStrict: false, nowMs: 0));
+        Assert.Equal(
+            [new AcquiredRange(0, 9, 1)], partition.Acquire("a", 0, TenRecords, 500, isStrict: false, nowMs: 0));
         Assert.Equal(10, partition.NextOffset(29_999));
         Assert.Equal(30_000, partition.NextDueMs(0));
         partition.Expire(30_000);
         Assert.Equal(0, partition.NextOffset(30_000));
         Assert.Equal(ErrorCode.InvalidRecordState, partition.Acknowledge("a", [new(0, 9, [1])], 30_000));
-        Assert.Equal([new AcquiredRange(0, 9, 2)], partition.Acquire("b", 0, TenRecords, 500, isStrict: false, nowMs: 30_000));
+        Assert.Equal(
+            [new AcquiredRange(0, 9, 2)], partition.Acquire("b", 0, TenRecords, 500, isStrict: false, nowMs: 30_000));
     }
 
     [Fact]

@@ -8,7 +8,9 @@ namespace Milena.Broker.Tests.Storage.Tiering;
 
 public sealed class DamagedSegmentTests
 {
-    /// <summary>Followers delete a segment once it counts as copied, and they may have the only intact copies.</summary>
+    /// <summary>
+    /// Followers delete a segment once it counts as copied, and they may have the only intact copies.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

@@ -43,7 +43,11 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
         await Assert.ThrowsAsync<FileNotFoundException>(() => store.ReadAsync("a/2/missing", 0, piece, default));
 
         Assert.Equal(
-            [new StoredObject("a/0/large", MultipartObjectBytes), new StoredObject("a/0/small", 2), new StoredObject("a/1/other", 1)],
+            [
+                new StoredObject("a/0/large", MultipartObjectBytes),
+                new StoredObject("a/0/small", 2),
+                new StoredObject("a/1/other", 1),
+            ],
             (await store.ListAsync("a/", default)).OrderBy(storedObject => storedObject.Name, StringComparer.Ordinal));
         await store.DeleteAsync("a/0/small", default);
         await store.DeleteAsync("a/0/small", default);
@@ -71,7 +75,9 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     {
         var movedFolder = _folder + ".away";
         return AssertOutageIsLoggedOnceAsync(
-            new FolderTierStore(_folder), () => Directory.Move(_folder, movedFolder), () => Directory.Move(movedFolder, _folder));
+            new FolderTierStore(_folder),
+            () => Directory.Move(_folder, movedFolder),
+            () => Directory.Move(movedFolder, _folder));
     }
 
     [SkippableTheory]
@@ -106,7 +112,8 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     /// <summary>
     /// Breaks the store, reads from it concurrently as many partitions would, then repairs it and waits for recovery.
     /// </summary>
-    private static async Task AssertOutageIsLoggedOnceAsync(ITierStore store, Action breakStore, Action repair, bool isUnreachable = true)
+    private static async Task AssertOutageIsLoggedOnceAsync(
+        ITierStore store, Action breakStore, Action repair, bool isUnreachable = true)
     {
         var log = new Lines();
         // If the store must not count as unreachable, use a timeout that even a busy machine does not hit.

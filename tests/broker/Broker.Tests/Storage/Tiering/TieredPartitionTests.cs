@@ -339,7 +339,9 @@ public sealed class TieredPartitionTests
         return TieredPartition.OpenAsync(context, Topic, 0, epoch, fixture.Log, () => { }, CancellationToken.None);
     }
 
-    /// <summary>Reads from the first offset as a consumer does: first from the store, then from the local log.</summary>
+    /// <summary>
+    /// Reads from the first offset as a consumer does: first from the store, then from the local log.
+    /// </summary>
     private static async Task<byte[]> ReadAllAsync(Log log, TieredPartition tier)
     {
         var bytes = new List<byte>();

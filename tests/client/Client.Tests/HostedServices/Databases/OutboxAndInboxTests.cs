@@ -77,7 +77,8 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         // The first relay sends both records, then hangs before it deletes their rows.
         TaskCompletionSource firstRelayBlocked = new(), releaseFirstRelay = new();
         using var first = await StartInstanceAsync(
-            before: command => command.StartsWith("DELETE", StringComparison.Ordinal) && firstRelayBlocked.TrySetResult()
+            before: command => command.StartsWith("DELETE", StringComparison.Ordinal)
+                && firstRelayBlocked.TrySetResult()
                 ? releaseFirstRelay.Task
                 : Task.CompletedTask);
         await firstRelayBlocked.Task.WaitAsync(Deadline);
@@ -243,7 +244,8 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
                 .AddMilenaBatchConsumer<string, Sale>([Name], Name, SellAllAsync, options));
 
         await WhenAsync(
-            async database => (await GetCommittedOffsetsAsync(Name)).Contains(18) && await database.Sales.CountAsync() >= 12,
+            async database =>
+                (await GetCommittedOffsetsAsync(Name)).Contains(18) && await database.Sales.CountAsync() >= 12,
             "all are handled");
         await host.StopAsync();
         Assert.Equal(Enumerable.Range(0, 12).Select(number => $"{number:00}"), (await ListSoldItemsAsync()).Order());

@@ -9,7 +9,9 @@ using Npgsql;
 
 namespace Milena.Compatibility.Tests.Differential.Workloads;
 
-/// <summary>Every Milena component that reads topics must return exactly the records that the workloads wrote.</summary>
+/// <summary>
+/// Every Milena component that reads topics must return exactly the records that the workloads wrote.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>, IDisposable
 {

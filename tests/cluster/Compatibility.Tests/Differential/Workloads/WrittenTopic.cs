@@ -187,7 +187,8 @@ public sealed class WrittenTopic
             EndOffsets[partition]++;
         }
 
-        AwaitAllPartitions("the markers are written", partition => OffsetAt(partition, Latest) == EndOffsets[partition]);
+        AwaitAllPartitions(
+            "the markers are written", partition => OffsetAt(partition, Latest) == EndOffsets[partition]);
         if (!end.Commit)
         {
             _aborted.UnionWith(producer.Open);
@@ -245,7 +246,8 @@ public sealed class WrittenTopic
     private void AwaitAllPartitions(string description, Func<int, bool> condition) =>
         Await(description, () => Enumerable.Range(0, Workload.Partitions).All(condition));
 
-    private void Await(string description, Func<bool> condition) => Wait.Until(condition, () => $"{Name}: {description}");
+    private void Await(string description, Func<bool> condition) =>
+        Wait.Until(condition, () => $"{Name}: {description}");
 
     /// <param name="Open">The records of the producer's current transaction.</param>
     private sealed record TransactionalProducer(

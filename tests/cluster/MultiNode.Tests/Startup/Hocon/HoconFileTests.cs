@@ -122,7 +122,8 @@ public sealed class HoconFileTests
                 // Look for each setting outside the line with the typo. A typo in a block's name renames all of its
                 // keys, so match only on the last numbered part of the key, such as "k7".
                 var lost = settings.Where(
-                    setting => typoPosition < text.LastIndexOf('\n', setting.Start) || typoPosition > text.IndexOf('\n', setting.End))
+                    setting => typoPosition < text.LastIndexOf('\n', setting.Start)
+                        || typoPosition > text.IndexOf('\n', setting.End))
                     .Where(
                         setting => !read.Exists(
                             found => found.Value == setting.Value && found.Key.EndsWith(GetKeySuffix(setting.Key))));

@@ -93,7 +93,9 @@ internal sealed class RandomHocon(int seed)
     public (string Text, int Position) AddTypo(string text)
     {
         var at = _random.Next(text.Length);
-        return (Pick(text.Remove(at, 1), text.Insert(at, Pick(TypoTexts)), text.Remove(at, 1).Insert(at, Pick(TypoTexts))), at);
+        return (Pick(
+            text.Remove(at, 1), text.Insert(at, Pick(TypoTexts)), text.Remove(at, 1).Insert(at, Pick(TypoTexts))),
+            at);
     }
 
     private T Pick<T>(params T[] choices) => choices[_random.Next(choices.Length)];

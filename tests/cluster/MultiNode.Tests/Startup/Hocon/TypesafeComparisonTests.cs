@@ -6,7 +6,9 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Startup.Hocon;
 
-/// <summary>Compares our parser with Typesafe Config, the reference implementation of HOCON, on generated files.</summary>
+/// <summary>
+/// Compares our parser with Typesafe Config, the reference implementation of HOCON, on generated files.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class TypesafeComparisonTests
 {
@@ -27,10 +29,13 @@ public sealed class TypesafeComparisonTests
         where !Regex.IsMatch(text, @"[\]}] *[./x]|[./x] *[\[{]")
         select text));
 
-    /// <remarks>Typesafe ignores an invalid value that is overridden later, so only files that both accept are compared.</remarks>
+    /// <remarks>
+    /// Typesafe ignores an invalid value that is overridden later, so only files that both accept are compared.
+    /// </remarks>
     [SkippableFact]
     public async Task Substitutions_and_merges_have_the_same_result() => Assert.DoesNotContain(
-        await FindDifferencesAsync(Enumerable.Range(0, 20_000).Select(seed => new RandomHocon(seed).GenerateInterdependentKeys())),
+        await FindDifferencesAsync(
+            Enumerable.Range(0, 20_000).Select(seed => new RandomHocon(seed).GenerateInterdependentKeys())),
         difference => difference.Ours != Rejected && difference.Theirs != Rejected);
 
     private static async Task<List<(string Text, string Ours, string Theirs)>> FindDifferencesAsync(

@@ -9,7 +9,9 @@ using Milena.Testing;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Converters;
 
-/// <summary>Tests that Connect's converters interoperate with Confluent's .NET serializers through a real registry.</summary>
+/// <summary>
+/// Tests that Connect's converters interoperate with Confluent's .NET serializers through a real registry.
+/// </summary>
 public sealed class ConfluentSerializerTests(ConfluentSerializerTests.Registry milena)
     : IClassFixture<ConfluentSerializerTests.Registry>, IDisposable
 {

@@ -135,7 +135,8 @@ public sealed class JsonConverterTests
     {
         var userWithNulls = new Struct(User) { ["id"] = 1L };
 
-        Assert.Equal("""{"id":1,"name":null,"age":18}""", Write(Create(("schemas.enable", "false")), User, userWithNulls));
+        Assert.Equal(
+            """{"id":1,"name":null,"age":18}""", Write(Create(("schemas.enable", "false")), User, userWithNulls));
         Assert.Equal(
             """{"id":1,"name":null,"age":null}""",
             Write(Create(("schemas.enable", "false"), ("replace.null.with.default", "false")), User, userWithNulls));

@@ -4,7 +4,9 @@ using Milena.Connect.Runtime.Transforms;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Converters;
 
-/// <summary>Tests values that Kafka's types allow but .NET's do not: years outside 1 to 9999, and the time 24:00.</summary>
+/// <summary>
+/// Tests values that Kafka's types allow but .NET's do not: years outside 1 to 9999, and the time 24:00.
+/// </summary>
 public sealed class TimeRangeTests
 {
     private static readonly Schema Times = Schema.OfStruct(
@@ -13,7 +15,9 @@ public sealed class TimeRangeTests
         new Field("hour", LogicalTypes.TimeSchema),
         new Field("at", LogicalTypes.TimestampSchema));
 
-    /// <summary>The date +20000-01-01, the time 24:00, and the timestamp that Java's calendar writes for 0001-01-01.</summary>
+    /// <summary>
+    /// The date +20000-01-01, the time 24:00, and the timestamp that Java's calendar writes for 0001-01-01.
+    /// </summary>
     private static readonly Struct OutOfRange = new(Times)
     {
         ["day"] = 6_585_322,
@@ -45,13 +49,19 @@ public sealed class TimeRangeTests
     public async Task Protobuf_accepts_out_of_range_times_and_timestamps_but_not_dates()
     {
         var converter = new RegistryInMemory().Start<ProtobufConverter>();
-        var value = new Struct(Times) { ["day"] = DateOnly.MaxValue, ["hour"] = OutOfRange["hour"], ["at"] = OutOfRange["at"] };
+        var value = new Struct(Times)
+        {
+            ["day"] = DateOnly.MaxValue,
+            ["hour"] = OutOfRange["hour"],
+            ["at"] = OutOfRange["at"],
+        };
 
         Assert.Equal(
             JavaText.Of(value),
             JavaText.Of((await converter.ReadAsync(await converter.WriteAsync(Times, value))).Value));
 
-        var rejected = await Assert.ThrowsAsync<DataException>(async () => await converter.WriteAsync(Times, OutOfRange));
+        var rejected =
+            await Assert.ThrowsAsync<DataException>(async () => await converter.WriteAsync(Times, OutOfRange));
         Assert.Matches("6585322.*Avro", rejected.Message);
     }
 

@@ -107,7 +107,8 @@ public sealed class ValueLimitTests
     [Theory]
     [InlineData(SchemaFormat.Avro, "0", "\"logicalType\":\"decimal\"")]
     [InlineData(SchemaFormat.Protobuf, "65", "\"65\"")]
-    public async Task A_high_precision_decimal_is_described_in_the_registered_schema(SchemaFormat format, string precision, string expected)
+    public async Task A_high_precision_decimal_is_described_in_the_registered_schema(
+        SchemaFormat format, string precision, string expected)
     {
         var parameters = new Dictionary<string, string> { ["scale"] = "30", ["connect.decimal.precision"] = precision };
         var schema = Schema.OfStruct(

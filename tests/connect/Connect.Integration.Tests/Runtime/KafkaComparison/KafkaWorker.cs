@@ -3,7 +3,9 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 
-/// <summary>Runs Kafka's distributed Connect worker, from the jars in <c>KAFKA_LIBS</c>, against a Milena broker.</summary>
+/// <summary>
+/// Runs Kafka's distributed Connect worker, from the jars in <c>KAFKA_LIBS</c>, against a Milena broker.
+/// </summary>
 internal sealed class KafkaWorker : IDisposable
 {
     private readonly Process _process;

@@ -36,16 +36,17 @@ internal static class RestComparison
     }
 
     /// <returns>A description of the difference, or null if the responses match.</returns>
-    private static string? Compare(string comparison, RestResponse kafkaResponse, RestResponse ours) => comparison switch
-    {
-        "status" => DescribeDifference(kafkaResponse.Status, ours.Status),
-        "400" => DescribeDifference(400, ours.Status),
-        "form" => DescribeDifference(kafkaResponse.Status, ours.Status)
-            ?? CompareValidationResults(JsonNode.Parse(kafkaResponse.Body)!, JsonNode.Parse(ours.Body)!),
-        _ => DescribeDifference(
-            (kafkaResponse.Status, kafkaResponse.Headers, NormalizeBody(kafkaResponse.Body)),
-            (ours.Status, ours.Headers, NormalizeBody(ours.Body))),
-    };
+    private static string? Compare(string comparison, RestResponse kafkaResponse, RestResponse ours) =>
+        comparison switch
+        {
+            "status" => DescribeDifference(kafkaResponse.Status, ours.Status),
+            "400" => DescribeDifference(400, ours.Status),
+            "form" => DescribeDifference(kafkaResponse.Status, ours.Status)
+                ?? CompareValidationResults(JsonNode.Parse(kafkaResponse.Body)!, JsonNode.Parse(ours.Body)!),
+            _ => DescribeDifference(
+                (kafkaResponse.Status, kafkaResponse.Headers, NormalizeBody(kafkaResponse.Body)),
+                (ours.Status, ours.Headers, NormalizeBody(ours.Body))),
+        };
 
     private static string? DescribeDifference<T>(T kafkaValue, T ours) =>
         Equals(kafkaValue, ours) ? null : $"Kafka's worker: {kafkaValue}\n  Milena's: {ours}";

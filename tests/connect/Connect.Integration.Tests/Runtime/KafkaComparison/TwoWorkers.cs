@@ -40,7 +40,8 @@ public sealed class TwoWorkers : IAsyncLifetime
 
         _kafkasBroker = await InProcessCluster.StartedAsync(nodes: 1, BrokerArguments);
         _kafka = new KafkaWorker(_kafkasBroker.BootstrapServers, _folder, Settings);
-        Kafka = (_kafkasBroker.BootstrapServers, PrepareFolder("kafka"), new RestCalls(_kafka.Address, PrepareFolder("kafka")));
+        Kafka = (_kafkasBroker.BootstrapServers, PrepareFolder("kafka"),
+            new RestCalls(_kafka.Address, PrepareFolder("kafka")));
         var settings = Settings.SelectMany(setting => new[] { "--set", $"connect.{setting.Key}={setting.Value}" });
         _milena = await InProcessCluster.StartedAsync(
             [new SchemasModule(), new ConnectModule("Files")],

@@ -50,7 +50,8 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
         Assert.Equal([.. Numbers(1, 5), .. Numbers(11, 15)], await ReadAsync("fives", 10));
         Assert.Equal(15, ConnectInTest.OffsetOf(await connect.WhenCommittedAsync("fives", 15)));
 
-        // Reconfiguring restarts the task. Its open transaction (16 to 18) is aborted, and those numbers are read again.
+        // Reconfiguring restarts the task. Its open transaction (16 to 18) is aborted, and those numbers are read
+        // again.
         await connect.DoAsync(
             "PUT",
             "/connectors/fives/config",
@@ -142,7 +143,8 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
         "-1",
         "'-1' is not valid for transaction.boundary.interval.ms: Write a number of at least 0")]
     [InlineData("offsets.storage.topic", " ", "not valid for offsets.storage.topic: It cannot be empty")]
-    public async Task Invalid_or_unsupported_exactly_once_settings_fail_validation(string name, string value, string problem)
+    public async Task Invalid_or_unsupported_exactly_once_settings_fail_validation(
+        string name, string value, string problem)
     {
         var validation = await connect.DoAsync(
             "PUT", "/connector-plugins/CountingSource/config/validate",

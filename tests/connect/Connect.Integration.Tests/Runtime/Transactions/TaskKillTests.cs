@@ -138,7 +138,8 @@ public sealed class TaskKillTests : IAsyncLifetime
     {
         var config = _store.Connectors[Connector];
         var dependencies = new WorkerDependencies(
-            client, new ConnectInTest.NoRegistry(), new PluginCatalog(typeof(TaskKillTests).Assembly), _store, _workerSettings,
+            client, new ConnectInTest.NoRegistry(), new PluginCatalog(typeof(TaskKillTests).Assembly), _store,
+            _workerSettings,
             settings => settings,
             (_, _, _, _) => { }, (_, _) => { }, NullLoggerFactory.Instance, TimeProvider.System)
         {
@@ -146,7 +147,10 @@ public sealed class TaskKillTests : IAsyncLifetime
         };
         using var stopping = new CancellationTokenSource();
         await using var task = TaskRunners.Create(
-            new TaskSetup(Connector, 0, config.Settings, config.Tasks[0], dependencies) { Version = config.TasksVersion });
+            new TaskSetup(Connector, 0, config.Settings, config.Tasks[0], dependencies)
+            {
+                Version = config.TasksVersion,
+            });
         Assert.IsType<ExactlyOnceRunner>(task);
         var running = task.RunAsync(() => { }, stopping.Token);
         await Wait.WhenAsync(

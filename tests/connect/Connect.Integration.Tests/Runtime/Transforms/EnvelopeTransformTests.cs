@@ -30,7 +30,8 @@ public sealed class EnvelopeTransformTests
     [InlineData("delete.handling.mode", "rewrite", "apple false", "pear true", "nothing")]
     [InlineData("delete.handling.mode", "none", "apple", "empty", "nothing")]
     [InlineData("drop.tombstones", "false", "apple", "nothing", "empty")]
-    public void Deletes_and_tombstones_are_handled_according_to_the_configured_mode(string name, string value, params string[] expected)
+    public void Deletes_and_tombstones_are_handled_according_to_the_configured_mode(
+        string name, string value, params string[] expected)
     {
         using var transform = Create((name, value));
 

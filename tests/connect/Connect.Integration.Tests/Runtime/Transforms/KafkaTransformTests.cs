@@ -13,7 +13,9 @@ public sealed class KafkaTransformTests
     private static readonly PluginCatalog Catalog = new();
     private static readonly JsonNode Cases = JsonNode.Parse(File.ReadAllText(PathOf("cases.json")))!;
 
-    /// <summary>Pairs each record of each run in cases.json with its line in answers.jsonl, grouped by plug-in.</summary>
+    /// <summary>
+    /// Pairs each record of each run in cases.json with its line in answers.jsonl, grouped by plug-in.
+    /// </summary>
     private static readonly ILookup<string, (JsonNode Run, JsonObject Response)> Recorded = Cases["runs"]!.AsArray()
         .SelectMany(
             run => (run!["records"] is JsonValue group ? Cases[group.GetValue<string>()]! : run["records"]!).AsArray(),

@@ -15,7 +15,9 @@ internal static class RecordedRecord
 {
     private static readonly ConnectJsonCodec Codec = new(isDecimalNumber: false, replaceNull: false);
 
-    /// <summary>Builds a record with the data as its key for a $Key plug-in, or else as its value. The other part is "other".</summary>
+    /// <summary>
+    /// Builds a record with the data as its key for a $Key plug-in, or else as its value. The other part is "other".
+    /// </summary>
     public static ConnectRecord Read(JsonNode run, JsonNode data)
     {
         var schema = data["schema"] is { } written ? JsonSchemas.Read(written.Deserialize<JsonElement>(), Codec) : null;

@@ -5,7 +5,9 @@ namespace Milena.Connect.Integration.Tests.Runtime.Transforms;
 
 public sealed class TimestampRangeTests
 {
-    /// <remarks>Nanoseconds overflow an int64 in the year 2262. Java's converter also saturates at that point.</remarks>
+    /// <remarks>
+    /// Nanoseconds overflow an int64 in the year 2262. Java's converter also saturates at that point.
+    /// </remarks>
     [Theory]
     [InlineData("nanoseconds", long.MaxValue)]
     [InlineData("microseconds", 253402214400000000)]

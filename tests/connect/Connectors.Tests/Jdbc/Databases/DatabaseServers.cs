@@ -119,7 +119,8 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
 
     private static void RequirePackage(bool isInstalled, string package)
     {
-        Assert.True(isInstalled || Environment.GetEnvironmentVariable("CI") is null, $"The package {package} is missing.");
+        Assert.True(
+            isInstalled || Environment.GetEnvironmentVariable("CI") is null, $"The package {package} is missing.");
         Skip.IfNot(isInstalled, $"the package {package} is missing");
     }
 }

@@ -66,7 +66,9 @@ internal sealed class FirebirdServer : IDisposable
     private string GetConnectionString(string name) =>
         $"DataSource=127.0.0.1;Port={_port};Database={_root}/{name}.fdb;User=SYSDBA;Password=hammer;Charset=UTF8;Pooling=false";
 
-    /// <remarks>Redirects standard input, because the server would treat an inherited socket as a client connection.</remarks>
+    /// <remarks>
+    /// Redirects standard input, because the server would treat an inherited socket as a client connection.
+    /// </remarks>
     private Process Run(string program, params string[] arguments) =>
         Process.Start(new ProcessStartInfo(program, arguments)
         {

@@ -31,7 +31,8 @@ public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixt
                 && await CountAssignedPartitionsAsync(rest, second) == 1,
             expected: "each instance has one of two partitions");
         (await rest.SendAsync(HttpMethod.Post, $"{first}/offsets")).Expect(200);
-        var retainedPartition = (int)(await rest.GetAsync($"{first}/assignments")).Json["partitions"]![0]!["partition"]!;
+        var retainedPartition =
+            (int)(await rest.GetAsync($"{first}/assignments")).Json["partitions"]![0]!["partition"]!;
         var committed = await milena.Broker.Client.Admin.ListGroupOffsetsAsync(group);
         Assert.Equal([(retainedPartition, 1L)], committed.Select(pair => (pair.Key.Partition, pair.Value.Offset)));
     }

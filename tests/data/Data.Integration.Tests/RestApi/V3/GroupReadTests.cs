@@ -32,7 +32,8 @@ public sealed class GroupReadTests
         {
             if (i % 8 == 0)
             {
-                // Trigger the periodic commit. The total stays below the session timeout, because a heartbeat may be late.
+                // Trigger the periodic commit. The total stays below the session timeout, because a heartbeat may be
+                // late.
                 broker.Clock.Advance(TimeSpan.FromSeconds(6));
             }
 

@@ -171,16 +171,20 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         var large = $$$"""{"value":{"type":"STRING","data":"{{{new string('x', 2 << 20)}}}"}}""";
         Assert.Contains("4096", (await PostAsync($"key={new string('k', 4097)}", RecordJson)).Body.AssertError(40002));
         Assert.Contains(
-            "128", (await PostAsync("key=a", RecordJson, ("Idempotency-Key", new string('i', 129)))).Body.AssertError(40002));
+            "128",
+            (await PostAsync("key=a", RecordJson, ("Idempotency-Key", new string('i', 129)))).Body.AssertError(40002));
         Assert.Contains(
             "10000",
-            (await PostAsync("key=a", $"[{string.Join(',', Enumerable.Repeat(RecordJson, 10_001))}]")).Body.AssertError(400));
+            (await PostAsync("key=a", $"[{string.Join(',', Enumerable.Repeat(RecordJson, 10_001))}]"))
+                .Body.AssertError(400));
         Assert.Contains("1048576", (await PostAsync("key=a", large)).Body.AssertError(413));
         Assert.Contains("10000", (await GetAsync("key=a&limit=10001")).Body.AssertError(400));
         string[] bodies =
         [
-            "", " ", "[]", "null", $"[{RecordJson},1]", $"[{RecordJson}", $"{RecordJson}{RecordJson}", $"[{RecordJson}]{RecordJson}",
-            $$$"""[{{{RecordJson}}},{"value":{"type":"BINARY","data":"?"}}]""", """{"key":{"type":"STRING","data":"b"}}""",
+            "", " ", "[]", "null", $"[{RecordJson},1]", $"[{RecordJson}", $"{RecordJson}{RecordJson}",
+            $"[{RecordJson}]{RecordJson}",
+            $$$"""[{{{RecordJson}}},{"value":{"type":"BINARY","data":"?"}}]""",
+            """{"key":{"type":"STRING","data":"b"}}""",
             """{"partition_id":0}""",
         ];
         foreach (var body in bodies)
@@ -201,7 +205,8 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
 
         Assert.Equal("\"-1\"", (await GetAsync("key=a")).Tag);
         (await _cluster.GetAsync("/topics/missing/records:by-key?key=a")).AssertError(40403);
-        var unindexedTopicResponse = await _cluster.GetAsync($"/topics/{await _cluster.CreateTopicAsync()}/records:by-key?key=a");
+        var unindexedTopicResponse =
+            await _cluster.GetAsync($"/topics/{await _cluster.CreateTopicAsync()}/records:by-key?key=a");
         Assert.Contains(KeyIndexes.Setting, unindexedTopicResponse.AssertError(40002));
     }
 

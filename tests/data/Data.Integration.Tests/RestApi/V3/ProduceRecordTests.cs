@@ -154,7 +154,8 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
 
         var moreResponses = ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records",
             $$$"""{"partition_id":-1}{"partition_id":7,"value":null}{"value":{"data":"no schema"}}{"value":{"type":"STRING","data":"{{{new string('a', 2 << 20)}}}"}}{"value":{"type":"STRING","data":"{{{new string('a', 5 << 20)}}}"}}{{{good}}}"""));
-        Assert.Equal([40402, 40403, 42207, 413, 413, 200], moreResponses.Select(response => (int)response["error_code"]!));
+        Assert.Equal(
+            [40402, 40403, 42207, 413, 413, 200], moreResponses.Select(response => (int)response["error_code"]!));
     }
 
     [Theory]
@@ -175,7 +176,8 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     [InlineData("""{"value":null},{"value":null}""", 2)]
     [InlineData("""[{"value":null}]""", 1)]
     [InlineData("""{"value":null}{"value":{"type":"STRING" """, 2)]
-    public async Task The_stream_ends_with_an_error_when_the_next_record_boundary_cannot_be_found(string body, int results)
+    public async Task The_stream_ends_with_an_error_when_the_next_record_boundary_cannot_be_found(
+        string body, int results)
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();

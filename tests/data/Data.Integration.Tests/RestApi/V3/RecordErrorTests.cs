@@ -18,7 +18,13 @@ public sealed class RecordErrorTests(MilenaFixture milena) : IClassFixture<Milen
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
         var responses = await SendAsync(
-            cluster, topic, [$$"""{"value":{{ValidValue}}}""", $$"""{"value":{{UnpairedSurrogateValue}}}""", $$"""{"value":{{ValidValue}}}"""]);
+            cluster,
+            topic,
+            [
+                $$"""{"value":{{ValidValue}}}""",
+                $$"""{"value":{{UnpairedSurrogateValue}}}""",
+                $$"""{"value":{{ValidValue}}}""",
+            ]);
         Assert.Equal([200, 400, 200], responses.Select(response => (int)response["error_code"]!));
     }
 
@@ -46,8 +52,12 @@ public sealed class RecordErrorTests(MilenaFixture milena) : IClassFixture<Milen
             cluster,
             topic,
             Enumerable.Range(0, 100)
-                .Select(i => keylessIndexes.Contains(i) ? $$"""{"value":{{ValidValue}}}""" : $$"""{"key":{{ValidValue}},"value":{{ValidValue}}}"""));
-        Assert.Equal(keylessIndexes, Enumerable.Range(0, responses.Count).Where(i => (int)responses[i]["error_code"]! != 200));
+                .Select(
+                    i => keylessIndexes.Contains(i)
+                        ? $$"""{"value":{{ValidValue}}}"""
+                        : $$"""{"key":{{ValidValue}},"value":{{ValidValue}}}"""));
+        Assert.Equal(
+            keylessIndexes, Enumerable.Range(0, responses.Count).Where(i => (int)responses[i]["error_code"]! != 200));
         Assert.Equal(Enumerable.Range(0, 97),
             responses.Where(response => (int)response["error_code"]! == 200)
                 .Select(response => (int)response["offset"]!));

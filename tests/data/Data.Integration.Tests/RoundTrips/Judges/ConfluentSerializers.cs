@@ -10,7 +10,9 @@ using Kafka = Confluent.Kafka;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 
-/// <summary>Writes and reads with Confluent's .NET serializers for primitives and for Avro with logical types.</summary>
+/// <summary>
+/// Writes and reads with Confluent's .NET serializers for primitives and for Avro with logical types.
+/// </summary>
 internal sealed class ConfluentSerializers(TestNode node) : Way(node), IDisposable
 {
     private readonly CachedSchemaRegistryClient _registry =

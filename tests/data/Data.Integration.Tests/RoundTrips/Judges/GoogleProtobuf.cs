@@ -54,7 +54,8 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
     }
 
     /// <summary>
-    /// Writes default values explicitly and lists unpacked. Milena's writers do neither, but its readers must accept both.
+    /// Writes default values explicitly and lists unpacked. Milena's writers do neither, but its readers must accept
+    /// both.
     /// </summary>
     private static void WriteField(CodedOutputStream output, int number, Shape shape, object? value)
     {

@@ -57,7 +57,9 @@ internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
             Directory.GetFiles(libs, "*.jar")
                 .Where(jar => !Path.GetFileName(jar).StartsWith("log4j", StringComparison.Ordinal)));
 
-    /// <summary>Passes each record through the converter. The Java process replies in base64, or with "!" on error.</summary>
+    /// <summary>
+    /// Passes each record through the converter. The Java process replies in base64, or with "!" on error.
+    /// </summary>
     private async Task<object?[]> RewriteAsync(Cell cell, IEnumerable<byte[]> records)
     {
         var schema = Convert.ToBase64String(

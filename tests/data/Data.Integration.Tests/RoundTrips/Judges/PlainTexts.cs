@@ -22,7 +22,8 @@ internal sealed partial class PlainTexts(TestNode node) : Way(node)
     };
 
     protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
-        await Node.AddSchemaPrefixAsync(cell, Encoding.UTF8.GetBytes(cell.IsJson ? Trees.Json(row.Row) : FormatCsvLine(row.Row)));
+        await Node.AddSchemaPrefixAsync(
+            cell, Encoding.UTF8.GetBytes(cell.IsJson ? Trees.Json(row.Row) : FormatCsvLine(row.Row)));
 
     protected override Task<object?> ReadAsync(Cell cell, byte[] bytes)
     {

@@ -7,8 +7,8 @@ using Milena.Data.Modules;
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
 /// <summary>
-/// Writes with <c>milena produce</c>, using each format's JSON encoding. Reads with <c>milena consume</c>, which displays
-/// values as the web console does.
+/// Writes with <c>milena produce</c>, using each format's JSON encoding. Reads with <c>milena consume</c>, which
+/// displays values as the web console does.
 /// </summary>
 internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
 {

@@ -28,7 +28,8 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
             && (!IsCsv || cell.Shape is { Inner: null, Kind: not Kind.Bytes });
 
     public override bool Lacks(Cell cell, Shape leaf, object value) =>
-        Spelling.IsOutsideDotNetTimeRange(leaf, value) || (IsCsv && value is float or double && Spelling.InJson(leaf, value) is string);
+        Spelling.IsOutsideDotNetTimeRange(leaf, value)
+        || (IsCsv && value is float or double && Spelling.InJson(leaf, value) is string);
 
     public override object Taken(Cell cell, Shape leaf, object value) => Spelling.InText(leaf, value);
 
@@ -57,7 +58,8 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
             var name = $"{results.Count}.{ending}";
             var draft = Path.Combine(folder, "draft.tmp");
             File.WriteAllBytes(
-                draft, Encoding.UTF8.GetBytes(IsCsv ? $"V,Z\n{PlainTexts.FormatCsvLine(row.Row)}\n" : Trees.Json(row.Row)));
+                draft,
+                Encoding.UTF8.GetBytes(IsCsv ? $"V,Z\n{PlainTexts.FormatCsvLine(row.Row)}\n" : Trees.Json(row.Row)));
             File.SetLastWriteTimeUtc(draft, DateTime.UtcNow.AddHours(-1));
             File.Move(draft, Path.Combine(folder, name));
             var records = new List<SourceRecord>();
@@ -100,8 +102,8 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
 }
 
 /// <summary>
-/// Passes Avro records through the S3 sink and reads the uploaded object with a third-party library. The store is a mock
-/// that accepts one PUT.
+/// Passes Avro records through the S3 sink and reads the uploaded object with a third-party library. The store is a
+/// mock that accepts one PUT.
 /// </summary>
 internal sealed class S3Objects(TestNode node, string format) : Converters(node)
 {

@@ -32,7 +32,8 @@ internal sealed class Serializers(TestNode node) : Way(node)
         _ => cell.Format == Format.Plain,
     };
 
-    // A type constructed at run time has no nullable annotations, so its collections cannot declare nullable references.
+    // A type constructed at run time has no nullable annotations, so its collections cannot declare nullable
+    // references.
     public override bool Reads(Cell cell) => Writes(cell) && !cell.Shape.Levels.Any(level =>
         level is { Kind: Kind.Array or Kind.Map, Inner.Kind: Kind.Optional }
             && cell.Format == Format.Avro
@@ -41,7 +42,8 @@ internal sealed class Serializers(TestNode node) : Way(node)
     // Skip maps written by SQL, which writes them as lists of entries, as ksqlDB does. Also skip numbers with too many
     // digits for a decimal, which System.Text.Json rounds.
     public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
-        (writer is SqlWay && cell.Shape.Levels.Any(level => level.Kind == Kind.Map)) || (Spelling.ExceedsDecimalPrecision(value));
+        (writer is SqlWay && cell.Shape.Levels.Any(level => level.Kind == Kind.Map))
+        || (Spelling.ExceedsDecimalPrecision(value));
 
     public override bool Lacks(Cell cell, Shape leaf, object value) =>
         Spelling.IsOutsideDotNetTimeRange(leaf, value) || Spelling.ExceedsDecimalPrecision(value);

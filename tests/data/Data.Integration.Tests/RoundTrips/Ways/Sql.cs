@@ -152,7 +152,9 @@ internal sealed class SqlPrint(TestNode node) : SqlWay(node)
         var text =
             await PostAsync("query", $$"""{"ksql":"PRINT {{cell.Topic}} FROM BEGINNING LIMIT {{records.Count}};"}""");
         var values = text.Split('\n').Where(line => line.StartsWith("rowtime: ", StringComparison.Ordinal))
-            .Select(line => line[(line.IndexOf(valuePrefix, StringComparison.Ordinal) + valuePrefix.Length)..^valueSuffix.Length])
+            .Select(
+                line => line[(line.IndexOf(valuePrefix, StringComparison.Ordinal)
+                    + valuePrefix.Length)..^valueSuffix.Length])
             .ToList();
         return await Task.WhenAll(records.Select((_, index) => CaptureResultAsync(() => Task.FromResult(
             index < values.Count

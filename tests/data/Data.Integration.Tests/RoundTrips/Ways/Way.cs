@@ -59,8 +59,8 @@ internal abstract class Way(TestNode node)
     protected virtual bool IsRejection(Exception e) => false;
 
     /// <summary>
-    /// Runs a step and returns its result, a <see cref="Rejection"/>, or the unexpected exception that it threw. The test
-    /// can then report the exception together with the value, and continue.
+    /// Runs a step and returns its result, a <see cref="Rejection"/>, or the unexpected exception that it threw. The
+    /// test can then report the exception together with the value, and continue.
     /// </summary>
     protected async Task<object?> CaptureResultAsync(Func<Task<object?>> step)
     {

@@ -31,8 +31,9 @@ internal partial class WebConsole(TestNode node) : Way(node)
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records) =>
     [
         .. await Task.WhenAll(
-            (await Node.ReadAllRecordsAsync(cell, FormatOf(cell))).Select(record => CaptureResultAsync(() => Task.FromResult(
-                record.Value!.Problem is { } problem ? new Rejection(problem) : TreeOf(cell, record.Value.Text))))),
+            (await Node.ReadAllRecordsAsync(cell, FormatOf(cell))).Select(
+                record => CaptureResultAsync(() => Task.FromResult(
+                    record.Value!.Problem is { } problem ? new Rejection(problem) : TreeOf(cell, record.Value.Text))))),
     ];
 
     protected static PartFormat FormatOf(Cell cell) => cell.Row.Kind switch

@@ -84,7 +84,9 @@ internal static class Backlogs
         }
     }
 
-    /// <summary>Waits until all transaction markers are written, then writes a final record at which readers stop.</summary>
+    /// <summary>
+    /// Waits until all transaction markers are written, then writes a final record at which readers stop.
+    /// </summary>
     public static async Task WriteFinalRecordAsync(MilenaClient client, string topic)
     {
         await Wait.UntilAsync(
@@ -116,7 +118,8 @@ internal static class Backlogs
     public static async Task AssertSameAsync(MilenaClient own, MilenaClient source, string topic)
     {
         var end = await GetEndOffsetAsync(own, topic);
-        Assert.Equal((end, end), (await GetEndOffsetAsync(source, topic), await GetEndOffsetAsync(source, topic, stable: true)));
+        Assert.Equal(
+            (end, end), (await GetEndOffsetAsync(source, topic), await GetEndOffsetAsync(source, topic, stable: true)));
         Assert.Equal(
             await ReadAsync(own, topic, end, committed: false), await ReadAsync(source, topic, end, committed: false));
         Assert.Equal(
@@ -130,7 +133,9 @@ internal static class Backlogs
     /// Replays partition 0 to the source as a newly started mirror supervisor would: without prior state, and retrying
     /// after client errors.
     /// </summary>
-    /// <param name="until">The offset at which to stop, even inside a transaction. Defaults to the end of the log.</param>
+    /// <param name="until">
+    /// The offset at which to stop, even inside a transaction. Defaults to the end of the log.
+    /// </param>
     public static async Task ReplayAsync(
         MilenaClient own,
         MilenaClient source,

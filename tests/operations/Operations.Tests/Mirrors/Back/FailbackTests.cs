@@ -7,8 +7,8 @@ using Milena.Wire;
 namespace Milena.Operations.Tests.Mirrors.Back;
 
 /// <summary>
-/// Tests failback: after a cutover ("switch"), the records written to the target cluster are replayed to the source, and
-/// the topic then follows the source again.
+/// Tests failback: after a cutover ("switch"), the records written to the target cluster are replayed to the source,
+/// and the topic then follows the source again.
 /// </summary>
 [Collection(TwoClusters.Name)]
 public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
@@ -220,7 +220,8 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     {
         const string Name = "back-slow";
         await MirrorAndCutOverAsync(Name);
-        await Target.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = "1024" });
+        await Target.Admin.ChangeMirrorAsync(
+            Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = "1024" });
         await Target.SendAsync(Name, "large", new string('x', 900_000));
         for (var index = 0; index < 12; index++)
         {
@@ -259,7 +260,8 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
     private async Task<MirrorNote> WaitForNoteAsync(string name, string text)
     {
-        return Find(await clusters.Target.WhenReportedAsync(name, RoundKinds.Back, status => Find(status) is not null))!;
+        return Find(
+            await clusters.Target.WhenReportedAsync(name, RoundKinds.Back, status => Find(status) is not null))!;
 
         MirrorNote? Find(MirrorStatus status) =>
             status.Rounds.SelectMany(round => round.Notes)

@@ -8,8 +8,8 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Mirrors.Back;
 
 /// <summary>
-/// Failback replay scenarios, shared by the tests with Milena and with Kafka as the source. They use ordinary topics, and
-/// each replay plays the part of a mirror's supervisor.
+/// Failback replay scenarios, shared by the tests with Milena and with Kafka as the source. They use ordinary topics,
+/// and each replay plays the part of a mirror's supervisor.
 /// </summary>
 /// <param name="own">A client of the mirror's target cluster, whose records are replayed to the source.</param>
 internal sealed class Replays(MilenaClient own, string sourceServers)
@@ -40,7 +40,8 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         // replay repeats that request, and would otherwise never get past it.
         var seenInitRequests = new HashSet<(string?, int)>();
         await using var crashingClient = ConnectCrashingClient((key, request) => key is ApiKey.Produce or ApiKey.EndTxn
-            || (request is InitProducerIdRequest init && seenInitRequests.Add((init.TransactionalId, init.TransactionTimeoutMs))));
+            || (request is InitProducerIdRequest init
+                && seenInitRequests.Add((init.TransactionalId, init.TransactionTimeoutMs))));
         await Wait.UntilAsync(
             async () =>
             {
@@ -84,7 +85,8 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         await Wait.UntilAsync(
             async () =>
             {
-                await Assert.ThrowsAsync<OperationCanceledException>(() => Backlogs.ReplayAsync(own, crashingClient, topic));
+                await Assert.ThrowsAsync<OperationCanceledException>(
+                    () => Backlogs.ReplayAsync(own, crashingClient, topic));
                 transactionStart = await Backlogs.GetEndOffsetAsync(source, topic, stable: true);
                 return transactionStart < await Backlogs.GetEndOffsetAsync(source, topic);
             },
@@ -93,13 +95,16 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         // Fencing the replay's producer writes the same abort marker as a transaction timeout would.
         (await source.Admin.FenceProducersAsync([$"milena-back-{topic}-0-c0"])).ThrowIfFailed();
         await Wait.UntilAsync(
-            async () => await Backlogs.GetEndOffsetAsync(source, topic, stable: true) > transactionStart, () => "the marker");
+            async () => await Backlogs.GetEndOffsetAsync(source, topic, stable: true) > transactionStart,
+            () => "the marker");
         var end = await Backlogs.GetEndOffsetAsync(source, topic);
 
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(() => Backlogs.ReplayAsync(own, source, topic));
 
         Assert.Contains(
-            $"the replayed transaction that begins at offset {transactionStart} (Abort)", error.Message, StringComparison.Ordinal);
+            $"the replayed transaction that begins at offset {transactionStart} (Abort)",
+            error.Message,
+            StringComparison.Ordinal);
         Assert.Contains($"agree below offset {transactionStart};", error.Message, StringComparison.Ordinal);
         Assert.Equal(end, await Backlogs.GetEndOffsetAsync(source, topic));
     }
@@ -145,7 +150,8 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         }
 
         var link = await Backlogs.LinkAsync(own, topic);
-        var batchOffset = await (await link.ProduceAsync([builder.Build()], null, hasEpochs, CancellationToken.None))[0];
+        var batchOffset =
+            await (await link.ProduceAsync([builder.Build()], null, hasEpochs, CancellationToken.None))[0];
 
         // A timestamp beyond segment.ms rolls the segment, so that it can be compacted.
         await own.Producer.SendAsync(topic, "end"u8.ToArray(), [1], timestamp: DateTimeOffset.UtcNow.AddMinutes(10));
@@ -178,7 +184,8 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
     }
 
     /// <summary>
-    /// Connects a source client that simulates a crash: it throws instead of returning the response to selected requests.
+    /// Connects a source client that simulates a crash: it throws instead of returning the response to selected
+    /// requests.
     /// </summary>
     private MilenaClient ConnectCrashingClient(Func<ApiKey, IRequestMessage, bool> shouldCrash)
     {

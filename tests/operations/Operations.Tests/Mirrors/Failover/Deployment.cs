@@ -3,7 +3,9 @@ using Milena.Operations.Tests.Mirrors.Failover.Sites;
 
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
-/// <summary>The source and target clusters of one test run. <see cref="Active"/> is the one that accepts writes.</summary>
+/// <summary>
+/// The source and target clusters of one test run. <see cref="Active"/> is the one that accepts writes.
+/// </summary>
 internal sealed class Deployment
 {
     public const string Mirror = "first";
@@ -31,5 +33,8 @@ internal sealed class Deployment
     public string NameOf(string name) => $"{_runPrefix}-{name}";
 
     public async Task<List<TopicListing>> ListTopicsAsync(Site site) =>
-        [.. (await site.Admin.ListTopicsAsync()).Where(topic => topic.Name.StartsWith(_runPrefix, StringComparison.Ordinal))];
+        [
+            .. (await site.Admin.ListTopicsAsync())
+                .Where(topic => topic.Name.StartsWith(_runPrefix, StringComparison.Ordinal)),
+        ];
 }

@@ -11,8 +11,8 @@ namespace Milena.Operations.Tests.Mirrors.Failover;
 /// Applications of every kind move between real clusters, and are checked against <see cref="Invariants"/>.
 /// </summary>
 /// <remarks>
-/// A seed reproduces the steps, but not the timing. Set the environment variable <c>SEED</c> to run one seed or a range,
-/// or <c>PLAN</c> to run given steps.
+/// A seed reproduces the steps, but not the timing. Set the environment variable <c>SEED</c> to run one seed or a
+/// range, or <c>PLAN</c> to run given steps.
 /// </remarks>
 [Trait("Set", "Full")]
 public sealed class FailoverModelTests(ITestOutputHelper output)

@@ -84,7 +84,8 @@ internal sealed class History(string compactedTopic)
                 && !IsSuperseded(record));
 
     /// <summary>The records that a topic has to hold.</summary>
-    public IEnumerable<SentRecord> GetRecordsToKeep(string topic) => GetRecordsToProcess(topic).Where(record => !record.IsPurged);
+    public IEnumerable<SentRecord> GetRecordsToKeep(string topic) =>
+        GetRecordsToProcess(topic).Where(record => !record.IsPurged);
 
     public void AddViolation(string invariant, string details) => Violations.Enqueue($"{invariant}: {details}");
 
@@ -98,8 +99,8 @@ internal sealed class History(string compactedTopic)
     }
 
     /// <summary>
-    /// Whether compaction may have removed the record because a later one has the same key. This holds even if the later
-    /// record is lost, because the source may have compacted before the mirror copied either.
+    /// Whether compaction may have removed the record because a later one has the same key. This holds even if the
+    /// later record is lost, because the source may have compacted before the mirror copied either.
     /// </summary>
     private bool IsSuperseded(SentRecord record) => record.Partition.Topic == compactedTopic && Records.Any(later =>
         later.Id > record.Id

@@ -74,7 +74,9 @@ internal static class Invariants
         nameof(NoAbortedRecordIsProcessed),
         $"{application} has processed");
 
-    /// <summary>No group offset exceeds the end of a writable topic, because the group would skip the next records.</summary>
+    /// <summary>
+    /// No group offset exceeds the end of a writable topic, because the group would skip the next records.
+    /// </summary>
     public static void PositionsLieWithinTheLog(
         this History history, string application, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions,
         IReadOnlyDictionary<TopicPartition, long> ends) => history.ExpectNone(

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
 /// <summary>
-/// The steps of a plan. Words in capitals are a step's arguments. The source is the mirrored cluster, and the target runs
-/// the mirror. Producers write to whichever of the two is active.
+/// The steps of a plan. Words in capitals are a step's arguments. The source is the mirrored cluster, and the target
+/// runs the mirror. Producers write to whichever of the two is active.
 /// </summary>
 internal enum StepKind
 {
@@ -36,7 +36,8 @@ internal enum StepKind
     Heal,
 
     /// <summary>
-    /// Waits until the mirror has copied all records that it can reach, to the target or, during failback, to the source.
+    /// Waits until the mirror has copied all records that it can reach, to the target or, during failback, to the
+    /// source.
     /// </summary>
     Sync,
 

@@ -146,8 +146,8 @@ internal sealed class PlanGenerator
                     && _applications.Intersect([Names.Group, Names.Share]).ToArray() is [_, ..] movable:
                     Add($"Move {PickOne(movable)}");
                     break;
-                // Partitions cannot be added during failback, or to the input of a stateful query, whose tasks are fixed
-                // when it starts.
+                // Partitions cannot be added during failback, or to the input of a stateful query, whose tasks are
+                // fixed when it starts.
                 case 15 when _phase != Phase.Returning && !_applications.Contains(Names.Count):
                     Add($"AddPartition {PickOne(_inputs)}");
                     break;
@@ -174,8 +174,8 @@ internal sealed class PlanGenerator
     }
 
     /// <summary>
-    /// Adds a kill or restart. It never targets Kafka, which all seeds share. It also spares the source during a failback,
-    /// because a crash there can make the failback impossible.
+    /// Adds a kill or restart. It never targets Kafka, which all seeds share. It also spares the source during a
+    /// failback, because a crash there can make the failback impossible.
     /// </summary>
     private void AddRestart()
     {

@@ -22,7 +22,9 @@ internal sealed class Scenario : IAsyncDisposable
     private readonly List<Site> _sites = [];
     private MirrorOperator? _mirror;
 
-    /// <param name="kafkaPort">The port of the Kafka broker to use as the initial source, or null to start Milena.</param>
+    /// <param name="kafkaPort">
+    /// The port of the Kafka broker to use as the initial source, or null to start Milena.
+    /// </param>
     private Scenario(Plan plan, int? kafkaPort)
     {
         _plan = plan;
@@ -231,8 +233,11 @@ internal sealed class Scenario : IAsyncDisposable
         await Mirror.SwitchAsync(now: true);
         foreach (var topic in Inputs)
         {
-            var survivingIds = (await _deployment.Active.ReadCommittedAsync(topic)).Select(record => record.Id).ToHashSet();
-            History.LossIsReported(History.GetRecordsToKeep(topic).Where(record => !survivingIds.Contains(record.Id)), topics, gaps);
+            var survivingIds = (await _deployment.Active.ReadCommittedAsync(topic))
+                .Select(record => record.Id)
+                .ToHashSet();
+            History.LossIsReported(
+                History.GetRecordsToKeep(topic).Where(record => !survivingIds.Contains(record.Id)), topics, gaps);
             foreach (var record in History.Records.Where(
                 record => record.Partition.Topic == topic && !survivingIds.Contains(record.Id)))
             {
@@ -244,7 +249,9 @@ internal sealed class Scenario : IAsyncDisposable
         await ForEachApplicationAsync(application => application.StartAtTargetAsync(isForced: true));
     }
 
-    /// <summary>Cancels a running failback with a forced cutover, which loses nothing and moves no application.</summary>
+    /// <summary>
+    /// Cancels a running failback with a forced cutover, which loses nothing and moves no application.
+    /// </summary>
     private async Task CancelFailbackAsync()
     {
         await _writers.CommitAllAsync();

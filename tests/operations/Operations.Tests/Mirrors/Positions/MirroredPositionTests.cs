@@ -36,7 +36,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     [InlineData(false, false)]
     [InlineData(false, true)]
     [InlineData(true, true)]
-    public async Task Cancelling_a_failback_keeps_the_offsets_that_were_copied_back(bool isShare, bool withNewSupervisor)
+    public async Task Cancelling_a_failback_keeps_the_offsets_that_were_copied_back(
+        bool isShare, bool withNewSupervisor)
     {
         await StartAsync($"p-closed-{isShare}-{withNewSupervisor}");
         await CommitAsync(Source, 10, isShare);
@@ -52,7 +53,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await ForceCutoverAsync(_name);
         if (withNewSupervisor)
         {
-            await Target.Admin.ChangeMirrorAsync(_name, new Dictionary<string, string?> { ["groups.wait.ms"] = "20000" });
+            await Target.Admin.ChangeMirrorAsync(
+                _name, new Dictionary<string, string?> { ["groups.wait.ms"] = "20000" });
         }
 
         await RunGroupsRoundAsync();
@@ -70,7 +72,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.Target.RunRoundAsync(_name, RoundKinds.Back);
 
         await SendAsync(Source, _name, 4);
-        await clusters.Target.WhenReportedAsync(_name, RoundKinds.Back, status => status.Health == MirrorHealth.Failing);
+        await clusters.Target.WhenReportedAsync(
+            _name, RoundKinds.Back, status => status.Health == MirrorHealth.Failing);
         await SendAsync(Target, _name, 4);
         await CommitAsync(Source, 16);
         await CommitAsync(Target, 15, group: $"{_name}-here");
@@ -87,7 +90,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await Source.Admin.CreateTopicAsync("p-refused-taken", partitions: 1);
         await SendAsync(Source, "p-refused-taken", 1);
         await Target.Admin.ChangeMirrorAsync(_name, new Dictionary<string, string?> { ["topics"] = "p-refused.*" });
-        await clusters.Target.WhenReportedAsync(_name, RoundKinds.Topics, status => status.Health == MirrorHealth.Failing);
+        await clusters.Target.WhenReportedAsync(
+            _name, RoundKinds.Topics, status => status.Health == MirrorHealth.Failing);
 
         await CommitAsync(Source, 7);
 

@@ -45,7 +45,8 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
         const string duplicateTemplate = "CREATE SINK CONNECTOR {0}dw WITH ('connector.class' = 'S3Connector')";
         Assert.Equal(
             "Connector DW already exists",
-            (await _harness.QueryAsync<WarningEntity>(duplicateTemplate.Replace("{0}", "IF NOT EXISTS ", StringComparison.Ordinal)))
+            (await _harness.QueryAsync<WarningEntity>(
+                duplicateTemplate.Replace("{0}", "IF NOT EXISTS ", StringComparison.Ordinal)))
                 .Message);
         await AssertRejectedAsync(
             duplicateTemplate.Replace("{0}", "", StringComparison.Ordinal), 40900, "Connector DW already exists");

@@ -50,7 +50,9 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         await RunAsync("CREATE MATERIALIZED VIEW again_copy AS SELECT * FROM again_total");
 
         Assert.Contains(
-            "takes no INSERT", await GetErrorMessageAsync("INSERT INTO again_total VALUES (1)"), StringComparison.Ordinal);
+            "takes no INSERT",
+            await GetErrorMessageAsync("INSERT INTO again_total VALUES (1)"),
+            StringComparison.Ordinal);
         Assert.Equal(
             ["n integer", "0"],
             await RunAsync(
@@ -69,12 +71,15 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         await server.Sql.RunAsync($"{Create} REFRESH MATERIALIZED VIEW again_total;");
         Assert.Equal(["[11]"], await server.Sql.QueryAsync("SELECT * FROM again_total;"));
         Assert.Contains(
-            "Use DROP MATERIALIZED VIEW", await GetErrorMessageAsync("DROP TABLE again_total"), StringComparison.Ordinal);
+            "Use DROP MATERIALIZED VIEW",
+            await GetErrorMessageAsync("DROP TABLE again_total"),
+            StringComparison.Ordinal);
         await server.Sql.RunAsync("DROP MATERIALIZED VIEW again_total; DROP STREAM again;");
         await server.CreateStreamAsync("again_other", "n INT");
         var createOnNonEmptyTopic =
             "CREATE MATERIALIZED VIEW again_total WITH (kafka_topic = 'again') AS SELECT sum(n) FROM again_other";
-        Assert.Contains("already has records", await GetErrorMessageAsync(createOnNonEmptyTopic), StringComparison.Ordinal);
+        Assert.Contains(
+            "already has records", await GetErrorMessageAsync(createOnNonEmptyTopic), StringComparison.Ordinal);
     }
 
     [Fact]

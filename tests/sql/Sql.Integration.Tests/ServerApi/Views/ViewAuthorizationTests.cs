@@ -48,7 +48,8 @@ public sealed class ViewAuthorizationTests(BrokerFixture broker) : IClassFixture
         Assert.Equal("", description.StatementText + description.ExecutionPlan + description.Topology);
         Assert.Equal("", bob.FilterVisible(node.Engine.Catalog).Find("SHARED").View!.Text);
 
-        Task SubmitAsync(string statement) => node.SubmitAsync(node.Engine.Parse(statement)[0], noSettings, bob, default);
+        Task SubmitAsync(string statement) =>
+            node.SubmitAsync(node.Engine.Parse(statement)[0], noSettings, bob, default);
     }
 
     private static async Task AssertDeniedAsync(string operation, Func<Task> run) =>

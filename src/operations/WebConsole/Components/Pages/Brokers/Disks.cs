@@ -10,7 +10,9 @@ internal static class Disks
             ? 1 - ((double?)directory.FreeBytes / directory.TotalBytes)
             : null;
 
-    /// <summary>The highest used share of any volume. Volumes are not summed, because directories may share one.</summary>
+    /// <summary>
+    /// The highest used share of any volume. Volumes are not summed, because directories may share one.
+    /// </summary>
     public static double? Fullest(IEnumerable<BrokerFacts> brokers) =>
         brokers.SelectMany(broker => broker.Directories).Max(UsedShare);
 }

@@ -8,8 +8,8 @@ namespace Milena.WebConsole.Components.Pages.Connectors;
 
 /// <summary>A plug-in as the gallery shows it.</summary>
 /// <remarks>
-/// The console contains the titles and descriptions of built-in plug-ins, so they also appear with Apache Kafka workers.
-/// Installed plug-ins supply their own.
+/// The console contains the titles and descriptions of built-in plug-ins, so they also appear with Apache Kafka
+/// workers. Installed plug-ins supply their own.
 /// </remarks>
 internal sealed partial record PluginLabel(ConnectorPlugin Plugin, string Title, string Description)
 {

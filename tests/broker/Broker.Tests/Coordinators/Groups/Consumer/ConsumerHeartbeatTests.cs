@@ -8,7 +8,10 @@ namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
 /// <summary>KIP-848 from a member's point of view.</summary>
 public sealed class ConsumerHeartbeatTests
 {
-    private static readonly ConsumerGroupSettings ImmediateAssignment = new() { AssignmentInterval = new(0, 0, 15_000) };
+    private static readonly ConsumerGroupSettings ImmediateAssignment = new()
+    {
+        AssignmentInterval = new(0, 0, 15_000),
+    };
 
     private readonly GroupHarness _harness = new(new GroupSettings { Consumer = ImmediateAssignment })
     {

@@ -100,7 +100,8 @@ public sealed class RandomizedConsumerGroupTests
         }
     }
 
-    private static void HeartbeatUntilStable(List<SimulatedConsumer> consumers, GroupHarness harness, ref int groupEpoch)
+    private static void HeartbeatUntilStable(
+        List<SimulatedConsumer> consumers, GroupHarness harness, ref int groupEpoch)
     {
         var until = harness.Now + SettlesWithin;
         while (!AreAllPartitionsOwned(consumers, harness.Cluster) || harness.Group("group").State != GroupState.Stable)
@@ -119,7 +120,8 @@ public sealed class RandomizedConsumerGroupTests
 
     private static bool AreAllPartitionsOwned(List<SimulatedConsumer> consumers, MetadataImage cluster)
     {
-        var subscribed = SimulatedConsumer.GetAllPartitions(cluster, consumers.SelectMany(consumer => consumer.Topics).Distinct())
+        var subscribed = SimulatedConsumer.GetAllPartitions(
+            cluster, consumers.SelectMany(consumer => consumer.Topics).Distinct())
             .ToHashSet();
         return consumers.TrueForAll(consumer => consumer.IsReconciled)
             && subscribed.SetEquals(consumers.SelectMany(consumer => consumer.Owned));

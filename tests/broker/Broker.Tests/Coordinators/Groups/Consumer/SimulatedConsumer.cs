@@ -183,7 +183,8 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
     /// <summary>Whether the consumer owns exactly its target assignment and has reported that.</summary>
     public bool IsReconciled => IsMember && !_mustReportOwned && !_lostResponse && Owned.SetEquals(_target);
 
-    public static IEnumerable<(Guid Topic, int Partition)> GetAllPartitions(MetadataImage cluster, IEnumerable<string> topics) =>
+    public static IEnumerable<(Guid Topic, int Partition)> GetAllPartitions(
+        MetadataImage cluster, IEnumerable<string> topics) =>
         topics.Select(cluster.FindTopic).OfType<TopicImage>()
             .SelectMany(
                 topic => Enumerable.Range(0, topic.Partitions.Length), (topic, partition) => (topic.Id, partition));

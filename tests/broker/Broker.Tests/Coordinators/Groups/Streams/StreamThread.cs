@@ -42,7 +42,8 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
 
     /// <summary>Joins, or sends the next heartbeat.</summary>
     /// <param name="isLost">Whether the response does not reach the member.</param>
-    public StreamsGroupHeartbeatResponse SendHeartbeat(Action<StreamsGroupHeartbeatRequest>? change = null, bool isLost = false)
+    public StreamsGroupHeartbeatResponse SendHeartbeat(
+        Action<StreamsGroupHeartbeatRequest>? change = null, bool isLost = false)
     {
         var request = Request();
         change?.Invoke(request);

@@ -17,7 +17,10 @@ public sealed class StreamsGroupMembershipTests
         Streams = new() { InitialDelay = new(0, 0, 10_000), AssignmentInterval = new(0, 0, 0) },
     };
 
-    private readonly GroupHarness _harness = new(ImmediateAssignment) { Cluster = TestCluster.With(("in", 4), ("log", 4)) };
+    private readonly GroupHarness _harness = new(ImmediateAssignment)
+    {
+        Cluster = TestCluster.With(("in", 4), ("log", 4)),
+    };
 
     [Fact]
     public void A_task_is_reassigned_only_after_its_previous_owner_has_revoked_it()
@@ -182,7 +185,8 @@ public sealed class StreamsGroupMembershipTests
     {
         _harness.Send(
             new ShareGroupHeartbeatRequest { GroupId = "queue", MemberId = "m", SubscribedTopicNames = ["none"] }, 1);
-        Assert.Equal(ErrorCode.InconsistentGroupProtocol, JoinClassic("queue").GetResponse<JoinGroupResponse>().ErrorCode);
+        Assert.Equal(
+            ErrorCode.InconsistentGroupProtocol, JoinClassic("queue").GetResponse<JoinGroupResponse>().ErrorCode);
     }
 
     [Fact]

@@ -15,7 +15,10 @@ public sealed class StreamsTopologyTests
         Streams = new() { InitialDelay = new(0, 0, 0), AssignmentInterval = new(0, 0, 0) },
     };
 
-    private readonly GroupHarness _harness = new(ImmediateAssignment) { Cluster = TestCluster.With(("a", 2), ("b", 3)) };
+    private readonly GroupHarness _harness = new(ImmediateAssignment)
+    {
+        Cluster = TestCluster.With(("a", 2), ("b", 3)),
+    };
 
     /// <summary>
     /// The topic a is repartitioned and joined with b; the result is repartitioned again and counted.
@@ -131,7 +134,8 @@ public sealed class StreamsTopologyTests
         ];
         Assert.All(
             invalidTopologies,
-            parts => Assert.Equal(ErrorCode.StreamsInvalidTopology, CreateMember("one", parts).SendHeartbeat().ErrorCode));
+            parts =>
+                Assert.Equal(ErrorCode.StreamsInvalidTopology, CreateMember("one", parts).SendHeartbeat().ErrorCode));
         Assert.Empty(_harness.Log);
     }
 
@@ -145,10 +149,14 @@ public sealed class StreamsTopologyTests
         var large = new Subtopology { SubtopologyId = new string('x', 2_000), SourceTopics = ["a"] };
         Assert.Equal(
             ErrorCode.InvalidRequest,
-            new StreamThread(harness, "one") { Topology = new() { Subtopologies = [large] } }.SendHeartbeat().ErrorCode);
+            new StreamThread(harness, "one") { Topology = new() { Subtopologies = [large] } }
+                .SendHeartbeat()
+                .ErrorCode);
         Assert.Equal(
             ErrorCode.UnknownServerError,
-            new StreamThread(harness, "one") { Topology = new() { Subtopologies = [SubtopologyWithSource("a")] } }.SendHeartbeat().ErrorCode);
+            new StreamThread(harness, "one") { Topology = new() { Subtopologies = [SubtopologyWithSource("a")] } }
+                .SendHeartbeat()
+                .ErrorCode);
     }
 
     [Fact]
@@ -177,11 +185,17 @@ public sealed class StreamsTopologyTests
     [Fact]
     public void A_member_with_an_older_topology_epoch_gets_StaleTopology()
     {
-        new StreamThread(_harness, "one") { Topology = new() { Epoch = 1, Subtopologies = [SubtopologyWithSource("a")] } }.SendHeartbeat();
-        Assert.Equal([StreamsStatus.StaleTopology], StreamThread.StatusOf(CreateMember("two", SubtopologyWithSource("b")).SendHeartbeat()));
+        new StreamThread(_harness, "one")
+        {
+            Topology = new() { Epoch = 1, Subtopologies = [SubtopologyWithSource("a")] },
+        }.SendHeartbeat();
+        Assert.Equal(
+            [StreamsStatus.StaleTopology],
+            StreamThread.StatusOf(CreateMember("two", SubtopologyWithSource("b")).SendHeartbeat()));
     }
 
-    private static Subtopology SubtopologyWithSource(string topic) => new() { SubtopologyId = "0", SourceTopics = [topic] };
+    private static Subtopology SubtopologyWithSource(string topic) =>
+        new() { SubtopologyId = "0", SourceTopics = [topic] };
 
     private StreamThread CreateMember(string id, params Subtopology[] parts) =>
         new(_harness, id) { Topology = new() { Subtopologies = [.. parts] } };

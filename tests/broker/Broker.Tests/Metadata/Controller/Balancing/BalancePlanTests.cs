@@ -37,7 +37,8 @@ public sealed class BalancePlanTests
                             Images.Orders, index, 1 + (index % 3), 1 + ((index + 1) % 3), 1 + ((index + 2) % 3)))
             ]);
         var after = BalancePlanner.Plan(image, RebalanceGoal()).Aggregate(image, Clusters.ApplyMove);
-        var largeTopicReplicas = after.FindTopic("large")!.Partitions.Count(partition => partition.Replicas.Contains(4));
+        var largeTopicReplicas = after.FindTopic("large")!.Partitions.Count(
+            partition => partition.Replicas.Contains(4));
         // Broker 4 gets 86 to 90 of the 120 partitions. About half of them should belong to the large topic.
         Assert.InRange(largeTopicReplicas, 36, 54);
     }

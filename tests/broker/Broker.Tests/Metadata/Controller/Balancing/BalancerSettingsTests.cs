@@ -24,7 +24,8 @@ public sealed class BalancerSettingsTests
     [InlineData("1", "milena.broker.decommission", "TRUE", ErrorCode.None)]
     [InlineData("", "milena.broker.decommission", "true", ErrorCode.InvalidRequest)]
     [InlineData("9", "milena.broker.decommission", "true", ErrorCode.BrokerIdNotRegistered)]
-    public void The_scope_and_value_of_each_setting_are_validated(string broker, string name, string value, ErrorCode expected)
+    public void The_scope_and_value_of_each_setting_are_validated(
+        string broker, string name, string value, ErrorCode expected)
     {
         var (error, image) = Set(broker, name, value);
         Assert.Equal(expected, error);

@@ -58,7 +58,8 @@ public sealed class BrokerDrainTests
             Images.Partition(Images.Orders, 0, 1));
         Assert.Empty(InternalTopics.Reconcile(image, Decisions.Context()));
         Assert.Single(
-            InternalTopics.Reconcile(image.Apply(Clusters.DecommissionRecord(2, isLeaving: false)), Decisions.Context()));
+            InternalTopics.Reconcile(
+                image.Apply(Clusters.DecommissionRecord(2, isLeaving: false)), Decisions.Context()));
     }
 
     [Fact]
@@ -91,7 +92,8 @@ public sealed class BrokerDrainTests
         Assert.DoesNotContain(cluster.Image.AllPartitions(), entry => entry.Partition.Leader == 3);
         cluster.Apply(Images.Broker(4, epoch: 4));
         cluster.RunUntilIdle(maxUnderWay: 10);
-        Assert.Equal((0, 24, 3), (cluster.Image.CountReplicas(3), cluster.Image.CountReplicas(4), cluster.LogMessages.Count));
+        Assert.Equal(
+            (0, 24, 3), (cluster.Image.CountReplicas(3), cluster.Image.CountReplicas(4), cluster.LogMessages.Count));
     }
 
     [Fact]
@@ -134,7 +136,8 @@ public sealed class BrokerDrainTests
     {
         var cluster = BalancedCluster.Of(5);
         cluster.Apply(
-            Clusters.DecommissionRecord(3), Images.Config(ConfigResource.AllBrokers, OwnBrokerSettings.PartitionsInFlight, "24"));
+            Clusters.DecommissionRecord(3),
+            Images.Config(ConfigResource.AllBrokers, OwnBrokerSettings.PartitionsInFlight, "24"));
         cluster.RunBalancer();
         cluster.RunBalancer();
         var toFour = cluster.Reassignments.Count(entry => entry.Partition.AddingReplicas.Contains(4));
@@ -205,12 +208,14 @@ public sealed class BrokerDrainTests
     private static readonly TimeSpan CancelledMoveBackoff = TimeSpan.FromMinutes(15);
 
     private static int CountActiveMoves(BalancedCluster cluster) =>
-        cluster.Reassignments.Count(entry => entry.Partition.AddingReplicas.All(id => !cluster.Image.Brokers[id].Fenced));
+        cluster.Reassignments.Count(
+            entry => entry.Partition.AddingReplicas.All(id => !cluster.Image.Brokers[id].Fenced));
 
     private static void InjectRandomEvent(BalancedCluster cluster, Random random)
     {
         var id = new[] { 1, 2, 4, 5, 6 }[random.Next(5)];
-        var (topic, index, partition) = cluster.Image.AllPartitions().ElementAt(random.Next(cluster.Image.AllPartitions().Count()));
+        var (topic, index, partition) = cluster.Image.AllPartitions()
+            .ElementAt(random.Next(cluster.Image.AllPartitions().Count()));
         switch (random.Next(12))
         {
             case 0 when cluster.Image.Brokers.Values.Count(broker => broker.Fenced) == 0:

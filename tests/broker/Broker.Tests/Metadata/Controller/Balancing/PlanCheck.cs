@@ -22,7 +22,9 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
     [
         .. goal.Leaving,
         .. goal.Even
-            ? image.AllPartitions().SelectMany(entry => entry.Partition.Replicas).Where(id => !image.Brokers.ContainsKey(id))
+            ? image.AllPartitions()
+                .SelectMany(entry => entry.Partition.Replicas)
+                .Where(id => !image.Brokers.ContainsKey(id))
             : []
     ];
 
@@ -32,7 +34,8 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
         AssertDeterministic();
         AssertReplanningFindsNoMoves();
         Assert.All(plan, AssertValidMove);
-        Assert.All(image.AllPartitions(), entry => AssertLeavingReplicasAreMoved(entry.Topic, entry.Index, entry.Partition));
+        Assert.All(
+            image.AllPartitions(), entry => AssertLeavingReplicasAreMoved(entry.Topic, entry.Index, entry.Partition));
         AssertBalanced();
         AssertNoExcessMoves();
     }
@@ -43,7 +46,8 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
     private void AssertDeterministic() =>
         Assert.Equal(plan.Select(FormatMove), BalancePlanner.Plan(image, goal).Select(FormatMove));
 
-    private void AssertReplanningFindsNoMoves() => Assert.Equal([], BalancePlanner.Plan(_imageAfterPlan, goal).Select(FormatMove));
+    private void AssertReplanningFindsNoMoves() =>
+        Assert.Equal([], BalancePlanner.Plan(_imageAfterPlan, goal).Select(FormatMove));
 
     private void AssertValidMove(PartitionMove move)
     {
@@ -97,7 +101,8 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
             foreach (var source in partition.Replicas.Where(_eligibleBrokers.Contains))
             {
                 Assert.DoesNotContain(
-                    _eligibleBrokers.Except(partition.Replicas), target => replicaCounts[source] - replicaCounts[target] > replicaTolerance
+                    _eligibleBrokers.Except(partition.Replicas),
+                    target => replicaCounts[source] - replicaCounts[target] > replicaTolerance
                         && CountRacks(partition.Replicas.Replace(source, target)) >= CountRacks(partition.Replicas));
                 Assert.True(
                     source != partition.Replicas[0]
@@ -114,7 +119,9 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
                 .All(entry =>
                     MayMove(entry.Topic, entry.Index, entry.Partition) && entry.Partition.Replicas.Length == 1))
         {
-            Assert.True(replicaCounts.Values.Max() - replicaCounts.Values.Min() <= replicaTolerance, string.Join(' ', replicaCounts));
+            Assert.True(
+                replicaCounts.Values.Max() - replicaCounts.Values.Min() <= replicaTolerance,
+                string.Join(' ', replicaCounts));
         }
     }
 

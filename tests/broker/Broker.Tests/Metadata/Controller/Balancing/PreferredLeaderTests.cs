@@ -47,7 +47,8 @@ public sealed class PreferredLeaderTests
         Leave(1);
         _cluster.UnfenceBroker(1);
         _cluster.RestorePreferredLeaders();
-        _cluster.AdvanceTime(TimeSpan.FromSeconds(StaticSettings.Defaults.GetLong("leader.imbalance.check.interval.seconds")));
+        _cluster.AdvanceTime(
+            TimeSpan.FromSeconds(StaticSettings.Defaults.GetLong("leader.imbalance.check.interval.seconds")));
         Assert.Equal(0, _cluster.RestorePreferredLeaders());
         _cluster.Synchronize();
         Assert.Equal(0, _cluster.RestorePreferredLeaders());
@@ -96,7 +97,9 @@ public sealed class PreferredLeaderTests
         Leave(1);
         RejoinInSync(1);
         Assert.Equal(
-            0, _cluster.RestorePreferredLeaders(settings) + _cluster.RestorePreferredLeaders(settings) + _cluster.RestorePreferredLeaders(settings));
+            0,
+            _cluster.RestorePreferredLeaders(settings) + _cluster.RestorePreferredLeaders(settings)
+                + _cluster.RestorePreferredLeaders(settings));
     }
 
     [Fact]
@@ -105,7 +108,10 @@ public sealed class PreferredLeaderTests
         _cluster.Apply(Clusters.Setting(OwnBrokerSettings.LeaderReturnMs, "-1"));
         Leave(1);
         RejoinInSync(1);
-        Assert.Equal(0, _cluster.RestorePreferredLeaders() + _cluster.RestorePreferredLeaders() + _cluster.RestorePreferredLeaders());
+        Assert.Equal(
+            0,
+            _cluster.RestorePreferredLeaders() + _cluster.RestorePreferredLeaders()
+                + _cluster.RestorePreferredLeaders());
     }
 
     [Fact]
@@ -165,5 +171,6 @@ public sealed class PreferredLeaderTests
         return seconds;
     }
 
-    private int CountLedPartitions(int broker) => _cluster.Image.AllPartitions().Count(entry => entry.Partition.Leader == broker);
+    private int CountLedPartitions(int broker) =>
+        _cluster.Image.AllPartitions().Count(entry => entry.Partition.Leader == broker);
 }

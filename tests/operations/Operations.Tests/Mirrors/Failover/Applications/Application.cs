@@ -3,15 +3,16 @@ using Milena.Host.Modules;
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
 /// <summary>
-/// A workload in the failover tests, such as a consumer group, query or connector. At a cutover it is moved to the target
-/// cluster by the documented procedure.
+/// A workload in the failover tests, such as a consumer group, query or connector. At a cutover it is moved to the
+/// target cluster by the documented procedure.
 /// </summary>
 internal abstract class Application(string name, Deployment deployment) : IAsyncDisposable
 {
     public string Name => name;
 
     /// <summary>
-    /// The service that runs the application continuously, or null for a client, which runs only in <see cref="RunAsync"/>.
+    /// The service that runs the application continuously, or null for a client, which runs only in
+    /// <see cref="RunAsync"/>.
     /// </summary>
     public ServicePort? Service => Names.ServiceOf(name);
 

@@ -4,8 +4,8 @@ using Milena.Data.Modules;
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
 /// <summary>
-/// Registers a new schema in each run. No ID may be reused, because serializers and records keep their schema IDs even if
-/// the registry is lost.
+/// Registers a new schema in each run. No ID may be reused, because serializers and records keep their schema IDs even
+/// if the registry is lost.
 /// </summary>
 internal sealed class SchemaAuthor(string name, Deployment deployment) : Application(name, deployment)
 {

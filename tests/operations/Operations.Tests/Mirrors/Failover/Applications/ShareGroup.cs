@@ -11,8 +11,8 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
     private readonly Recorded<int> _results = [];
 
     /// <summary>
-    /// Records that may be redelivered: their acknowledgement failed, or they came from Kafka, whose stored start offset
-    /// lags behind the acknowledgements.
+    /// Records that may be redelivered: their acknowledgement failed, or they came from Kafka, whose stored start
+    /// offset lags behind the acknowledgements.
     /// </summary>
     private readonly HashSet<int> _redeliverableIds = [];
     private (CancellationTokenSource Leaving, Task Work)? _member;

@@ -11,7 +11,9 @@ namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
 /// An idempotent producer built on raw requests. Like the Java producer, it keeps its ID and sequence numbers when it
 /// reaches a different cluster.
 /// </summary>
-/// <remarks>When a broker rejects a sequence number, the producer bumps its epoch and restarts all sequences at zero.</remarks>
+/// <remarks>
+/// When a broker rejects a sequence number, the producer bumps its epoch and restarts all sequences at zero.
+/// </remarks>
 internal sealed class IdempotentProducer(string name, Deployment deployment) : ModelProducer
 {
     private const int BatchRecords = 2;

@@ -8,7 +8,8 @@ namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
 /// Milena's transactional producer. One transaction can span several plan steps, topics and forced cutovers.
 /// </summary>
 /// <remarks>
-/// After a cutover, the new cluster may reject the producer. Its transaction then counts as aborted, and it is recreated.
+/// After a cutover, the new cluster may reject the producer. Its transaction then counts as aborted, and it is
+/// recreated.
 /// </remarks>
 internal sealed class TransactionalProducer(string name, Deployment deployment) : ModelProducer
 {

@@ -10,8 +10,8 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Mirrors.Failover.Sites;
 
 /// <summary>
-/// One test run's view of the Kafka broker that all runs share. A Milena node without the broker role replaces ksqlDB and
-/// Kafka Connect.
+/// One test run's view of the Kafka broker that all runs share. A Milena node without the broker role replaces ksqlDB
+/// and Kafka Connect.
 /// </summary>
 /// <param name="run">The run's ID, which is part of all its topic and group names.</param>
 internal sealed class KafkaSite(int port, string run, IEnumerable<ServicePort> services) : Site(port, services)

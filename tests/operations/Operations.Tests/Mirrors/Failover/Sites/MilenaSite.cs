@@ -46,7 +46,9 @@ internal sealed class MilenaSite(IEnumerable<ServicePort> services) : Site(FreeP
 
     public Task StopAsync() => _cluster.StopAsync(1);
 
-    /// <summary>Runs each of the mirror's periodic synchronization tasks now, and waits until all have succeeded.</summary>
+    /// <summary>
+    /// Runs each of the mirror's periodic synchronization tasks now, and waits until all have succeeded.
+    /// </summary>
     public Task RunRoundAsync(string mirror) =>
         _cluster[1].Context.Get<MirrorsService>()
             .WhenRoundCompletesAsync(mirror, kind: null, skipPause: true)

@@ -65,7 +65,8 @@ internal abstract class Site : IAsyncDisposable
 
     /// <summary>Waits for the topic's transaction markers, which are written after the commit has returned.</summary>
     public Task WhenTransactionsHaveEndedAsync(string topic) => Wait.UntilAsync(
-        async () => (await GetEndOffsetsAsync(topic, isStable: true)).Values.Sum() == (await GetEndOffsetsAsync(topic)).Values.Sum(),
+        async () => (await GetEndOffsetsAsync(topic, isStable: true)).Values.Sum()
+            == (await GetEndOffsetsAsync(topic)).Values.Sum(),
         () => topic);
 
     public virtual ValueTask DisposeAsync() => _client.DisposeAsync();
