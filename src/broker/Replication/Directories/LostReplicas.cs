@@ -129,15 +129,14 @@ internal sealed partial class LostReplicas(
         }
 
         // A stand-in is a directory that may be the mount point of the assigned directory's unmounted disk. If there is
-        // none, an operator has moved the folder, and the log is current.
-        var logDirectory = directories.Of(log);
-        var standIn = _mountPoints.FindStandIns(assigned).FirstOrDefault(directory => directory != logDirectory);
-        if (standIn is null)
+        // none, or the folder lies in one, an operator has moved the folder, and the log is current.
+        var standIns = _mountPoints.FindStandIns(assigned).ToList();
+        if (standIns.Count == 0 || standIns.Contains(directories.Of(log)))
         {
             return true;
         }
 
-        CopyMayBeOutdated(logger, log.Folder, standIn.FullPath);
+        CopyMayBeOutdated(logger, log.Folder, standIns[0].FullPath);
         return false;
     }
 

@@ -4,7 +4,7 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Remembers at which paths the node has seen each log directory. Every directory stores the list.</summary>
+/// <summary>Remembers at which path the node last saw each log directory. Every directory stores the list.</summary>
 /// <remarks>
 /// The mount point of a disk that is not mounted looks like a working log directory with another id. Only its path
 /// shows that it takes the place of the missing disk.
@@ -31,7 +31,13 @@ internal sealed partial class MountPoints(LogDirectories directories, ILogger lo
             _entries.UnionWith(newDirectories.Select(directory => FormatEntry(missingId, directory)));
         }
 
-        _entries.UnionWith(directories.All.Select(directory => FormatEntry(directory.Identity.DirectoryId, directory)));
+        foreach (var directory in directories.All)
+        {
+            var id = directory.Identity.DirectoryId;
+            _entries.RemoveWhere(entry => entry.StartsWith($"{id:N} ", StringComparison.Ordinal));
+            _entries.Add(FormatEntry(id, directory));
+        }
+
         ForEachOnlineDirectory(StoreEntries);
     }
 
