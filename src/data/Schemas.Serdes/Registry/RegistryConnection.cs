@@ -28,7 +28,7 @@ internal sealed class RegistryConnection : IDisposable
     {
         _options = options;
         _servers = [.. urls.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(url => Server.Parse(url, options.BasicAuth))];
+            .Select(url => Server.Parse(url, urls, options.BasicAuth))];
         if (_servers.Length == 0)
         {
             throw new FormatException("There is no URL of a schema registry, such as http://localhost:8081.");
@@ -228,13 +228,14 @@ internal sealed class RegistryConnection : IDisposable
     /// <param name="Url">The URL without a trailing slash and without credentials.</param>
     private sealed record Server(string Url, string? BasicAuth)
     {
-        public static Server Parse(string text, string? basicAuth)
+        public static Server Parse(string text, string allUrls, string? basicAuth)
         {
             if (!Uri.TryCreate(text, UriKind.Absolute, out var uri)
                 || uri.Scheme is not ("http" or "https")
                 || uri.Query.Length > 0)
             {
-                var shownUrl = Redactor.HideUserInfo(text);
+                // A password may hold a comma, so this part alone does not show whether it is a secret.
+                var shownUrl = allUrls.Contains('@') ? Redactor.HideUserInfo(allUrls) : text;
                 throw new FormatException(
                     $"'{shownUrl}' is no URL of a schema registry, such as http://localhost:8081. Several have commas in between.");
             }
