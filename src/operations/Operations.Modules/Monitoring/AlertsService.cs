@@ -31,8 +31,7 @@ public sealed class AlertsService(
     private readonly CancellationTokenSource _stopping = new();
     private readonly AlertTracker _clusterAlerts = new(settings.Hold, time);
     private readonly AlertTracker _nodeAlerts = new(settings.Hold, time);
-    private readonly AlertWebhook? _webhook =
-        settings.Webhook is { } address ? new AlertWebhook(address, node.Cluster.ClusterId, node.Cluster.NodeId) : null;
+    private AlertWebhook? _webhook;
     private Task _watching = Task.CompletedTask;
     private MilenaClient? _client;
     private ClusterMonitor? _monitor;
@@ -93,8 +92,10 @@ public sealed class AlertsService(
     public Task StartAsync(CancellationToken stopping)
     {
         _isRunning = true;
-        if (_webhook is not null)
+        if (settings.Webhook is { } address)
         {
+            // A node without a broker learns the cluster's id only during its start.
+            _webhook = new AlertWebhook(address, node.Cluster.ClusterId, node.Cluster.NodeId);
             _watching = SupervisedLoop.Restarts(OnFailure).Start(WatchAsync, _stopping.Token);
         }
 

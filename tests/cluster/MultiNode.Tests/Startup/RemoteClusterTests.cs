@@ -179,6 +179,7 @@ public sealed class RemoteClusterTests : IDisposable
         var alert = await alerts.Reader.ReadAllAsync(Wait.Token())
             .FirstAsync(sent => (string?)sent["id"] == "FailedConnectors archive");
         Assert.Equal("firing", (string?)alert["status"]);
+        Assert.Equal(cluster[1].ClusterId, (string?)alert["cluster"]);
     }
 
     public void Dispose() => _folder.Delete(recursive: true);
