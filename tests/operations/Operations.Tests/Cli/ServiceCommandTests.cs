@@ -30,7 +30,7 @@ public sealed class ServiceCommandTests(ServiceCommandTests.WithRegistry milena)
     [Fact]
     public async Task The_error_for_a_malformed_url_omits_its_password()
     {
-        var run = await Run.OfAsync(["schema", "get", "a", "--registry", "htp://name:hunter2@127.0.0.1"]);
+        var run = await Run.OfAsync(["schema", "subjects", "--registry", "htp://name:hunter2@127.0.0.1"]);
 
         Assert.Contains("is no URL", run.Errors, StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", run.Errors, StringComparison.Ordinal);
