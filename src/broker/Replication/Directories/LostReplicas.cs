@@ -129,14 +129,15 @@ internal sealed partial class LostReplicas(
         }
 
         // A stand-in is a directory that may be the mount point of the assigned directory's unmounted disk. If there is
-        // none, or the folder lies in one, an operator has moved the folder, and the log is current.
-        var standIns = _mountPoints.FindStandIns(assigned).ToList();
-        if (standIns.Count == 0 || standIns.Contains(directories.Of(log)))
+        // none besides the log's own directory, an operator has moved the folder, and the log is current.
+        var logDirectory = directories.Of(log);
+        var standIn = _mountPoints.FindStandIns(assigned).FirstOrDefault(directory => directory != logDirectory);
+        if (standIn is null)
         {
             return true;
         }
 
-        CopyMayBeOutdated(logger, log.Folder, standIns[0].FullPath);
+        CopyMayBeOutdated(logger, log.Folder, standIn.FullPath);
         return false;
     }
 
@@ -175,6 +176,6 @@ internal sealed partial class LostReplicas(
     [LoggerMessage(
         Level = LogLevel.Error,
         Message = "'{Folder}' may be the outdated source of a move to a disk that is not mounted at '{Directory}'. "
-            + "Mount that disk. If the folder is a current copy, stop the node and move the folder there.")]
+            + "Mount that disk. If the folder is a current copy, start once without that directory in log.dirs.")]
     private static partial void CopyMayBeOutdated(ILogger logger, string folder, string directory);
 }
