@@ -29,13 +29,15 @@ if (OperatingSystem.IsWindows())
 // After a plus, it has the commit that the program was built from, where that is known.
 var version =
     typeof(Program).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
-return await new CommandList(NodeModules.All, version).RunAsync(args, new Terminal(Console.Out, Console.Error)
+var isInteractive = !Console.IsInputRedirected && !Console.IsErrorRedirected;
+var terminal = new Terminal(Console.Out, Console.Error)
 {
-    ReadLine = Console.IsInputRedirected || Console.IsErrorRedirected ? null : Console.ReadLine,
-    ReadSecret = Console.IsInputRedirected || Console.IsErrorRedirected ? null : PasswordPrompt.Read,
+    ReadLine = isInteractive ? Console.ReadLine : null,
+    ReadSecret = isInteractive ? PasswordPrompt.Read : null,
     HasScreen = !Console.IsErrorRedirected,
     OpenBytes = Console.IsOutputRedirected ? Console.OpenStandardOutput : null,
-});
+};
+return await new CommandList(NodeModules.All, version).RunAsync(args, terminal);
 
 /// <summary>
 /// ASP.NET's generator would make this class public, and it would clash with the Program of an application under test.
