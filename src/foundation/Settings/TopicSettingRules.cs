@@ -31,7 +31,7 @@ public static class TopicSettingRules
     /// <summary>
     /// The settings that brokers return only when requested by name, and preserve when a client replaces all settings.
     /// </summary>
-    public static IReadOnlyList<string> Unlisted { get; } = [Note, TopicForks.Setting];
+    public static IReadOnlyList<string> Unlisted { get; } = [Note, TopicForks.Setting, LogHistory.IdSetting];
 
     /// <returns>An error message, or null if the setting is valid.</returns>
     public static string? Check(string name, string? value)
@@ -55,6 +55,11 @@ public static class TopicSettingRules
         {
             return $"{name} lists forced cutovers as SECONDS:OFFSET,OFFSET;SECONDS:OFFSET,OFFSET. Each has its time since 1970, later than the one "
                 + $"before, and an offset for each partition. The list may have {TopicForks.MaxLength} characters.";
+        }
+
+        if (name == LogHistory.IdSetting && value!.Length > 0 && !Uuid.TryParse(value, out _))
+        {
+            return $"{name} must be a topic id of 22 characters.";
         }
 
         if (UnsupportedSettings.TryGetValue(name, out var requiredValue)

@@ -42,10 +42,11 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             ResourceName = resource.ResourceName,
         };
 
-        // Sink connectors read a topic's fork history (see TopicForks), and producers of delayed records read its
-        // schedule target. These clients may lack DescribeConfigs, so Describe suffices to request one of the two.
+        // Clients that store offsets read a topic's LogHistory, and producers of delayed records read its schedule
+        // target. These clients may lack DescribeConfigs, so Describe suffices to request one of these settings.
         var isTopic = resource.ResourceType == (sbyte)ConfigResourceType.Topic;
-        var requestsClientSetting = resource.ConfigurationKeys is [TopicForks.Setting or Schedules.TargetSetting];
+        var requestsClientSetting =
+            resource.ConfigurationKeys is [TopicForks.Setting or LogHistory.IdSetting or Schedules.TargetSetting];
         var operation = isTopic && requestsClientSetting ? Operation.Describe : Operation.DescribeConfigs;
         var rejection = context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
