@@ -47,6 +47,8 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
 {
     private readonly long _beforeMs = isThis ? windows.BeforeMs : windows.AfterMs;
     private readonly long _afterMs = isThis ? windows.AfterMs : windows.BeforeMs;
+    private readonly long _thisWaitMs = windows.AfterMs + windows.GraceMs;
+    private readonly long _otherWaitMs = windows.BeforeMs + windows.GraceMs;
     private readonly SerdeBytes<TValue> _values = new(values, unmatchedStoreName ?? "", isKey: false);
     private readonly SerdeBytes<TOther> _otherValues = new(otherValues, unmatchedStoreName ?? "", isKey: false);
     private JoinWindowStore<TKey, TOther> _otherStore = null!;
@@ -106,6 +108,8 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     {
         if (_unmatchedStore is not null)
         {
+            // Do not wait for the scheduled search. It follows the newest waiting record, which can be hours ahead of
+            // the watermark, and the next step's windows would close without the older ones.
             var nowMs = Math.Min(_unmatchedStore.LatestMs, limitMs);
             EmitExpiredUnmatched(nowMs, nowMs, []);
         }
@@ -123,8 +127,9 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         }
 
         var timeMs = record.TimestampMs;
-        if (_unmatchedStore is not null && timeMs == _unmatchedStore.LatestMs)
+        if (_unmatchedStore is not null && timeMs == _unmatchedStore.LatestMs && IsSearchDue(_unmatchedStore))
         {
+            _unmatchedStore.ScheduleNextSearch(NowMs, _thisWaitMs, _otherWaitMs);
             EmitExpiredUnmatched(NowMs, timeMs, record.Headers);
         }
 
@@ -144,18 +149,14 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         return outcome;
     }
 
+    private bool IsSearchDue(UnmatchedStore<TKey> store) =>
+        store.NextSearchMs != long.MaxValue && store.NextSearchMs + _afterMs + windows.GraceMs < NowMs;
+
     /// <summary>Emits the unmatched records of both sides that can no longer get a partner.</summary>
     private void EmitExpiredUnmatched(
         long nowMs, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        if (_unmatchedStore!.NextSearchMs == long.MaxValue
-            || _unmatchedStore.NextSearchMs + _afterMs + windows.GraceMs >= nowMs)
-        {
-            return;
-        }
-
-        foreach (var closed in _unmatchedStore.FindClosed(
-            nowMs, windows.AfterMs + windows.GraceMs, windows.BeforeMs + windows.GraceMs))
+        foreach (var closed in _unmatchedStore!.FindClosed(nowMs, _thisWaitMs, _otherWaitMs))
         {
             foreach (var value in closed.Values)
             {

@@ -40,10 +40,13 @@ internal sealed class UnmatchedStore<TKey>(
     public long LatestMs { get; set; } = -1;
 
     /// <summary>
-    /// The timestamp that schedules the next search. <see cref="FindClosed"/> need not be called while a record with
-    /// this timestamp can still find a partner.
+    /// The timestamp that schedules the next search. New records cause no search while a record with this timestamp
+    /// can still find a partner.
     /// </summary>
     public long NextSearchMs { get; private set; } = long.MaxValue;
+
+    private IEnumerable<Waiting> WaitingRecords =>
+        _entries.EnumerateUnlocked().Select(pair => new Waiting(pair.Key, pair.Value));
 
     public void Add(TKey key, long timestampMs, bool isThis, ReadOnlySpan<byte> value, long recordTimeMs)
     {
@@ -77,12 +80,9 @@ internal sealed class UnmatchedStore<TKey>(
     /// <param name="otherMs">As <paramref name="thisMs"/>, for the other side.</param>
     public IReadOnlyList<Unmatched<TKey>> FindClosed(long nowMs, long thisMs, long otherMs)
     {
-        var entries = _entries.EnumerateUnlocked().Select(pair => new Waiting(pair.Key, pair.Value));
-        NextSearchMs = FindNextSearchMs(entries, IsClosed);
-
         var shorterWaitMs = Math.Min(thisMs, otherMs);
         var closed = new List<Unmatched<TKey>>();
-        foreach (var entry in entries)
+        foreach (var entry in WaitingRecords)
         {
             if (entry.TimestampMs + shorterWaitMs >= nowMs)
             {
@@ -90,7 +90,7 @@ internal sealed class UnmatchedStore<TKey>(
                 break;
             }
 
-            if (IsClosed(entry))
+            if (entry.IsClosed(nowMs, thisMs, otherMs))
             {
                 var key = _keys.Read(entry.Key.AsSpan(KeyOffset));
                 closed.Add(
@@ -99,13 +99,11 @@ internal sealed class UnmatchedStore<TKey>(
         }
 
         return closed;
-
-        bool IsClosed(Waiting entry)
-        {
-            var waitMs = entry.IsThis ? thisMs : otherMs;
-            return entry.TimestampMs + waitMs < nowMs;
-        }
     }
+
+    /// <summary>Sets <see cref="NextSearchMs"/>. The parameters are those of <see cref="FindClosed"/>.</summary>
+    public void ScheduleNextSearch(long nowMs, long thisMs, long otherMs) =>
+        NextSearchMs = FindNextSearchMs(WaitingRecords, entry => entry.IsClosed(nowMs, thisMs, otherMs));
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
     {
@@ -193,6 +191,12 @@ internal sealed class UnmatchedStore<TKey>(
         public long TimestampMs => BinaryPrimitives.ReadInt64BigEndian(Key);
         public bool IsThis => Key[SideOffset] == ThisSide;
         public int Count => BinaryPrimitives.ReadInt32BigEndian(List.AsSpan(CountOffset));
+
+        public bool IsClosed(long nowMs, long thisMs, long otherMs)
+        {
+            var waitMs = IsThis ? thisMs : otherMs;
+            return TimestampMs + waitMs < nowMs;
+        }
     }
 }
 

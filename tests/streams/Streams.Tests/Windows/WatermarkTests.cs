@@ -4,8 +4,8 @@ using Milena.Streams.Tests.Tasks;
 namespace Milena.Streams.Tests.Windows;
 
 /// <summary>
-/// A history is processed before the task hears how far its writers are. Then the watermark moves over all of it at
-/// once.
+/// A history is processed before the task hears how far its writers are. Then the watermark moves over it, at once or
+/// in steps.
 /// </summary>
 public sealed class WatermarkTests
 {
@@ -35,22 +35,36 @@ public sealed class WatermarkTests
     [MemberData(nameof(Names))]
     public void Results_after_a_watermark_jump_match_live_processing(string topology)
     {
-        var live = Run(topology, isHeld: false);
+        var live = Run(topology, watermarkSeconds: []);
         Assert.NotEmpty(live);
-        Assert.Equal(live, Run(topology, isHeld: true));
+        Assert.Equal(live, Run(topology, watermarkSeconds: [Seconds]));
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void Results_after_random_watermark_steps_match_live_processing_seeds_1_to_20(string topology)
+    {
+        var live = Run(topology, watermarkSeconds: []);
+        Assert.All(Enumerable.Range(1, 20), seed =>
+        {
+            var random = new Random(seed);
+            var steps = Enumerable.Range(0, seed).Select(_ => random.Next(Seconds)).Order();
+            Assert.Equal(live, Run(topology, [.. steps, Seconds]));
+        });
     }
 
     private static KStream<string, string> Text(KTable<Windowed<string>, long> counts) =>
         counts.ToStream().Map((key, count) => (key.Key, $"{key.Window.StartMs} {count}"));
 
-    private static List<string?> Run(string topology, bool isHeld)
+    /// <param name="watermarkSeconds">The times that the writers report; none for live processing.</param>
+    private static List<string?> Run(string topology, int[] watermarkSeconds)
     {
         var builder = new StreamsBuilder();
         Topologies[topology](
             builder.Stream<string, string>("all").Repartition(1),
             builder.Stream<string, string>("few").Repartition(1)).To("out");
         var built = builder.Build();
-        using var task = new TestTask(built, hasWatermarks: isHeld);
+        using var task = new TestTask(built, hasWatermarks: watermarkSeconds.Length > 0);
         foreach (var topic in built.InternalTopics.Keys)
         {
             task.Task.AddPartition(new TopicPartition($"test-{topic}", 0));
@@ -68,12 +82,17 @@ public sealed class WatermarkTests
             task.Run();
         }
 
-        foreach (var watermark in task.Task.Context.Watermarks.All)
+        foreach (var second in watermarkSeconds)
         {
-            watermark.AddReport(new WriterTimes(0, [Seconds * 1000]));
+            foreach (var watermark in task.Task.Context.Watermarks.All)
+            {
+                // The first writer has sent all records; the second is silent and slow.
+                watermark.AddReport(new WriterTimes(0, [Seconds * 1000, second * 1000]));
+            }
+
+            task.Task.Punctuate();
         }
 
-        task.Task.Punctuate();
         return [.. task.Sent.Select(result => result.Value).Order(StringComparer.Ordinal)];
     }
 }
