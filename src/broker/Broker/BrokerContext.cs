@@ -65,6 +65,8 @@ public sealed record BrokerContext(
 
     public MetadataImage Image => Metadata.Current;
 
+    internal ActiveSiteRule ActiveSite { get; } = new(Metadata, BrokerId, Time);
+
     /// <summary>The client quotas. One instance counts for all listeners.</summary>
     /// <remarks>
     /// The burst covers <c>quota.window.num</c> - 1 windows, because Kafka averages a new client's usage over that

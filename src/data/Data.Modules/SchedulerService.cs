@@ -20,6 +20,7 @@ public sealed partial class SchedulerService : INodeService
 {
     private readonly NodeContext _node;
     private readonly LocalBroker _broker;
+    private readonly ActiveSiteRule _activeSite;
     private readonly string _indexDirectory;
     private readonly ScheduleTopics _topics = new();
     private readonly CancellationTokenSource _stopping = new();
@@ -33,6 +34,7 @@ public sealed partial class SchedulerService : INodeService
     {
         _node = node;
         _broker = broker;
+        _activeSite = new ActiveSiteRule(broker.Metadata, broker.NodeId, TimeProvider.System);
         _indexDirectory = Path.Combine(node.Configuration.FirstDirectory, "schedule-index");
     }
 
@@ -47,11 +49,10 @@ public sealed partial class SchedulerService : INodeService
     public IReadOnlyList<ScheduleStatus> ReadStatus() =>
         [.. _schedulers?.Values.Select(scheduler => scheduler.ReadStatus()) ?? []];
 
-    /// <summary>As <see cref="ReadStatus"/>, without paused topics, whose records are late on purpose.</summary>
+    /// <summary>As <see cref="ReadStatus"/>, without paused and superseded topics, which wait on purpose.</summary>
     public IReadOnlyList<ScheduleStatus> ReadUnpausedStatus()
     {
-        var image = _broker.Metadata.Current;
-        var unpaused = _schedulers?.Where(entry => !ScheduleTopics.IsPaused(image, entry.Key.Partition.Source.Topic));
+        var unpaused = _schedulers?.Where(entry => !IsHeldOnPurpose(entry.Key.Partition.Source.Topic));
         return [.. unpaused?.Select(entry => entry.Value.ReadStatus()) ?? []];
     }
 
@@ -183,8 +184,16 @@ public sealed partial class SchedulerService : INodeService
             return $"Delivery is paused by {Schedules.PausedSetting}.";
         }
 
-        return ScheduleTopics.FindTargetProblem(image, partition.Target);
+        return ScheduleTopics.FindTargetProblem(image, partition.Target)
+            ?? FindStandbyReason(partition.Source.Topic)
+            ?? FindStandbyReason(partition.Target);
     }
+
+    private string? FindStandbyReason(string topic) => Standby.Parse(_activeSite.ResolveSetting(topic)).Explain(topic);
+
+    private bool IsHeldOnPurpose(string topic) =>
+        ScheduleTopics.IsPaused(_broker.Metadata.Current, topic)
+        || _activeSite.ResolveSetting(topic) == Standby.Superseded;
 
     [LoggerMessage(
         Level = LogLevel.Error,

@@ -31,7 +31,8 @@ public static class TopicSettingRules
     /// <summary>
     /// The settings that brokers return only when requested by name, and preserve when a client replaces all settings.
     /// </summary>
-    public static IReadOnlyList<string> Unlisted { get; } = [Note, TopicForks.Setting, LogHistory.IdSetting];
+    public static IReadOnlyList<string> Unlisted { get; } =
+        [Note, TopicForks.Setting, LogHistory.IdSetting, Standby.Setting];
 
     /// <returns>An error message, or null if the setting is valid.</returns>
     public static string? Check(string name, string? value)
@@ -49,6 +50,11 @@ public static class TopicSettingRules
         if (name == Note && value!.Length > MaxNoteLength)
         {
             return $"A note may have {MaxNoteLength} characters, and this one has {value.Length}.";
+        }
+
+        if (name == Standby.Setting && !Standby.CanStore(value!))
+        {
+            return $"{name} must be empty, {Standby.Restoring}, {Standby.Superseded} or followed:EPOCH.";
         }
 
         if (name == TopicForks.Setting && !TopicForks.TryParse(value!, out _))

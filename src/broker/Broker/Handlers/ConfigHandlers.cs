@@ -42,11 +42,11 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             ResourceName = resource.ResourceName,
         };
 
-        // Clients that store offsets read a topic's LogHistory, and producers of delayed records read its schedule
-        // target. These clients may lack DescribeConfigs, so Describe suffices to request one of these settings.
+        // Clients that store offsets read a topic's LogHistory, producers of delayed records its schedule target, and
+        // services its Standby. They may lack DescribeConfigs, so Describe suffices to request one of these settings.
         var isTopic = resource.ResourceType == (sbyte)ConfigResourceType.Topic;
-        var requestsClientSetting =
-            resource.ConfigurationKeys is [TopicForks.Setting or LogHistory.IdSetting or Schedules.TargetSetting];
+        var requestsClientSetting = resource.ConfigurationKeys
+            is [TopicForks.Setting or LogHistory.IdSetting or Schedules.TargetSetting or Standby.Setting];
         var operation = isTopic && requestsClientSetting ? Operation.Describe : Operation.DescribeConfigs;
         var rejection = context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
@@ -80,7 +80,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             { Type: ConfigResourceType.Group } =>
                 SettingTable.Group.All.Select(definition => broker.Configs.Group(image, target.Name, definition)),
             { Type: ConfigResourceType.Topic } =>
-                SettingTable.Topic.All.Select(definition => broker.Configs.Topic(image, target.Name, definition)),
+                SettingTable.Topic.All.Select(definition => ResolveTopicConfig(image, target.Name, definition)),
             { Type: ConfigResourceType.ClientMetrics } =>
                 SettingTable.ClientMetrics.All.Select(
                     definition => broker.Configs.ClientMetrics(image, target.Name, definition)),
@@ -91,6 +91,17 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
                 .Select(definition => broker.Configs.Broker(image, definition))
                 .Concat(DescribeLeftTierStore(broker)),
         };
+    }
+
+    private ResolvedConfig ResolveTopicConfig(MetadataImage image, string topic, SettingDefinition definition)
+    {
+        var config = broker.Configs.Topic(image, topic, definition);
+        if (definition.Name == Standby.Setting)
+        {
+            return config with { Value = broker.ActiveSite.ResolveSetting(topic) };
+        }
+
+        return config;
     }
 
     private static bool IsRequested(ResolvedConfig config, List<string>? requestedNames)
