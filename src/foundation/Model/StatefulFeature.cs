@@ -32,6 +32,12 @@ internal sealed record StateTopic(CopyStage Stage, Func<string, IReadOnlyDiction
     /// may have it before a restore.
     /// </summary>
     public bool IsPerSite { get; init; }
+
+    /// <summary>
+    /// Whether <c>flush.messages</c> defaults to 1. Only for rare changes that nothing repeats. A synced position could
+    /// outlive the records that it counts.
+    /// </summary>
+    public bool IsSynced { get; init; }
 }
 
 /// <summary>
@@ -43,7 +49,10 @@ internal enum CopyStage
     /// <summary>What starts work as soon as a service reads it: connectors and SQL statements.</summary>
     Jobs,
 
-    /// <summary>What says that records exist or were processed: offsets, snapshots, delivered schedules.</summary>
+    /// <summary>
+    /// What says that records exist or were processed: offsets, snapshots, delivered schedules, purged repartition
+    /// topics. The offsets of groups come first.
+    /// </summary>
     Positions,
 
     Records,

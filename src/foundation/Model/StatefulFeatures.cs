@@ -21,13 +21,16 @@ internal static partial class StatefulFeatures
 
     public static StatefulFeature Schemas { get; } = new("schemas")
     {
-        Topics = [new(CopyStage.Definitions, (name, _) => name == "_schemas") { IsPerSite = true }],
+        Topics = [new(CopyStage.Definitions, (name, _) => name == "_schemas") { IsPerSite = true, IsSynced = true }],
         MirrorSetting = "schemas.url",
     };
 
     public static StatefulFeature EncryptionKeys { get; } = new("encryption keys")
     {
-        Topics = [new(CopyStage.Definitions, (name, _) => name == "_schemas_keys") { IsPerSite = true }],
+        Topics =
+        [
+            new(CopyStage.Definitions, (name, _) => name == "_schemas_keys") { IsPerSite = true, IsSynced = true },
+        ],
         MirrorSetting = "schemas.url",
     };
 
@@ -41,7 +44,7 @@ internal static partial class StatefulFeatures
     {
         Topics =
         [
-            ConnectorTopics,
+            .. ConnectorTopics,
             new(CopyStage.Positions, (name, _) => ConnectOffsetTopic().IsMatch(name)) { IsPerSite = true },
         ],
         MirrorSetting = "connect.url",
@@ -50,7 +53,7 @@ internal static partial class StatefulFeatures
 
     public static StatefulFeature SinkConnectors { get; } = new("sink connectors")
     {
-        Topics = [ConnectorTopics],
+        Topics = ConnectorTopics,
         MirrorSetting = "connect.url",
         StoresOffsets = true,
         WaitsForActiveSite = true,
@@ -60,8 +63,8 @@ internal static partial class StatefulFeatures
     {
         Topics =
         [
-            new(CopyStage.Positions, (name, _) => name == "_connect-hub"),
-            new(CopyStage.Definitions, (name, _) => name == "_connect-hub-files") { IsPurgedByOwner = true },
+            new(CopyStage.Positions, (name, _) => name == "_connect-hub") { IsSynced = true },
+            new(CopyStage.Definitions, (name, _) => name == "_connect-hub-files") { IsSynced = true },
         ],
         StoresOffsets = true,
     };
@@ -80,7 +83,7 @@ internal static partial class StatefulFeatures
         Topics =
         [
             new(CopyStage.Records, (name, _) => IsChangelog(name)),
-            new(CopyStage.Records, (name, _) => IsRepartition(name)) { IsPurgedByOwner = true },
+            new(CopyStage.Positions, (name, _) => IsRepartition(name)) { IsPurgedByOwner = true },
         ],
         MirrorSetting = "groups",
     };
@@ -112,14 +115,17 @@ internal static partial class StatefulFeatures
     public static IReadOnlyList<string> HiddenTopicSettings { get; } =
         [.. All.SelectMany(feature => feature.HiddenTopicSettings)];
 
-    private static StateTopic ConnectorTopics =>
-        new(CopyStage.Jobs, (name, _) => ConnectConfigOrStatusTopic().IsMatch(name)) { IsPerSite = true };
+    private static StateTopic[] ConnectorTopics =>
+    [
+        new(CopyStage.Jobs, (name, _) => ConnectConfigTopic().IsMatch(name)) { IsPerSite = true, IsSynced = true },
+        new(CopyStage.Jobs, (name, _) => ConnectStatusTopic().IsMatch(name)) { IsPerSite = true },
+    ];
 
     private static StateTopic[] SqlTopics =>
     [
-        new(CopyStage.Jobs, (name, _) => IsOfSql(name) && IsCommandTopic(name)) { IsPerSite = true },
+        new(CopyStage.Jobs, (name, _) => IsOfSql(name) && IsCommandTopic(name)) { IsPerSite = true, IsSynced = true },
         new(CopyStage.Records, (name, _) => IsOfSql(name) && IsChangelog(name)) { IsPerSite = true },
-        new(CopyStage.Records, (name, _) => IsOfSql(name) && IsRepartition(name))
+        new(CopyStage.Positions, (name, _) => IsOfSql(name) && IsRepartition(name))
         {
             IsPerSite = true,
             IsPurgedByOwner = true,
@@ -153,8 +159,11 @@ internal static partial class StatefulFeatures
     private static bool HasScheduleTarget(IReadOnlyDictionary<string, string> settings) =>
         !string.IsNullOrEmpty(settings.GetValueOrDefault(Schedules.TargetSetting));
 
-    [GeneratedRegex("(?:^|[-_])connect-(?:configs?|status(?:es)?)$")]
-    private static partial Regex ConnectConfigOrStatusTopic();
+    [GeneratedRegex("(?:^|[-_])connect-configs?$")]
+    private static partial Regex ConnectConfigTopic();
+
+    [GeneratedRegex("(?:^|[-_])connect-status(?:es)?$")]
+    private static partial Regex ConnectStatusTopic();
 
     [GeneratedRegex("(?:^|[-_])connect-offsets$")]
     private static partial Regex ConnectOffsetTopic();
