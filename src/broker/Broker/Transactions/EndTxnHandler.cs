@@ -9,8 +9,8 @@ namespace Milena.Broker.Transactions;
 /// Commits or aborts a transaction. The response is sent when the decision is committed, before the markers are
 /// written.
 /// </summary>
-public sealed class EndTxnHandler(TransactionRouting routing, ProducerIds ids) : ApiHandler<EndTxnRequest>(
-    ApiKey.EndTxn, new(0, 5), [new(Operation.Write, ResourceType.TransactionalId)])
+public sealed class EndTxnHandler(TransactionRouting routing, ProducerIds ids, CommitPause pause)
+    : ApiHandler<EndTxnRequest>(ApiKey.EndTxn, new(0, 5), [new(Operation.Write, ResourceType.TransactionalId)])
 {
     private const short ProducerFencedVersion = 2;
 
@@ -27,6 +27,7 @@ public sealed class EndTxnHandler(TransactionRouting routing, ProducerIds ids) :
             return new EndTxnResponse { ErrorCode = error };
         }
 
+        await pause.Ended;
         long? spareProducerId = null;
         if (request.ProducerEpoch >= LastEpoch)
         {

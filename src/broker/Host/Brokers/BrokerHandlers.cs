@@ -49,6 +49,7 @@ internal static class BrokerHandlers
             new ShareSessions(sharedPartitions, context.Settings.GetInt("group.share.max.share.sessions"));
         var telemetry = new TelemetryClients(context);
         var fetches = new FetchHandler(context, FetchSessions.Of(context, configuration.Limits.Gather));
+        var commitPause = new CommitPause(context.Time);
         RequestDispatcher? dispatcher = null;
         dispatcher = new RequestDispatcher(
         [
@@ -73,7 +74,8 @@ internal static class BrokerHandlers
             new AddPartitionsToTxnHandler(context, transactions),
             new AddOffsetsToTxnHandler(context, transactions),
             new TxnOffsetCommitHandler(context, groups, verification),
-            new EndTxnHandler(transactions, producerIds),
+            new EndTxnHandler(transactions, producerIds, commitPause),
+            new PauseCommitsHandler(commitPause),
             new WriteTxnMarkersHandler(new MarkerWriter(context.Replicas, coordinators)),
             new ListTransactionsHandler(transactions),
             new DescribeTransactionsHandler(transactions),

@@ -45,6 +45,7 @@ public sealed partial class AuthorizationTests
         AddPartitionsToTxn            Write TransactionalId secret, Write Topic open                      TransactionalIdAuthorizationFailed
         AddOffsetsToTxn               Write TransactionalId secret, Read Group group                      TransactionalIdAuthorizationFailed
         EndTxn                        Write TransactionalId secret                                        TransactionalIdAuthorizationFailed
+        PauseCommits                  Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
         ReadReplica                   ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
         WriteTxnMarkers               ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
         TxnOffsetCommit               Write TransactionalId secret, Read Group group, Read Topic open     TransactionalIdAuthorizationFailed

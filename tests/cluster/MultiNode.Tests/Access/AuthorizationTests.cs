@@ -49,6 +49,7 @@ public sealed partial class AuthorizationTests : IDisposable
         AddPartitionsToTxn: Write TransactionalId, Write Topic, ClusterAction Cluster
         AddOffsetsToTxn: Write TransactionalId, Read Group
         EndTxn: Write TransactionalId
+        PauseCommits: Alter Cluster
         ReadReplica: ClusterAction Cluster
         WriteTxnMarkers: ClusterAction Cluster
         TxnOffsetCommit: Write TransactionalId, Read Group, Read Topic
@@ -167,6 +168,7 @@ public sealed partial class AuthorizationTests : IDisposable
             }),
         (ApiKey.AddOffsetsToTxn, 4, new AddOffsetsToTxnRequest { TransactionalId = Secret, GroupId = Group }),
         (ApiKey.EndTxn, 4, new EndTxnRequest { TransactionalId = Secret }),
+        (ApiKey.PauseCommits, 0, new PauseCommitsRequest()),
         (ApiKey.ReadReplica, 0, new ReadReplicaRequest()),
         (ApiKey.WriteTxnMarkers, 1,
             new WriteTxnMarkersRequest
