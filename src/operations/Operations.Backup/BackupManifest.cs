@@ -114,6 +114,23 @@ public sealed record BackupTopic(
     IReadOnlyDictionary<string, string> Settings,
     IReadOnlyList<BackupPartition> Partitions)
 {
+    /// <summary>
+    /// The settings that Milena's brokers return only by name, such as the log id and the note; null in older backups.
+    /// </summary>
+    public IReadOnlyDictionary<string, string>? HiddenSettings { get; init; }
+
+    internal LogHistory History => LogHistory.Parse(
+        Id,
+        HiddenSettings?.GetValueOrDefault(LogHistory.IdSetting),
+        HiddenSettings?.GetValueOrDefault(TopicForks.Setting));
+
+    /// <summary>What a feature has declared about the topic; null for an ordinary one.</summary>
+    internal StateTopic? Declaration => StatefulFeatures.FindTopic(Name, Settings);
+
+    internal CopyStage Stage => Declaration?.Stage ?? CopyStage.Records;
+
+    internal bool IsPurgedByOwner => Declaration is { IsPurgedByOwner: true };
+
     internal IEnumerable<string> Files =>
         Partitions.SelectMany(
             (partition, number) => partition.Files.Select(file => BackupPaths.PathOf(Name, number, file)));

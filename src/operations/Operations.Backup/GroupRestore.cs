@@ -12,6 +12,9 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Id, bool IsShare), Dictionary<TopicPartition, CommittedOffset>> _groups = [];
+    private readonly HashSet<string> _restored = [];
+
+    public int RestoredCount => _restored.Count;
 
     /// <param name="offset">The offset of the next record to read in the restored partition.</param>
     public void Add(GroupPlace group, TopicPartition partition, long offset)
@@ -45,20 +48,18 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
                 group => $"The group '{group.Id}' has members in this cluster: stop them before restoring, or it does not go on where it was."));
     }
 
-    /// <returns>How many groups were restored.</returns>
-    public async Task<int> CommitAsync(CancellationToken cancellation)
+    /// <summary>Commits the offsets that were added since the last call.</summary>
+    public async Task CommitAsync(CancellationToken cancellation)
     {
         var consumerGroups = _groups.Keys.Where(group => !group.IsShare).Select(group => group.Id).ToList();
         var shareGroups = _groups.Keys.Where(group => group.IsShare).Select(group => group.Id).ToList();
-        var restoredConsumerGroups =
-            await CommitConsumerGroupsAsync(consumerGroups, cancellation).ConfigureAwait(false);
-        var restoredShareGroups = await CommitShareGroupsAsync(shareGroups, cancellation).ConfigureAwait(false);
-        return restoredConsumerGroups + restoredShareGroups;
+        await CommitConsumerGroupsAsync(consumerGroups, cancellation).ConfigureAwait(false);
+        await CommitShareGroupsAsync(shareGroups, cancellation).ConfigureAwait(false);
+        _groups.Clear();
     }
 
-    private async Task<int> CommitConsumerGroupsAsync(List<string> groups, CancellationToken cancellation)
+    private async Task CommitConsumerGroupsAsync(List<string> groups, CancellationToken cancellation)
     {
-        var restored = 0;
         var existing = await admin.ListGroupOffsetsAsync(groups, cancellation: cancellation).ConfigureAwait(false);
         foreach (var group in groups)
         {
@@ -69,22 +70,15 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
                 continue;
             }
 
-            var isRestored = await TryCommitGroupAsync(
+            await CommitGroupAsync(
                 (group, IsShare: false),
                 existing.Values.GetValueOrDefault(group),
                 offsets => admin.AlterGroupOffsetsAsync(group, offsets, cancellation)).ConfigureAwait(false);
-            if (isRestored)
-            {
-                restored++;
-            }
         }
-
-        return restored;
     }
 
-    private async Task<int> CommitShareGroupsAsync(List<string> groups, CancellationToken cancellation)
+    private async Task CommitShareGroupsAsync(List<string> groups, CancellationToken cancellation)
     {
-        var restored = 0;
         var existing = await admin.ListShareOffsetsAsync(groups, cancellation).ConfigureAwait(false);
         foreach (var group in groups)
         {
@@ -94,22 +88,16 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
                 continue;
             }
 
-            var isRestored = await TryCommitGroupAsync(
+            await CommitGroupAsync(
                 (group, IsShare: true),
                 existing.Values.GetValueOrDefault(group),
                 offsets => admin.AlterShareOffsetsAsync(
                     group, offsets.ToDictionary(pair => pair.Key, pair => pair.Value.Offset), cancellation))
                 .ConfigureAwait(false);
-            if (isRestored)
-            {
-                restored++;
-            }
         }
-
-        return restored;
     }
 
-    private async Task<bool> TryCommitGroupAsync(
+    private async Task CommitGroupAsync(
         (string Id, bool IsShare) group,
         IReadOnlyDictionary<TopicPartition, CommittedOffset>? existingOffsets,
         Func<Dictionary<TopicPartition, CommittedOffset>, Task<Results<TopicPartition>>> alter)
@@ -121,15 +109,16 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
         if (newOffsets.Count == 0)
         {
             notes.Add($"The group '{group.Id}' keeps the offsets that it has in this cluster.");
-            return false;
+            return;
         }
 
         var results = await alter(newOffsets).ConfigureAwait(false);
         if (results.Errors.Count > 0)
         {
             notes.Add($"The group '{group.Id}' does not go on where it was: {results.Errors.Values.First().Message}");
+            return;
         }
 
-        return results.Errors.Count == 0;
+        _restored.Add(group.Id);
     }
 }

@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Operations.Backup;
 
-/// <summary>Writes records into a partition with a key index, each at the offset that it has in the backup.</summary>
+/// <summary>Writes records into a partition, each at the offset that it has in the backup.</summary>
 /// <remarks>
 /// Each batch starts at the end offset of the previous batch and spans any unused offsets, like a compacted batch. The
 /// leader rejects a batch that starts elsewhere, so a concurrent writer fails the restore instead of shifting offsets.
@@ -40,10 +40,11 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
     /// </summary>
     private (long Id, short Epoch, long FirstOffset)? _producer;
 
-    /// <summary>Advances the log start offset of the empty partition to an offset at or after its end.</summary>
+    /// <summary>Advances the log start offset, unless the partition already ends after that offset.</summary>
     public async Task StartAtAsync(long offset, CancellationToken cancellation)
     {
-        if (offset > _nextOffset)
+        // An interrupted restore may have skipped to the offset without moving the start.
+        if (offset > 0 && offset >= _nextOffset)
         {
             await SkipToAsync(offset, RecordBatchHeader.None, cancellation).ConfigureAwait(false);
             await SendWithRetriesAsync(new RestoreRecordsRequest { LogStartOffset = offset }, cancellation)

@@ -1,4 +1,5 @@
 using Milena.Broker.Producing;
+using Milena.Metadata.Configs;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
@@ -80,6 +81,12 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         if (ReadOnlyTopics.FindRejectionReason(broker.Image, append.TopicId) is { } reason)
         {
             return new KeyResult(ReadOnlyTopics.Error, reason);
+        }
+
+        var restore = RestoringTopics.FindRejectionReason(broker.Image, leader.TopicPartition, leader.Log.LogEndOffset);
+        if (restore is not null)
+        {
+            return new KeyResult(RestoringTopics.Error, restore);
         }
 
         var validatedAppend = ValidateBatch(leader, append, out failure, out var needsSchemas);

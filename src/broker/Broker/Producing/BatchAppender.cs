@@ -216,6 +216,12 @@ internal sealed class BatchAppender(
                 append, ErrorCode.UnsupportedCompressionType, "Produce requests before version 7 do not know zstd.");
         }
 
+        var restore = RestoringTopics.FindRejectionReason(broker.Image, leader.TopicPartition, leader.Log.LogEndOffset);
+        if (restore is not null && !batch.KeepsOffsets)
+        {
+            return RejectBatch(append, RestoringTopics.Error, restore);
+        }
+
         var settings = leader.Log.Settings;
         if (settings.KeyConditionalOnly && !batch.KeepsOffsets)
         {

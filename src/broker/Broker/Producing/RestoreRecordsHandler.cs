@@ -1,5 +1,4 @@
 using Milena.Broker.Handlers;
-using Milena.Broker.Keys;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
@@ -9,8 +8,8 @@ using Milena.Security;
 namespace Milena.Broker.Producing;
 
 /// <summary>
-/// A Milena-specific API that appends a batch at its original offsets from another log. This preserves key versions,
-/// which are offsets.
+/// A Milena-specific API that appends a batch at its original offsets from another log. Offsets that are stored
+/// elsewhere, such as key versions, then stay valid.
 /// </summary>
 /// <remarks>
 /// The batch must begin at the log end offset. It is stored and replicated like a produced batch, and its producer id
@@ -38,24 +37,13 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
     private async Task<(ErrorCode Error, string? Message)> RestorePartitionAsync(
         RequestContext context, RestoreRecordsRequest request)
     {
-        if (KeyTopics.FindLeader(
-            broker,
-            context,
-            Operation.AlterConfigs,
-            request.TopicId,
-            request.PartitionIndex,
-            out var failure) is not { } leader)
+        var error = CheckTopic(context, request.TopicId);
+        if (error != ErrorCode.None)
         {
-            return (failure.Error, failure.Message);
+            return (error, null);
         }
 
-        var topic = leader.TopicPartition.Topic;
-        if (TopicNames.IsInternal(topic))
-        {
-            return (ErrorCode.InvalidTopicException, null);
-        }
-
-        var error = context.Check(Operation.Write, Resource.Topic(topic));
+        error = broker.FindLeader(request.TopicId, request.PartitionIndex, currentLeaderEpoch: -1, out var leader);
         if (error != ErrorCode.None)
         {
             return (error, null);
@@ -69,7 +57,7 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
         if (request.LogStartOffset > 0)
         {
             error = await _deletions.MoveStartAsync(
-                leader, request.LogStartOffset, request.TimeoutMs, context.Connection.Closed);
+                leader!, request.LogStartOffset, request.TimeoutMs, context.Connection.Closed);
         }
 
         if (error != ErrorCode.None || request.Records.IsEmpty)
@@ -77,7 +65,28 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
             return (error, null);
         }
 
-        return await AppendBatchAsync(context, request, leader);
+        return await AppendBatchAsync(context, request, leader!);
+    }
+
+    private ErrorCode CheckTopic(RequestContext context, Guid topicId)
+    {
+        if (broker.Image.FindTopic(topicId) is not { } topic)
+        {
+            return ErrorCode.UnknownTopicId;
+        }
+
+        var error = context.Check(Operation.AlterConfigs, Resource.Topic(topic.Name));
+        if (error != ErrorCode.None)
+        {
+            return error;
+        }
+
+        if (TopicNames.IsInternal(topic.Name))
+        {
+            return ErrorCode.InvalidTopicException;
+        }
+
+        return context.Check(Operation.Write, Resource.Topic(topic.Name));
     }
 
     private async Task<(ErrorCode Error, string? Message)> AppendBatchAsync(

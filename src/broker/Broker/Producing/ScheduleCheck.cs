@@ -49,7 +49,8 @@ internal sealed class ScheduleCheck : IRecordCheck
         _partition = partition.Partition;
         _partitionCount = image.FindTopic(partition.Topic)?.Partitions.Length ?? 1;
         _maxBytes = rules.MaxMessageBytes;
-        _isPaused = ScheduleTopics.IsPaused(image, partition.Topic);
+        _isPaused = ScheduleTopics.IsPaused(image, partition.Topic)
+            || RestoringTopics.IsRestoring(image, partition.Topic);
         _target = target;
         _targetProblem = ScheduleTopics.FindTargetProblem(image, target);
         _targetMaxBytes = int.Parse(

@@ -2,13 +2,14 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Services;
+using Milena.Metadata.Configs;
 using Milena.Platform;
 
 namespace Milena.Host.Modules;
 
 /// <summary>
 /// Binds a port at the node's start, and loads its server at the first connection, or once its <see cref="WorkTopic"/>
-/// exists.
+/// exists and is not being restored.
 /// </summary>
 /// <remarks>
 /// Connections wait until the server is loaded. If a load after startup runs out of a resource, such as file
@@ -61,7 +62,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     protected virtual string Scheme => node.Http.Security?.Tls is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps;
 
-    private bool HasWork => WorkTopic is { } topic && node.Cluster.MayHaveTopic(topic);
+    private bool HasWork => WorkTopic is { } topic && node.Cluster.MayHaveTopic(topic) && !IsRestoring(topic);
 
     private bool HasWatchEnded => _loading is not null || _sockets is null;
 
@@ -156,6 +157,9 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
             }
         }
     }
+
+    private bool IsRestoring(string topic) =>
+        node.Broker is { } broker && RestoringTopics.IsRestoring(broker.Metadata.Current, topic);
 
     private void LoadIfWorkTopicExists()
     {

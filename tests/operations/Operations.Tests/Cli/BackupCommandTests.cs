@@ -42,9 +42,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
         Assert.Equal(
             await ReadAsync(Client, "orders", orderCount), await ReadAsync(target.Client, "orders", orderCount));
         Assert.Equal(await ReadAsync(Client, "states", 2), await ReadAsync(target.Client, "states", 2));
-        Assert.Equal(
-            orderCount,
-            (await target.Client.Admin.ListOffsetsAsync("orders", OffsetSpec.Latest)).Sum(end => end.Value.Offset));
+        var ends = await target.Client.Admin.ListOffsetsAsync("orders", OffsetSpec.Latest);
+        Assert.Equal(await GetEndOffsetAsync("orders", 0), ends[0].Offset);
         foreach (var (group, partition) in new[] { ("halfway", 0), ("done", 0), ("done", 1) })
         {
             Assert.Equal(
@@ -52,9 +51,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
                 await DescribeNextRecordAsync(target.Client, group, partition));
         }
 
-        // The share group was at offset 4. The first two records had been deleted, so restored offsets are 2 lower.
         Assert.Equal(
-            2,
+            4,
             (await target.Client.Admin.ListShareOffsetsAsync(["sharers"]))["sharers"][new TopicPartition(
                 "orders", 0)].Offset);
         Assert.Equal(
@@ -79,10 +77,10 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
             "\\\"string\\\"",
             await http.GetStringAsync($"{target.SchemaRegistryUrl}/subjects/orders-value/versions/1"));
 
-        var again = await Run.OfAsync(["restore", _folder, "--server", target.BootstrapServers]);
+        await target.Client.SendAsync("orders", "new", "value");
+        var again = await Run.OfAsync(["restore", _folder, "--topics", "orders", "--server", target.BootstrapServers]);
         Assert.Equal(
-            (ExitCodes.Failure,
-                "milena: These topics have records already: _schemas, orders, states. Nothing was changed.\n"),
+            (ExitCodes.Failure, "milena: These topics have records already: orders. Nothing was changed.\n"),
             (again.ExitCode, again.Errors));
     }
 
@@ -272,7 +270,6 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
     private async Task<long> GetEndOffsetAsync(string topic, int partition) =>
         (await Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest))[partition].Offset!.Value;
 
-    /// <summary>Records as text, without their offsets.</summary>
     private static async Task<IReadOnlyList<string>> ReadAsync(MilenaClient client, string topic, int count)
     {
         var timeout = Wait.Token();
@@ -290,7 +287,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
     private static string FormatRecord(ConsumedRecord<string, string> record)
     {
         var headers = string.Join(',', record.Headers.Select(header => $"{header.Key}:{FormatHex(header.Value)}"));
-        return $"{record.Partition} {record.Timestamp:O} {record.Key ?? "null"}={record.Value ?? "null"} {headers}";
+        return $"{record.Partition}@{record.Offset} {record.Timestamp:O} "
+            + $"{record.Key ?? "null"}={record.Value ?? "null"} {headers}";
 
         static string FormatHex(byte[]? bytes) => bytes is null ? "null" : Convert.ToHexString(bytes);
     }

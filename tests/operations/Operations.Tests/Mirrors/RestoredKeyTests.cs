@@ -160,7 +160,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     }
 
     [Fact]
-    public async Task An_interrupted_restore_is_repeated_only_after_its_topic_is_deleted()
+    public async Task An_interrupted_restore_continues_with_the_same_versions()
     {
         const string Topic = "interrupted-restored";
         await FillAndDeleteAsync(Topic);
@@ -171,10 +171,6 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         await using var client = MilenaClient.Connect(transport, clusters.Target.BootstrapServers);
         await Assert.ThrowsAsync<InvalidOperationException>(() => RestoreAsync(client, All));
 
-        var refused = await Assert.ThrowsAsync<BackupException>(() => RestoreAsync(Target, All with { Append = true }));
-        Assert.Contains("partition 0 already ends at offset 3", refused.Message, StringComparison.Ordinal);
-
-        await DeleteAsync(Topic);
         await RestoreAsync(Target, All);
         Assert.Equal(await DescribeAsync(Source, Topic), await DescribeAsync(Target, Topic));
 
@@ -241,7 +237,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     }
 
     [Fact]
-    public async Task A_topic_without_a_key_index_is_restored_at_new_offsets_and_rejects_offset_keeping_writes()
+    public async Task Records_that_are_appended_to_a_topic_without_a_key_index_get_new_offsets()
     {
         const string Topic = "plain-restored";
         await FillAndDeleteAsync(Topic);
@@ -252,7 +248,6 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
 
         Assert.Contains("new offsets", Assert.Single(result.Notes), StringComparison.Ordinal);
         Assert.Equal(4, (await Target.Admin.ListOffsetsAsync(Topic, OffsetSpec.Latest))[0].Offset);
-        Assert.Equal(ErrorCode.InvalidConfig, await SkipFromAsync(Target, Topic, 4));
     }
 
     [Theory]

@@ -214,10 +214,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         await using var client = MilenaClient.Connect(target.Address);
         foreach (var topic in topics)
         {
-            // Ignore offsets, because a restore closes the gaps between them.
-            var expected = topic.Records(committed: true).Select(record => record with { Offset = 0 });
             var restored = await ReadAsync(client, topic, new ConsumerOptions { ReadCommitted = true });
-            Assert.Equal(expected, restored.Select(record => record with { Offset = 0 }));
+            Assert.Equal(topic.Records(committed: true), restored);
         }
     }
 
