@@ -113,7 +113,12 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         var partitionId = partition.Source.Partition;
         var sends = schedules.ConvertAll(schedule => CaptureOutcomeAsync(
             () => producer.SendAsync(
-                topic, schedule.Key, value: null, partition: partitionId, cancellation: CancellationToken.None)));
+                topic,
+                schedule.Key,
+                value: null,
+                schedule.TombstoneHeaders,
+                partition: partitionId,
+                cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
         var tombstones = await Task.WhenAll(sends).WaitAsync(cancellation);
         if (FindRejections(schedules, tombstones, "The schedule topic refuses its tombstone. ") is { } rejected)

@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text;
 using Milena.Client;
 using Milena.Model;
 
@@ -9,15 +11,12 @@ namespace Milena.Scheduler;
 internal sealed record Schedule(
     long Offset, byte[] Key, long DueMs, byte[] Value, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
 {
-    /// <summary>The value of the key header, or the schedule's own key if it has no such header.</summary>
-    public byte[]? DeliveredKey =>
-        Headers.LastOrDefault(header => header.Key == Schedules.KeyHeader, new("", Key)).Value;
+    public byte[]? DeliveredKey => Schedules.GetDeliveredKey(Key, Headers);
 
-    public IReadOnlyList<KeyValuePair<string, byte[]?>> DeliveredHeaders =>
-        [
-            .. Headers.Where(
-                header => header.Key is not (Schedules.AtHeader or Schedules.AfterHeader or Schedules.KeyHeader)),
-        ];
+    public IReadOnlyList<KeyValuePair<string, byte[]?>> DeliveredHeaders => Schedules.GetDeliveredHeaders(Headers);
+
+    public IReadOnlyList<KeyValuePair<string, byte[]?>> TombstoneHeaders =>
+        [new(Schedules.SentHeader, Encoding.ASCII.GetBytes(Offset.ToString(CultureInfo.InvariantCulture)))];
 
     /// <returns>Null for a tombstone or a record without a valid due time. Only mirrors can write the latter.</returns>
     public static Schedule? FromRecord(ConsumedRecord<byte[], byte[]> record)

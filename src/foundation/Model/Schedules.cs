@@ -15,6 +15,9 @@ internal static class Schedules
     public const string AfterHeader = "milena.deliver.after";
     public const string KeyHeader = "milena.deliver.key";
 
+    /// <summary>Tells the tombstone of a delivery from a cancel. Its value is the schedule's offset, as text.</summary>
+    public const string SentHeader = "milena.sent";
+
     /// <summary>The prefix of the scheduler's transactional ids.</summary>
     public const string TransactionalIdPrefix = "milena-scheduler-";
 
@@ -37,6 +40,14 @@ internal static class Schedules
     private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", "yyyy-MM-dd'T'HH:mmzzz"];
 
     public static bool ExceedsMaxDelay(long dueMs, long nowMs) => dueMs > nowMs + (MaxDelayDays * DayMs);
+
+    /// <summary>The value of the key header, or the schedule's own key if it has no such header.</summary>
+    public static byte[]? GetDeliveredKey(byte[]? key, IEnumerable<KeyValuePair<string, byte[]?>> headers) =>
+        headers.LastOrDefault(header => header.Key == KeyHeader, new("", key)).Value;
+
+    public static IReadOnlyList<KeyValuePair<string, byte[]?>> GetDeliveredHeaders(
+        IEnumerable<KeyValuePair<string, byte[]?>> headers) =>
+        [.. headers.Where(header => header.Key is not (AtHeader or AfterHeader or KeyHeader))];
 
     /// <summary>Rounds up, so that no record is early by a fraction of a millisecond.</summary>
     public static long ToDueMs(DateTimeOffset time)

@@ -44,6 +44,11 @@ public interface IMirrorCopier
     /// </summary>
     Task FinishAloneAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
         Task.CompletedTask;
+
+    /// <summary>Starts the copies after the cutover of a failover. It needs no source, and may run again.</summary>
+    /// <returns>What was started, and a warning for each copy that could not be.</returns>
+    Task<IReadOnlyList<MirrorNote>> TakeOverAsync(MirrorContext context, CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyList<MirrorNote>>([]);
 }
 
 /// <summary>Thrown when a mirror operation such as a cutover is rejected. The message gives cause and remedy.</summary>

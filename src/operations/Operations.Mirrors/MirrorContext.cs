@@ -91,6 +91,22 @@ public sealed class MirrorContext
         }
     }
 
+    /// <summary>Stores the same mark on several topics. A null value removes it.</summary>
+    internal async Task MarkTopicsAsync(
+        IEnumerable<MirrorTopic> topics, string name, string? value, CancellationToken cancellation)
+    {
+        const int PerRequest = 200;
+        foreach (var chunk in topics.Select(topic => ToAlteredTopic(topic)).Chunk(PerRequest))
+        {
+            foreach (var topic in chunk)
+            {
+                topic.Values = [new() { Name = name, Value = value }];
+            }
+
+            await ChangeAsync(MirrorAction.Mark, new() { Topics = [.. chunk] }, cancellation);
+        }
+    }
+
     /// <summary>Returns the current state of the topics, which may be newer than this snapshot.</summary>
     internal IReadOnlyList<MirrorTopic> FindLatestTopics() => _link.Host.Find(Name)?.Topics ?? [];
 

@@ -7,6 +7,7 @@ internal static class MirrorCopiers
     [
         new TopicCopier(),
         new Back.FailbackCopier(),
+        new Failover.SiteRoleCopier(),
         new Access.AccessCopier(),
         new Groups.GroupSettingsCopier(),
         new Groups.OffsetCopier(),

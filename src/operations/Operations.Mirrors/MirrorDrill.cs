@@ -3,7 +3,6 @@ using Milena.Model;
 using Milena.Operations.Groups;
 using Milena.Operations.Mirrors.Groups;
 using Milena.Operations.Mirrors.Positions;
-using Milena.Operations.Mirrors.Services;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
@@ -148,10 +147,10 @@ public sealed record MirrorDrill(
     /// <returns>Null for a kind of round that leaves nothing to do.</returns>
     internal static string? NextStepOf(string kind) => kind switch
     {
-        Connectors => "Copied connectors stay stopped until they are started, and may repeat records. If the source is lost, start each with: "
-            + $"milena connect apply NAME --unset {ListedConnector.MarkSetting}; milena connect resume NAME",
-        Statements =>
-            "If the source is lost, copied queries stay paused until they are started. Start each with: RESUME ID;",
+        Connectors => "Copied connectors stay stopped until they are started, and may repeat records. "
+            + "If the source is lost, start them with: milena mirror failover NAME",
+        Statements => "Copied queries stay paused until they are started. "
+            + "If the source is lost, start them with: milena mirror failover NAME",
         _ => null,
     };
 
@@ -162,7 +161,7 @@ public sealed record MirrorDrill(
             return note.IsWarning;
         }
 
-        return PositionRounds.Any(known => known.Kind == round.Kind);
+        return round.Kind == Failover.SiteRoleCopier.Roles || PositionRounds.Any(known => known.Kind == round.Kind);
     }
 
     /// <summary>Leaves out the positions of this cluster's own readers, unless the cutover would move them.</summary>

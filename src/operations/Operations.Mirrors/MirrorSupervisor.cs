@@ -11,10 +11,9 @@ namespace Milena.Operations.Mirrors;
 public sealed class MirrorSupervisor : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
-    private readonly SemaphoreSlim _finishing = new(1);
     private readonly MirrorLink _link;
     private readonly List<IMirrorCopier> _copiers;
-    private readonly List<CopierRun> _runs;
+    private readonly CopierRuns _runs;
     private readonly List<Task> _loops;
     private readonly Dictionary<string, Task> _switches = [];
 
@@ -24,25 +23,24 @@ public sealed class MirrorSupervisor : IAsyncDisposable
     {
         _link = link;
         _copiers = [.. MirrorCopiers.Create(), .. more];
-        _runs =
-        [
-            .. _copiers.Where(copier => copier.IsWanted(link.Settings)).Select(copier => new CopierRun(copier, link)),
-        ];
+        var wanted = _copiers.Where(copier => copier.IsWanted(link.Settings));
+        _runs = new CopierRuns([.. wanted.Select(copier => new CopierRun(copier, link))]);
         _loops =
         [
-            .. _runs.Select(run => StartSupervised(() => run.RunAsync(_stopping.Token))),
+            .. _runs.All.Select(run => StartSupervised(() => run.RunAsync(_stopping.Token))),
             StartSupervised(WatchSwitchesAsync),
+            StartSupervised(() => new Failover.FailoverRun(link, _runs).RunAsync(_stopping.Token)),
         ];
     }
 
-    public IEnumerable<MirrorRound> Rounds => _runs.Select(run => run.Round);
+    public IEnumerable<MirrorRound> Rounds => _runs.All.Select(run => run.Round);
 
     /// <inheritdoc cref="CopierRun.WhenRoundCompletesAsync"/>
     /// <param name="kind">The <see cref="IMirrorCopier.Kind"/>; null for all copiers.</param>
     /// <remarks>The task stays incomplete if the supervisor is disposed first.</remarks>
     internal Task WhenRoundCompletesAsync(string? kind, bool skipPause) =>
         Task.WhenAll(
-            _runs.Where(run => kind is null || run.Copier.Kind == kind)
+            _runs.All.Where(run => kind is null || run.Copier.Kind == kind)
                 .Select(run => run.WhenRoundCompletesAsync(skipPause)));
 
     public async ValueTask DisposeAsync()
@@ -62,8 +60,7 @@ public sealed class MirrorSupervisor : IAsyncDisposable
             }
         }
 
-        _runs.ForEach(run => run.Dispose());
-        _finishing.Dispose();
+        _runs.Dispose();
         _stopping.Dispose();
     }
 
@@ -89,7 +86,7 @@ public sealed class MirrorSupervisor : IAsyncDisposable
                 .Except(_switches.Keys)
                 .ToList())
             {
-                var run = new SwitchRun(id, _link, _runs, _finishing);
+                var run = new SwitchRun(id, _link, _runs);
                 _switches[id] = StartSupervised(() => run.RunAsync(_stopping.Token));
             }
 

@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Model;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
@@ -27,7 +28,9 @@ internal static class RoundNotes
         var isOutdated = round.Error is not null || seen.Any(topic => topic.State < MirrorState.Switched);
         if (hasFailedOver && isOutdated && MirrorDrill.NextStepOf(round.Kind) is { } step)
         {
-            return [.. round.Notes.Where(note => note.IsWarning), new("failover", step)];
+            var warnings = round.Notes.Where(note => note.IsWarning);
+            var isStepTaken = topics.Any(topic => topic.Marks.ContainsKey(FailoverMarks.Request));
+            return isStepTaken ? [.. warnings] : [.. warnings, new("failover", step)];
         }
 
         return round.Notes;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Milena.Client;
+using Milena.Operations.Mirrors.Failover;
 using Milena.Operations.Mirrors.Positions;
 using Milena.Protocol;
 using Milena.Wire;
@@ -14,10 +15,7 @@ namespace Milena.Operations.Mirrors;
 /// Each step is a compare-and-set at the controller. After a failure, <see cref="RunAsync"/> may be called again.
 /// </remarks>
 /// <param name="id">The <see cref="MirrorMarks.Switch"/> of the topics.</param>
-/// <param name="finishing">
-/// Ensures that only one cutover of a mirror runs its final copy pass (round) at a time.
-/// </param>
-internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<CopierRun> copiers, SemaphoreSlim finishing)
+internal sealed class SwitchRun(string id, MirrorLink link, CopierRuns copiers)
 {
     private const int MaxListedTopics = 5;
 
@@ -112,6 +110,12 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             {
                 var requestedAt = link.Time.GetTimestamp();
                 var ends = await SourceEnds.ReadAsync(context, topics, stopping);
+                if (last is null)
+                {
+                    // A source that still delivers schedules may never become quiet.
+                    await ScheduleHandover.StopAtSourceAsync(context, topics, stopping);
+                }
+
                 var moved = ends.MovedSince(last ?? ends);
                 if (last is null || moved.Count > 0)
                 {
@@ -169,7 +173,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                 if (IsSealed(sealedTopics))
                 {
                     obstacle = "The last round of copying takes too long. Try again with a longer --wait.";
-                    await RunWithCopiersPausedAsync(
+                    await copiers.RunWhilePausedAsync(
                         interrupt: false, () => RunFinalRoundAsync(topics, sealedTopics, limit.Token), limit.Token);
                     return;
                 }
@@ -203,7 +207,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             throw new MirrorRejectedException(DescribeActiveWriters(topics.Select(topic => topic.Name)));
         }
 
-        foreach (var run in copiers)
+        foreach (var run in copiers.All)
         {
             await run.Copier.FinishAsync(link.FindContext() ?? context, sealedTopics, cancellation);
         }
@@ -237,7 +241,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         var found = await MirrorDrill.FindGapsAsync(
             context.Own, context.Name, await ReadProgressAsync(context, topics, stopping), stopping);
         var gaps = found.Gaps.ToLookup(gap => gap.Partition.Topic);
-        await RunWithCopiersPausedAsync(interrupt: true, FinishAndOpenAsync, stopping);
+        await copiers.RunWhilePausedAsync(interrupt: true, FinishAndOpenAsync, stopping);
 
         async Task FinishAndOpenAsync()
         {
@@ -260,11 +264,11 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     {
         if (await TryRunWithTimeoutAsync(context.CheckSourceAsync, ForcedLimits.Source, stopping) is not null)
         {
-            var unfinished = await Task.WhenAll(copiers.Select(FinishWithoutSourceAsync));
+            var unfinished = await Task.WhenAll(copiers.All.Select(FinishWithoutSourceAsync));
             return $" The source did not respond, so offsets and all other copies are as they were last copied.{string.Concat(unfinished)}";
         }
 
-        var failures = await Task.WhenAll(copiers.Select(FinishWithSourceAsync));
+        var failures = await Task.WhenAll(copiers.All.Select(FinishWithSourceAsync));
         return string.Concat(failures);
 
         async Task<string> FinishWithoutSourceAsync(CopierRun run)
@@ -326,31 +330,6 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             var alteredTopic = MirrorContext.ToAlteredTopic(topic, note(topic));
             alteredTopic.SwitchOffsets = [.. topic.Partitions.Select(partition => partition.EndOffset)];
             return alteredTopic;
-        }
-    }
-
-    /// <summary>
-    /// Runs work while no copier is active. A copier that started before the cutover would otherwise keep treating the
-    /// topics as following the source.
-    /// </summary>
-    private async Task RunWithCopiersPausedAsync(bool interrupt, Func<Task> work, CancellationToken cancellation)
-    {
-        await finishing.WaitAsync(cancellation);
-        var pausedRuns = new List<CopierRun>();
-        try
-        {
-            foreach (var run in copiers)
-            {
-                await run.HoldAsync(interrupt, cancellation);
-                pausedRuns.Add(run);
-            }
-
-            await work();
-        }
-        finally
-        {
-            pausedRuns.ForEach(run => run.Release());
-            finishing.Release();
         }
     }
 

@@ -224,8 +224,15 @@ public static class MirrorDecisions
                 Marks = topic.Marks.SetItem(MirrorMarks.Switch, id).SetItem(MirrorMarks.SwitchTimeout, timeout),
             });
         var abortedFailbacks = inFailback.Select(topic => TransitionTopic(topic, MirrorState.Switched, context));
-        return Accept(
-            switching.Concat(abortedFailbacks).SelectMany(topic => MirrorRecords.Write(image, topic)), topics);
+        var changed = switching.Concat(abortedFailbacks);
+        var failover = request.Settings.Find(setting => setting.Name == FailoverMarks.Request)?.Value;
+        if (isForced && Guid.TryParse(failover, out var failoverId))
+        {
+            changed = changed.UnionBy(topics, topic => topic.Id)
+                .Select(topic => topic with { Marks = topic.Marks.SetItem(FailoverMarks.Request, $"{failoverId:N}") });
+        }
+
+        return Accept(changed.SelectMany(topic => MirrorRecords.Write(image, topic)), topics);
     }
 
     /// <returns>Why only a forced cutover can start now; null if a clean one can.</returns>

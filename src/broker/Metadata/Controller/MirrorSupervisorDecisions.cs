@@ -188,6 +188,7 @@ internal static class MirrorSupervisorDecisions
             {
                 Note = ErrorText.Clip(wanted.Note),
                 IsForced = stored.IsForced && to != MirrorState.Following,
+                Marks = to == MirrorState.Following ? stored.Marks.Remove(FailoverMarks.Request) : stored.Marks,
             };
             if (completesCutover && stored.IsForced)
             {

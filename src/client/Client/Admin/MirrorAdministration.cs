@@ -134,6 +134,20 @@ public static class MirrorAdministration
             }
         }
 
+        /// <summary>Starts a forced cutover, after which the cluster starts the copied services.</summary>
+        internal Task BeginMirrorFailoverAsync(
+            string name, IEnumerable<string> topics, Guid requestId, CancellationToken cancellation)
+        {
+            return AlterMirrorAsync(
+                admin, "fail over", MirrorAction.Switch, name, topics, validateOnly: false, Configure, cancellation);
+
+            void Configure(AlterMirrorRequest request)
+            {
+                request.IsFinal = true;
+                request.Settings = [new() { Name = FailoverMarks.Request, Value = requestId.ToString("N") }];
+            }
+        }
+
         /// <summary>Starts a failback: new records of switched topics are copied back to the source.</summary>
         /// <param name="finish">
         /// Also makes the topics read-only, and hands them back to the source once it has all records.

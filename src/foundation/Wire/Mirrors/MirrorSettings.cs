@@ -154,9 +154,10 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
             return "topics must say which topics to copy.";
         }
 
-        if (Find("access") is not (null or "true" or "false"))
+        string[] flags = ["access", "source.standby"];
+        if (Array.Find(flags, flag => Find(flag) is not (null or "true" or "false")) is { } invalidFlag)
         {
-            return "access is true or false.";
+            return $"{invalidFlag} is true or false.";
         }
 
         string[] urlSettings = ["schemas.url", "connect.url"];

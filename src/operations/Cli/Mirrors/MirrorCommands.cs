@@ -15,6 +15,7 @@ internal static class MirrorCommands
         MirrorReports.CreateStatusCommand(),
         MirrorReports.CreateDrillCommand(),
         CreateSwitchCommand(),
+        MirrorFailoverCommand.Create(),
         CreateFailbackCommand(),
         CreatePauseCommand(),
         CreateResumeCommand(),
@@ -63,7 +64,7 @@ internal static class MirrorCommands
                 DescribeStart(mirror, topics, isDryRun), ("mirror", mirror), ("topics", topics), ("dry run", isDryRun));
         }, """
             Its topics are read-only here until their cutover.
-            Topics that the source gets later are copied if they match. Nothing is written to the source.
+            Topics that the source gets later are copied if they match. No record is written to the source.
             Certificate files that --source-config names are read by every node, at the same path.
 
               milena mirror start old --from kafka1:9092 --topics 'orders.*,payments' --groups '*'
@@ -150,17 +151,7 @@ internal static class MirrorCommands
             var forcedTopics = described.Topics.Where(
                 topic => session.Get(forceNow) && topic.State < MirrorState.Switched && names.Contains(topic.Name))
                 .ToList();
-            if (forcedTopics.Count > 0)
-            {
-                var (gaps, warning) = await MirrorDrill.FindGapsAsync(session.Client, mirror, forcedTopics)
-                    .ConfigureAwait(false);
-                MirrorReports.PrintGaps(session, gaps);
-                if (warning is not null)
-                {
-                    PrintWarnings(session, [warning]);
-                }
-            }
-
+            await PrintGapsAsync(session, mirror, forcedTopics).ConfigureAwait(false);
             if (session.Get(dryRun))
             {
                 var hint = "";
@@ -180,14 +171,9 @@ internal static class MirrorCommands
 
             try
             {
-                foreach (var topic in await admin.SwitchMirrorAsync(
-                    mirror, names, session.Get(forceNow), timeout, session.Stopped).ConfigureAwait(false))
-                {
-                    session.Output.WriteResult(
-                        $"The topic '{topic.Name}' takes writes here. {topic.Note}".TrimEnd(),
-                        ("topic", topic.Name), ("offsets", topic.SwitchOffsets), ("note", topic.Note));
-                }
-
+                var switched = await admin.SwitchMirrorAsync(
+                    mirror, names, session.Get(forceNow), timeout, session.Stopped).ConfigureAwait(false);
+                PrintCutover(session, switched);
                 if (forcedTopics.Count > 0)
                 {
                     PrintWarnings(session, MirrorDrill.NextStepsOf(described));
@@ -209,6 +195,32 @@ internal static class MirrorCommands
             mirror's --groups are copied. The cluster finishes the cutover even if this command is ended.
             With --now, open transactions are aborted, and records that have not arrived are lost. 'milena mirror drill' shows which.
             """) { name, topics, all, forceNow, wait, dryRun };
+    }
+
+    /// <summary>Prints what a forced cutover of these topics would lose.</summary>
+    public static async Task PrintGapsAsync(Session session, string mirror, List<MirrorTopic> topics)
+    {
+        if (topics.Count == 0)
+        {
+            return;
+        }
+
+        var (gaps, warning) = await MirrorDrill.FindGapsAsync(session.Client, mirror, topics).ConfigureAwait(false);
+        MirrorReports.PrintGaps(session, gaps);
+        if (warning is not null)
+        {
+            PrintWarnings(session, [warning]);
+        }
+    }
+
+    public static void PrintCutover(Session session, IEnumerable<MirrorTopic> topics)
+    {
+        foreach (var topic in topics)
+        {
+            session.Output.WriteResult(
+                $"The topic '{topic.Name}' takes writes here. {topic.Note}".TrimEnd(),
+                ("topic", topic.Name), ("offsets", topic.SwitchOffsets), ("note", topic.Note));
+        }
     }
 
     private static ClusterCommand CreateFailbackCommand()
@@ -233,6 +245,7 @@ internal static class MirrorCommands
                     session, mirror, topics, all, topic => CanFailBack(topic, finishes))
                     .ConfigureAwait(false);
                 WarnIfPaused(session, mirror, described, names);
+                WarnIfResultsStay(session, described, names);
                 string[] notes = [];
                 try
                 {
@@ -265,7 +278,7 @@ internal static class MirrorCommands
                     DescribeFailback(mirror, names, notes, finishes, isDryRun),
                     ("topics", names), ("notes", notes), ("dry run", isDryRun));
             }, """
-            This is the only command that has a mirror write to its source.
+            This is the only command that has a mirror write records to its source.
             With --finish, it waits until the topics follow again, and ends with 1 if they do not.
             Without, it does not wait: 'milena mirror status' shows whether the source takes the records.
             To end the flow and keep the topics here: milena mirror switch NAME TOPIC --now
@@ -274,6 +287,19 @@ internal static class MirrorCommands
 
     private static bool CanFailBack(MirrorTopic topic, bool finishes) =>
         topic.State >= MirrorState.Switched || (finishes && topic.State == MirrorState.Following);
+
+    private static void WarnIfResultsStay(Session session, MirrorDescription mirror, IReadOnlyList<string> topics)
+    {
+        var staying = mirror.Topics.Where(topic => topic.State == MirrorState.Switched)
+            .Select(topic => topic.Name)
+            .Except(topics)
+            .ToList();
+        if (staying.Count > 0 && mirror.Settings.ContainsKey("groups"))
+        {
+            PrintWarnings(
+                session, [$"Offsets of groups flow back without the results that are in: {FormatTopics(staying)}."]);
+        }
+    }
 
     private static void WarnIfPaused(
         Session session, string mirror, MirrorDescription description, IReadOnlyList<string> topics)
@@ -408,28 +434,31 @@ internal static class MirrorCommands
         }
 
         var described = (await session.Admin.DescribeMirrorsAsync(mirror).ConfigureAwait(false))[0];
+        IReadOnlyList<string> names = session.Get(all) ? SelectAllTopics(session, described, isEligible) : namedTopics;
+        return (names, described);
+    }
+
+    /// <summary>Selects all eligible topics, and warns of those that the mirror could not take.</summary>
+    public static List<string> SelectAllTopics(
+        Session session, MirrorDescription described, Func<MirrorTopic, bool> isEligible)
+    {
         var eligibleTopics = described.Topics.Where(isEligible).Select(topic => topic.Name).ToList();
         var notMirrored = described.Rounds.Where(round => round.Kind == "topics")
             .SelectMany(round => round.Notes)
             .Where(note => note.IsWarning)
             .Select(note => note.Subject).Except(described.Topics.Select(topic => topic.Name)).ToList();
-        if (session.Get(all) && notMirrored.Count > 0)
+        if (notMirrored.Count > 0)
         {
             PrintWarnings(session, [$"Left out, since not mirrored: {FormatTopics(notMirrored)}."]);
-        }
-
-        if (namedTopics.Length > 0)
-        {
-            return (namedTopics, described);
         }
 
         if (eligibleTopics.Count == 0)
         {
             throw new CommandException(
-                $"The mirror has no such topics. See: milena mirror status {mirror}", ExitCodes.Failure);
+                $"The mirror has no such topics. See: milena mirror status {described.Name}", ExitCodes.Failure);
         }
 
-        return (eligibleTopics, described);
+        return eligibleTopics;
     }
 
     /// <summary>Also accepts comma-separated names, as --topics does. Topic names cannot contain commas.</summary>
@@ -480,7 +509,7 @@ internal static class MirrorCommands
         return now - ago;
     }
 
-    private static Argument<string> CreateNameArgument() =>
+    public static Argument<string> CreateNameArgument() =>
         new Argument<string>("NAME").Completing(CompleteMirrorNames);
 
     private static Argument<string[]> CreateTopicsArgument() =>

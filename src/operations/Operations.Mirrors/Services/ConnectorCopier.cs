@@ -24,6 +24,9 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     /// <summary>The prefix of the mirror's metadata keys that record which connectors it has created.</summary>
     private const string CopiedMarkPrefix = "connector:";
 
+    /// <summary>The value of such a key while the original is stopped, paused or deleted.</summary>
+    private const string Idle = "idle";
+
     /// <summary>The setting with the URL of a local Connect worker, for nodes that do not run one.</summary>
     private const string LocalWorkerUrlSetting = "connect.own.url";
 
@@ -69,9 +72,14 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
 
         const string Orphan = $"The source has deleted it, so its last offsets are not known. To run it, unset {ListedConnector.MarkSetting}.";
-        notes.AddRange(
-            copies.Values.Where(copy => !originals.ContainsKey(copy.Name) && ParseMark(copy, context) is (Held, _))
-                .Select(copy => new MirrorNote(copy.Name, Orphan)));
+        var orphans = copies.Values
+            .Where(copy => !originals.ContainsKey(copy.Name) && ParseMark(copy, context) is (Held, _));
+        foreach (var orphan in orphans)
+        {
+            notes.Add(new(orphan.Name, Orphan));
+            await MarkCopiedAsync(context, orphan.Name, isIdle: true, cancellation);
+        }
+
         if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
         {
             notes.Add(
@@ -132,6 +140,29 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
     }
 
+    public async Task<IReadOnlyList<MirrorNote>> TakeOverAsync(MirrorContext context, CancellationToken cancellation)
+    {
+        _localClient ??= OpenLocalWorker(context);
+        var localWorker = CreateLocalService(_localClient);
+        var connectors = await ListedConnector.ListAsync(localWorker, cancellation);
+        var copies = connectors.Values.Where(connector => ParseMark(connector, context) is not null);
+        var notes = new List<MirrorNote>();
+        foreach (var copy in copies.OrderBy(copy => copy.Name, StringComparer.Ordinal))
+        {
+            var subject = $"connector {copy.Name}";
+            try
+            {
+                notes.Add(new(subject, await ReleaseCopyAsync(context, copy, localWorker, cancellation)));
+            }
+            catch (ServiceException e)
+            {
+                notes.Add(new(subject, $"It is not started. {HideSecrets(e, copy.Settings)}", IsWarning: true));
+            }
+        }
+
+        return notes;
+    }
+
     public void Dispose()
     {
         _sourceClient?.Dispose();
@@ -144,6 +175,28 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     /// </summary>
     private Task ReleaseAllAsync(MirrorContext context, CancellationToken cancellation) =>
         Task.WhenAll(_offsets.Values.Select(offsets => offsets.ReleaseAsync(context, cancellation)));
+
+    /// <returns>What became of the copy.</returns>
+    private static async Task<string> ReleaseCopyAsync(
+        MirrorContext context, ListedConnector copy, JsonService localWorker, CancellationToken cancellation)
+    {
+        // The worker removes a ready mark as it starts the copy, so a repeated failover finds those that remain.
+        var isIdle = context.Marks.GetValueOrDefault(CopiedMarkPrefix + copy.Name) == Idle;
+        var mark = isIdle ? null : $"{Ready}:{ParseMark(copy, context)!.Value.Hash}:{context.Name}";
+        if (mark != copy.Mark)
+        {
+            var change = new JsonObject { [ListedConnector.MarkSetting] = mark };
+            await localWorker.SendAsync(HttpMethod.Patch, $"{copy.Path}/config", change, cancellation);
+        }
+
+        if (isIdle)
+        {
+            return $"It did not run at the source, and stays stopped. To start it: milena connect resume {copy.Name}";
+        }
+
+        await localWorker.SendAsync(HttpMethod.Put, $"{copy.Path}/resume", null, cancellation);
+        return "It is started.";
+    }
 
     private HttpClient OpenLocalWorker(MirrorContext context)
     {
@@ -220,12 +273,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             mark = (Held, original.Hash);
         }
 
-        if (!context.Marks.ContainsKey(CopiedMarkPrefix + name))
-        {
-            await context.MarkAsync(
-                new Dictionary<string, string?> { [CopiedMarkPrefix + name] = "copied" }, cancellation);
-        }
-
+        await MarkCopiedAsync(context, name, isIdle: original.IsStopped || original.IsPaused, cancellation);
         var (state, copiedHash) = mark!.Value;
         if (!original.IsStopped)
         {
@@ -255,6 +303,17 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
                 await localWorker.SendAsync(HttpMethod.Patch, $"{original.Path}/config", change, cancellation);
                 state = next;
             }
+        }
+    }
+
+    private static async Task MarkCopiedAsync(
+        MirrorContext context, string name, bool isIdle, CancellationToken cancellation)
+    {
+        var key = CopiedMarkPrefix + name;
+        var value = isIdle ? Idle : "copied";
+        if (context.Marks.GetValueOrDefault(key) != value)
+        {
+            await context.MarkAsync(new Dictionary<string, string?> { [key] = value }, cancellation);
         }
     }
 
@@ -323,13 +382,18 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             return $"It is not copied: this cluster lacks the class {original.Settings.GetValueOrDefault("connector.class")}.";
         }
 
+        var summary = copy is null ? "It is not copied" : "Its copy is not up to date";
+        return $"{summary}. {HideSecrets(error, original.Settings.Concat(copy?.Settings ?? original.Settings))}";
+    }
+
+    private static string HideSecrets(ServiceException error, IEnumerable<KeyValuePair<string, string?>> settings)
+    {
         var secrets = new Secrets();
-        foreach (var (name, value) in original.Settings.Concat(copy?.Settings ?? original.Settings))
+        foreach (var (name, value) in settings)
         {
             secrets.Add(value is not null && Secrets.IsSecret(name, value) ? value : null);
         }
 
-        var summary = copy is null ? "It is not copied" : "Its copy is not up to date";
-        return $"{summary}. {secrets.Hide(error.Message).ReplaceLineEndings(" ")}";
+        return secrets.Hide(error.Message).ReplaceLineEndings(" ");
     }
 }

@@ -21,6 +21,8 @@ internal sealed record ListedConnector(
     /// </summary>
     public const string MarkSetting = "milena.mirror.token";
 
+    public bool IsPaused { get; private init; }
+
     public string Path => $"connectors/{Uri.EscapeDataString(Name)}";
 
     /// <summary>A hash of the settings, used to detect changes without storing them.</summary>
@@ -94,6 +96,9 @@ internal sealed record ListedConnector(
         var isStopped = (string?)status?["connector"]?["state"] == "STOPPED"
             && status["tasks"] is null or JsonArray { Count: 0 };
         var isSink = (string?)info["type"] == "sink";
-        return new ListedConnector(name, isSink, settings, mark, isStopped);
+        return new ListedConnector(name, isSink, settings, mark, isStopped)
+        {
+            IsPaused = (string?)status?["connector"]?["state"] == "PAUSED",
+        };
     }
 }

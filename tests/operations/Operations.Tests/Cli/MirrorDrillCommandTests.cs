@@ -62,10 +62,9 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
         Assert.Matches("(?m)^records known to be missing +3$", drill);
         Assert.DoesNotContain("What these sinks", drill, StringComparison.Ordinal);
         Assert.Contains("Share groups also get the records again", drill, StringComparison.Ordinal);
-        const string ReleaseCommands =
-            "milena connect apply NAME --unset milena.mirror.token; milena connect resume NAME";
+        const string ReleaseCommands = "milena mirror failover NAME";
         Assert.Contains(ReleaseCommands, drill, StringComparison.Ordinal);
-        Assert.DoesNotContain("RESUME", drill, StringComparison.Ordinal);
+        Assert.DoesNotContain("Copied queries", drill, StringComparison.Ordinal);
 
         // Lose the source and force the cutover.
         await _source.StopAsync(1);

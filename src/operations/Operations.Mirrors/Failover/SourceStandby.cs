@@ -1,0 +1,178 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Wire;
+
+namespace Milena.Operations.Mirrors.Failover;
+
+/// <summary>Keeps <see cref="Standby.Setting"/> current at a source that has this setting. Not thread-safe.</summary>
+/// <remarks>
+/// A topic is superseded once per cutover, so an operator can overrule it at the source. A forced cutover beside a
+/// source that responds supersedes nothing, unless it is a failover: it may be a test, or keep a stopped topic.
+/// </remarks>
+internal sealed class SourceStandby
+{
+    private const string EnabledSetting = "source.standby";
+
+    /// <summary>The mark of a topic that this mirror supersedes. No other mirror makes it active again.</summary>
+    private const string Mark = "source.superseded";
+    private const string Due = "due";
+    private const string Done = "done";
+
+    private const int TopicsPerRequest = 200;
+
+    /// <summary>Keeps a mirror without the permission from filling the source's audit log.</summary>
+    private static readonly TimeSpan DenialBackoff = TimeSpan.FromMinutes(10);
+
+    private readonly Dictionary<string, long> _deniedAt = [];
+
+    /// <summary>Has the topics superseded as soon as the source responds again.</summary>
+    public static Task SupersedeLaterAsync(
+        MirrorContext context, IEnumerable<MirrorTopic> topics, CancellationToken cancellation) =>
+        context.MarkTopicsAsync(topics, Mark, Due, cancellation);
+
+    /// <returns>False if the source lacks the setting, or the mirror may not change it.</returns>
+    public static async Task<bool> TrySupersedeAsync(
+        MirrorContext context, MirrorTopic topic, CancellationToken cancellation)
+    {
+        var roles = await context.Source.Admin.DescribeStandbyAsync([topic.Name], brokerId: null, cancellation);
+        if (!IsEnabled(context) || roles.Count == 0)
+        {
+            return false;
+        }
+
+        // The mark comes first, so that a cutover that fails at any point makes the source active again.
+        await SupersedeLaterAsync(context, [topic], cancellation);
+        var denied = await WriteRoleAsync(context, [topic.Name], new(SiteRole.Superseded), cancellation);
+        await context.MarkTopicsAsync([topic], Mark, denied.Count == 0 ? Done : null, cancellation);
+        return denied.Count == 0;
+    }
+
+    public async Task<List<MirrorNote>> UpdateAsync(MirrorContext context, CancellationToken cancellation)
+    {
+        if (!IsEnabled(context))
+        {
+            return [];
+        }
+
+        var roles = await context.Source.Admin.DescribeStandbyAsync(
+            context.Topics.Select(topic => topic.Name), brokerId: null, cancellation);
+        var topics = context.Topics.Where(topic => roles.ContainsKey(topic.Name)).ToList();
+        if (topics.Count == 0)
+        {
+            return [];
+        }
+
+        ForgetOldDenials(context.Time);
+        var due = topics.FindAll(IsDue);
+        var superseded = await SetRoleAsync(context, due, new(SiteRole.Superseded), cancellation);
+        await context.MarkTopicsAsync(superseded, Mark, Done, cancellation);
+
+        var toFollow = topics.Where(topic => topic.State == MirrorState.Following)
+            .Where(topic => topic.Marks.ContainsKey(Mark) || roles[topic.Name].Role == SiteRole.Active);
+        var followed = await SetRoleAsync(context, toFollow, new(SiteRole.Followed), cancellation);
+        await context.MarkTopicsAsync(followed.Where(topic => topic.Marks.ContainsKey(Mark)), Mark, null, cancellation);
+
+        await ConfirmBrokersAsync(
+            context, topics.FindAll(topic => !IsDue(topic) && !topic.IsBeingForced()), cancellation);
+        return DescribeDenials(isUrgent: superseded.Count < due.Count);
+    }
+
+    private static bool IsEnabled(MirrorContext context) => context.Settings.Find(EnabledSetting) != "false";
+
+    private static bool IsDue(MirrorTopic topic)
+    {
+        var mark = topic.Marks.GetValueOrDefault(Mark);
+        var isRequested = mark == Due || topic.Marks.ContainsKey(FailoverMarks.Request);
+        return topic.HasLeftSource() && isRequested && mark != Done;
+    }
+
+    /// <returns>The topics for which the source refuses the change.</returns>
+    private static async Task<List<string>> WriteRoleAsync(
+        MirrorContext context, IEnumerable<string> topics, Standby role, CancellationToken cancellation)
+    {
+        IReadOnlyCollection<ConfigChange> change = [ConfigChange.Set(Standby.Setting, role.ToString())];
+        var denied = new List<string>();
+        foreach (var chunk in topics.Chunk(TopicsPerRequest))
+        {
+            var results = await context.Source.Admin.AlterConfigsAsync(
+                chunk.ToDictionary(ConfigResource.Topic, _ => change), cancellation: cancellation);
+            if (!results.Errors.Values.All(IsRefusal))
+            {
+                results.ThrowIfFailed();
+            }
+
+            denied.AddRange(results.Errors.Keys.Select(resource => resource.Name));
+        }
+
+        return denied;
+    }
+
+    /// <remarks>During a rolling upgrade, the controller may not know the setting yet.</remarks>
+    private static bool IsRefusal(ClientException error) =>
+        error.Code is ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidConfig or ErrorCode.PolicyViolation;
+
+    /// <summary>Tells the source's brokers that have just started that these topics are still theirs.</summary>
+    private async Task ConfirmBrokersAsync(
+        MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        var admin = context.Source.Admin;
+        var cluster = await admin.DescribeClusterAsync(cancellation: cancellation);
+        var responses = await Task.WhenAll(cluster.Brokers.Select(broker => DescribeAtBrokerAsync(broker.Id)));
+        var reports = responses.SelectMany(roles => roles).ToLookup(role => role.Key, role => role.Value);
+        var waiting = topics.Where(topic => reports[topic.Name].Any(role => role.Role == SiteRole.Unconfirmed))
+            .Where(topic => !reports[topic.Name].Any(role => role.StopsWriters))
+            .ToList();
+        if (waiting.Count > 0)
+        {
+            var newestEpoch = waiting.SelectMany(topic => reports[topic.Name]).Max(role => role.BrokerEpoch);
+            await SetRoleAsync(context, waiting, new(SiteRole.Followed, newestEpoch), cancellation);
+        }
+
+        async Task<Dictionary<string, Standby>> DescribeAtBrokerAsync(int brokerId)
+        {
+            try
+            {
+                return await admin.DescribeStandbyAsync(topics.Select(topic => topic.Name), brokerId, cancellation);
+            }
+            catch (ClientException e) when (e.IsRetriable || e.Code == ErrorCode.BrokerNotAvailable)
+            {
+                // A broker that is down waits for nothing. The next round asks it again.
+                return [];
+            }
+        }
+    }
+
+    /// <returns>The topics that have got the role.</returns>
+    private async Task<List<MirrorTopic>> SetRoleAsync(
+        MirrorContext context, IEnumerable<MirrorTopic> topics, Standby role, CancellationToken cancellation)
+    {
+        var allowed = topics.Where(topic => !_deniedAt.ContainsKey(topic.Name)).ToList();
+        foreach (var topic in await WriteRoleAsync(context, allowed.Select(topic => topic.Name), role, cancellation))
+        {
+            _deniedAt[topic] = context.Time.GetTimestamp();
+        }
+
+        return allowed.FindAll(topic => !_deniedAt.ContainsKey(topic.Name));
+    }
+
+    private void ForgetOldDenials(TimeProvider time)
+    {
+        foreach (var (topic, _) in _deniedAt.Where(entry => time.GetElapsedTime(entry.Value) > DenialBackoff).ToList())
+        {
+            _deniedAt.Remove(topic);
+        }
+    }
+
+    private List<MirrorNote> DescribeDenials(bool isUrgent)
+    {
+        if (_deniedAt.Count == 0)
+        {
+            return [];
+        }
+
+        var names = Diagnostics.Checks.Names([.. _deniedAt.Keys.Order(StringComparer.Ordinal)]);
+        var text = $"It refuses {Standby.Setting} for {names}, so its schedules, queries and connectors continue "
+            + "after a failover. The mirror's user there needs AlterConfigs on these topics.";
+        return [new("source", text, isUrgent)];
+    }
+}
