@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Milena.Client;
+using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
@@ -29,6 +30,9 @@ internal sealed class Ledger<TKey>
     private readonly Dictionary<string, string> _marks;
     private readonly Dictionary<string, string?> _markUpdates = [];
 
+    /// <summary>After the last cutover, the source may be dismantled. What it deletes becomes a local value.</summary>
+    private readonly bool _keepsDeleted;
+
     /// <param name="kind">The prefix of this ledger's mark names.</param>
     /// <param name="partsOf">Returns the strings that together identify a key.</param>
     /// <param name="here">The values in the local cluster.</param>
@@ -38,6 +42,7 @@ internal sealed class Ledger<TKey>
         IReadOnlyDictionary<TKey, string> here, bool isComplete = true)
     {
         _context = context;
+        _keepsDeleted = context.Topics.Count > 0 && context.Topics.All(topic => topic.State == MirrorState.Switched);
         _getMarkName = key =>
         {
             var identity = string.Concat(partsOf(key).Select(part => $"{part?.Length}:{part}"));
@@ -128,7 +133,8 @@ internal sealed class Ledger<TKey>
             _markUpdates[name] = local is null ? null : localDigest;
         }
 
-        if (copiedDigests.Contains(localDigest))
+        var isKept = source is null && _keepsDeleted;
+        if (copiedDigests.Contains(localDigest) && !isKept)
         {
             if (source != local)
             {
