@@ -65,7 +65,8 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             topicErrorsByGroup[group.GroupId] = ResolveTopics(context, image, group, byId);
         }
 
-        rejected.AddRange(await TakeGroupsAwaitingMirrorAsync(image, request.Groups));
+        var unstored = new UnstoredOffsets();
+        rejected.AddRange(await TakeGroupsAwaitingMirrorAsync(image, request.Groups, unstored));
         var groups = await routing.ScatterAsync(
             context,
             request.Groups,
@@ -82,7 +83,11 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             }
             else if (!image.Mirrors.IsEmpty)
             {
-                group.Topics.ForEach(topic => AddLeaderEpochs(image, topic));
+                foreach (var topic in group.Topics)
+                {
+                    unstored.ApplyTo(topic, image.FindTopic(topic.TopicId)?.Name ?? topic.Name, group.GroupId);
+                    AddLeaderEpochs(image, topic);
+                }
             }
 
             group.Topics.AddRange(topicErrorsByGroup[group.GroupId]);
@@ -129,24 +134,25 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     /// affects only requests that list partitions, as consumers do, and not tools that request all offsets of a group.
     /// </summary>
     private async ValueTask<IEnumerable<OffsetFetchResponse.OffsetFetchResponseGroup>> TakeGroupsAwaitingMirrorAsync(
-        MetadataImage image, List<OffsetFetchRequest.OffsetFetchRequestGroup> groups)
+        MetadataImage image, List<OffsetFetchRequest.OffsetFetchRequestGroup> groups, UnstoredOffsets unstored)
     {
         if (image.Mirrors.IsEmpty)
         {
             return [];
         }
 
-        var areCurrent = await Task.WhenAll(groups.Select(TryRefreshFromMirrorAsync));
+        var areCurrent = await Task.WhenAll(groups.Select(group => TryRefreshFromMirrorAsync(group, unstored)));
         var waiting = groups.Where((_, index) => !areCurrent[index]).ToHashSet();
         groups.RemoveAll(waiting.Contains);
         return waiting.Select(group => CreateGroupError(group, ErrorCode.CoordinatorLoadInProgress));
     }
 
-    private Task<bool> TryRefreshFromMirrorAsync(OffsetFetchRequest.OffsetFetchRequestGroup group)
+    private Task<bool> TryRefreshFromMirrorAsync(
+        OffsetFetchRequest.OffsetFetchRequestGroup group, UnstoredOffsets unstored)
     {
         var partitions = (group.Topics ?? [])
             .SelectMany(topic => topic.PartitionIndexes.Select(partition => new TopicPartition(topic.Name, partition)));
-        return broker.TryRefreshOffsetsAsync(group.GroupId, isShare: false, partitions);
+        return broker.TryRefreshOffsetsAsync(group.GroupId, isShare: false, partitions, unstored);
     }
 
     /// <summary>

@@ -8,8 +8,10 @@ public interface ISourceOffsets
 {
     /// <summary>Refreshes the group's offsets. The task completes within seconds and never faults.</summary>
     /// <param name="partitions">Partitions of the mirror's topics.</param>
+    /// <param name="unstored">Gets the offsets that are only for this consumer.</param>
     /// <returns>False if the consumer has to ask again.</returns>
-    Task<bool> TryRefreshAsync(string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions);
+    Task<bool> TryRefreshAsync(
+        string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions, UnstoredOffsets unstored);
 }
 
 internal static class SourceOffsets
@@ -17,7 +19,11 @@ internal static class SourceOffsets
     /// <inheritdoc cref="ISourceOffsets.TryRefreshAsync"/>
     /// <param name="partitions">Any partitions. Only those whose mirror copies this group are refreshed.</param>
     public static async Task<bool> TryRefreshOffsetsAsync(
-        this BrokerContext broker, string group, bool isShare, IEnumerable<TopicPartition> partitions)
+        this BrokerContext broker,
+        string group,
+        bool isShare,
+        IEnumerable<TopicPartition> partitions,
+        UnstoredOffsets unstored)
     {
         if (broker.SourceOffsets is not { } source || group.Length == 0)
         {
@@ -30,7 +36,7 @@ internal static class SourceOffsets
         {
             if (mirrorPartitions.Key is { } mirror && image.Mirrors.ByName[mirror].Settings.TakesGroup(group))
             {
-                refreshes.Add(source.TryRefreshAsync(mirror, group, isShare, [.. mirrorPartitions]));
+                refreshes.Add(source.TryRefreshAsync(mirror, group, isShare, [.. mirrorPartitions], unstored));
             }
         }
 

@@ -39,7 +39,7 @@ public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRoutin
         if (request is { MemberEpoch: 0, SubscribedTopicNames: { } topics } && !broker.Image.Mirrors.IsEmpty)
         {
             var partitions = topics.Distinct().SelectMany(ListPartitions);
-            if (!await broker.TryRefreshOffsetsAsync(request.GroupId, isShare: true, partitions))
+            if (!await broker.TryRefreshOffsetsAsync(request.GroupId, isShare: true, partitions, unstored: new()))
             {
                 return new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.CoordinatorLoadInProgress };
             }

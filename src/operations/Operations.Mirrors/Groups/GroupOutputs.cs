@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.Text.RegularExpressions;
 using Milena.Client;
 using Milena.Model;
@@ -20,40 +19,22 @@ internal static partial class GroupOutputs
     public static Func<MissingRecords, bool>? CreateOutputFilter(
         MirrorSettings settings, LocalGroup here, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
     {
-        var group = here.Id;
-        if (settings.IsWriterGroup(group))
-        {
-            return _ => true;
-        }
-
-        if (settings.IsReaderGroup(group) || here.IsShare || group.StartsWith(SinkPrefix, StringComparison.Ordinal))
+        if (!MayWrite(settings, here))
         {
             return null;
         }
 
+        // Of several inputs, one may be a retry or repartition topic. A group rarely writes to its only input.
         var inputs = offsets.Keys.Union(here.Offsets.Keys).Select(partition => partition.Topic).ToHashSet();
-        var isStreams = group.StartsWith(SqlPrefix, StringComparison.Ordinal) || inputs.Any(IsInternal)
-            || offsets.Values.Any(offset => IsStreamsMetadata(offset.Metadata));
-        return MayBeOutput;
+        var mayWriteInputs = inputs.Count > 1 || settings.IsWriterGroup(here.Id);
+        return missing => mayWriteInputs || !inputs.Contains(missing.Partition.Topic);
+    }
 
-        bool MayBeOutput(MissingRecords missing)
-        {
-            if (IsInternal(missing.Partition.Topic))
-            {
-                return true;
-            }
-
-            if (inputs.Contains(missing.Partition.Topic))
-            {
-                return false;
-            }
-
-            return isStreams || missing.IsTransactional;
-        }
-
-        bool IsInternal(string topic) => IsRepartition(group, topic)
-            || (topic.StartsWith($"{group}-", StringComparison.Ordinal)
-                && topic.EndsWith("-changelog", StringComparison.Ordinal));
+    public static bool MayWrite(MirrorSettings settings, LocalGroup group)
+    {
+        var isSink = group.Id.StartsWith(SinkPrefix, StringComparison.Ordinal);
+        var isReader = settings.IsReaderGroup(group.Id) || group.IsShare || isSink;
+        return !isReader || settings.IsWriterGroup(group.Id);
     }
 
     /// <summary>
@@ -63,22 +44,7 @@ internal static partial class GroupOutputs
     public static bool IsRepartition(string group, string topic) =>
         topic.StartsWith($"{group}-", StringComparison.Ordinal) && RepartitionSuffix().IsMatch(topic);
 
-    /// <summary>
-    /// Whether offset metadata comes from a stream processor. Kafka Streams commits Base64 of a version byte (1 or 2)
-    /// and an 8-byte partition time. Milena's library commits text that starts with <c>time=</c> and the task time.
-    /// </summary>
-    private static bool IsStreamsMetadata(string metadata) =>
-        TaskTime().IsMatch(metadata) || IsKafkaStreamsMetadata(metadata);
-
-    private static bool IsKafkaStreamsMetadata(string metadata) =>
-        Base64.IsValid(metadata, out var length)
-        && length > sizeof(long)
-        && Convert.FromBase64String(metadata)[0] is 1 or 2;
-
     [GeneratedRegex(
         "-(repartition|subscription-(registration|response)-topic|SUBSCRIPTION-(REGISTRATION|RESPONSE)-[0-9]+-topic)$")]
     private static partial Regex RepartitionSuffix();
-
-    [GeneratedRegex("^time=-?[0-9]+( |$)")]
-    private static partial Regex TaskTime();
 }

@@ -129,7 +129,8 @@ internal sealed class GroupPositions
             : $"Its newest offsets are pending until records that may be its results have arrived: {results}.";
         if (tracked.PurgedTopic is { } topic)
         {
-            text += $" Without these results it skips records that the source has deleted from {topic}, unless its inputs are reset to an earlier time.";
+            text += " Without these results it reads its inputs again from their start, because records were "
+                + $"deleted from {topic}. Its state then counts them twice, unless the application is reset.";
         }
 
         return (text, tracked.WaitsForLostRecords);

@@ -72,6 +72,7 @@ internal sealed class OffsetCopier : IMirrorCopier
             .. pending,
             .. failbackNotes,
             .. DescribeUnmatchedGroups(context, listed),
+            .. await DescribeUnmirroredTopicsAsync(context, cancellation),
         ];
     }
 
@@ -211,6 +212,25 @@ internal sealed class OffsetCopier : IMirrorCopier
         [
             new("other groups", $"They do not match, so their offsets are not copied: {Diagnostics.Checks.Names(unmatched)}."),
         ];
+    }
+
+    /// <summary>Reports the applications' topics whose records no position can wait for.</summary>
+    private static async Task<MirrorNote[]> DescribeUnmirroredTopicsAsync(
+        MirrorContext context, CancellationToken cancellation)
+    {
+        var listed = await context.Source.Admin.ListTopicsAsync(cancellation: cancellation);
+        var unmirrored = listed.Select(topic => topic.Name)
+            .Where(name => !name.StartsWith('_') && StatefulFeatures.FindTopic(name) is not { IsPerSite: true })
+            .Except(context.Topics.Select(topic => topic.Name))
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        if (unmirrored.Count == 0)
+        {
+            return [];
+        }
+
+        var names = Diagnostics.Checks.Names(unmirrored);
+        return [new("other topics", $"They are not mirrored, so groups continue without results in them: {names}.")];
     }
 
     private static IEnumerable<(GroupListing[] Groups, bool AreShare)> SelectMirroredGroups(

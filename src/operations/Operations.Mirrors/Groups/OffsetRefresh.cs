@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Mirrors.Positions;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Groups;
@@ -27,9 +28,14 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Mirror, string Group), (long First, long Last)> _failures = [];
 
+    /// <param name="respond">Takes the offsets that the consumer gets although they are not stored.</param>
     /// <returns>False if the consumer has to ask again.</returns>
     public async Task<bool> TryAsync(
-        MirrorContext context, string group, bool isShare, IReadOnlyList<TopicPartition> partitions)
+        MirrorContext context,
+        string group,
+        bool isShare,
+        IReadOnlyList<TopicPartition> partitions,
+        Action<TopicPartition, CommittedOffset> respond)
     {
         if (!OffsetCopier.ShouldCopyGroup(context.Settings, group))
         {
@@ -42,8 +48,8 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         using var attempt = new CancellationTokenSource(AttemptTimeout, time);
         try
         {
-            var isCurrent = await RefreshOffsetsAsync(context, topics, group, isShare, partitions, attempt.Token)
-                .ConfigureAwait(false);
+            var isCurrent = await RefreshOffsetsAsync(
+                context, topics, group, isShare, partitions, respond, attempt.Token).ConfigureAwait(false);
             lock (_gate)
             {
                 _failures.Remove((context.Name, group));
@@ -81,6 +87,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         string id,
         bool isShare,
         IReadOnlyList<TopicPartition> partitions,
+        Action<TopicPartition, CommittedOffset> respond,
         CancellationToken cancellation)
     {
         if (topics.Find(topic => topic.IsBeingForced()) is { } sealing)
@@ -114,8 +121,19 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         // The source is reachable, so output still in transit will arrive. Hold offsets back only for lost output.
         var heldBack = await new GroupPositions()
             .HoldAsync(context, localGroups, source, outputs: null, onlyLost: true, cancellation);
+        var storesNoProgress = heldBack.Count == 0 && MayOnlyBeInspected(context, localGroups[0]);
+        if (storesNoProgress)
+        {
+            heldBack[id] = new Dictionary<TopicPartition, CommittedOffset>();
+        }
+
         var groupsToRetry =
             await transfer.WriteAsync(localGroups, source, heldBack, cancellation).ConfigureAwait(false);
+        if (storesNoProgress)
+        {
+            await RespondWithSourceOffsetsAsync(transfer, id, source[id], respond, cancellation);
+        }
+
         transfer.ThrowIfFailed();
         var returning = topics.Where(topic => topic.IsFailingBack()).Select(topic => topic.Name).ToHashSet();
         if (source.TryGetValue(id, out var sourceOffsets)
@@ -173,6 +191,33 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
                         .ToDictionary(pair => pair.Key, pair => pair.Value!.Value),
                 },
                 found.Values.All(offset => offset is not null));
+        }
+    }
+
+    /// <summary>
+    /// Whether the request may come from a tool, while the group still runs at the source and has results in transit.
+    /// </summary>
+    private static bool MayOnlyBeInspected(MirrorContext context, LocalGroup group) =>
+        !group.Stored.HasMembers
+        && GroupOutputs.MayWrite(context.Settings, group)
+        && context.Topics.Any(topic => !topic.HasLeftSource());
+
+    private static async Task RespondWithSourceOffsetsAsync(
+        OffsetTransfer transfer,
+        string group,
+        Dictionary<TopicPartition, CommittedOffset> source,
+        Action<TopicPartition, CommittedOffset> respond,
+        CancellationToken cancellation)
+    {
+        var groups = await transfer.ReadLocalGroupsAsync([group], areShare: false, cancellation);
+        foreach (var (partition, stored) in groups.SelectMany(found => found.Offsets))
+        {
+            if (stored.IsCopied && source.TryGetValue(partition, out var newest))
+            {
+                var bounds = transfer.BoundsOf(partition, start: 0);
+                var offset = PositionRule.Choose(newest.Offset, newest.Offset, stored.Offset, bounds);
+                respond(partition, new(offset, newest.Metadata));
+            }
         }
     }
 

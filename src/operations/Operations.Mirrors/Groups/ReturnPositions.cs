@@ -78,14 +78,12 @@ internal sealed class ReturnPositions
     {
         var ends = await PartitionOffsets.FindAsync(localClient, sourceEnds.Keys, OffsetSpec.Latest, cancellation);
         var behind = ends.Where(end => end.Value > sourceEnds[end.Key].End).Select(end => end.Key).ToList();
-        var producers = (await localClient.Admin.DescribeProducersAsync(behind, cancellation)).Values;
         var backlog = new List<MissingRecords>();
         var withoutEnd = sourceEnds.Keys.Except(ends.Keys);
         foreach (var partition in withoutEnd.Concat(behind))
         {
             var required = ends.TryGetValue(partition, out var end) ? new LogEnds(end, end) : LogEnds.Unknown;
-            var isTransactional = producers.GetValueOrDefault(partition)?.Any(Backlog.IsTransactional) ?? true;
-            backlog.Add(new MissingRecords(partition, required, isTransactional, IsLost: false));
+            backlog.Add(new MissingRecords(partition, required, IsLost: false));
         }
 
         return backlog;

@@ -80,22 +80,21 @@ internal sealed class TrackedGroup(string id, bool isShare)
 
         var purged = repartitions.Where(
             partition => starts.GetValueOrDefault(partition) > Released.GetValueOrDefault(partition).Offset).ToList();
-        var inputs = Released.Where(input => input.Value.Offset > 0 && !GroupOutputs.IsRepartition(id, input.Key.Topic))
-            .ToList();
         PurgedTopic = null;
-        if (purged.Count == 0 || inputs.Count == 0)
+        if (purged.Count == 0)
         {
             return;
         }
 
-        if (_rewindPoints.SafePosition is not { } safe)
+        var safe = _rewindPoints.SafePosition;
+        if (safe is null)
         {
-            // Do not rewind to the start of the inputs: the application would add their whole history to its state
-            // again.
+            // Only the start of the inputs is sure to produce the purged records again.
+            safe = new Dictionary<TopicPartition, CommittedOffset>();
             PurgedTopic = purged[0].Topic;
-            return;
         }
 
+        var inputs = Released.Where(input => !GroupOutputs.IsRepartition(id, input.Key.Topic)).ToList();
         foreach (var (partition, offset) in inputs)
         {
             var earlier = safe.GetValueOrDefault(partition, new(0));

@@ -7,9 +7,8 @@ namespace Milena.Operations.Mirrors.Positions;
 /// <param name="Required">
 /// The offsets that the local log must reach to contain everything committed in the source when the backlog was read.
 /// </param>
-/// <param name="IsTransactional">Whether the partition has transactional producers. Also true if unknown.</param>
 /// <param name="IsLost">Whether the records will never arrive.</param>
-internal sealed record MissingRecords(TopicPartition Partition, LogEnds Required, bool IsTransactional, bool IsLost);
+internal sealed record MissingRecords(TopicPartition Partition, LogEnds Required, bool IsLost);
 
 /// <summary>Reads which records of the source have arrived in this cluster, and which have not.</summary>
 internal static class Backlog
@@ -69,7 +68,6 @@ internal static class Backlog
                select new MissingRecords(
                    partition,
                    required,
-                   IsTransactional: required == LogEnds.Unknown || transactional.Contains(partition),
                    IsLost: mirrored.GetValueOrDefault(partition.Topic)?.HasLeftSource() == true),
         ];
 
@@ -148,7 +146,7 @@ internal static class Backlog
         }
     }
 
-    public static bool IsTransactional(ProducerState producer) =>
+    private static bool IsTransactional(ProducerState producer) =>
         producer.CoordinatorEpoch is not null || producer.TransactionStart is not null;
 
     private static IEnumerable<(TopicPartition, LogEnds)> GetFinalEnds(MirrorContext context, MirrorTopic topic)

@@ -36,26 +36,14 @@ internal static class CompactionGaps
             partition => reports.GetValueOrDefault(partition)?.Notice == MirrorNotices.Compacted);
 
         // A leader reports only the compacted ranges that it saw itself. Ranges seen by earlier leaders stop mattering
-        // once the current leader has caught up with the source.
+        // once the current leader has caught up with the source. This holds for every topic, because its
+        // cleanup.policy may have been another one meanwhile.
         var unconfirmed = partitions.FindAll(partition => reports.GetValueOrDefault(partition)?.CaughtUpAgo is null);
-        var uncompacted = await FindUncompactedAsync(context.Own.Admin, unconfirmed, cancellation);
 
         // If the source's end offset is unknown, wait for only one more record, so that a single late report does not
         // block the positions forever.
-        return withGaps.Union(unconfirmed.Where(partition => !uncompacted.Contains(partition.Topic))).ToDictionary(
+        return withGaps.Union(unconfirmed).ToDictionary(
             partition => partition,
             partition => reports.GetValueOrDefault(partition)?.SourceEndOffset ?? (arrived[partition].End + 1));
-    }
-
-    private static async Task<HashSet<string>> FindUncompactedAsync(
-        AdminClient admin, List<TopicPartition> partitions, CancellationToken cancellation)
-    {
-        var topics = partitions.Select(partition => ConfigResource.Topic(partition.Topic)).Distinct();
-        var settings = await admin.DescribeConfigsAsync(topics, cancellation: cancellation);
-        return
-        [
-            .. settings.Values.Where(topic => topic.Value["cleanup.policy"].Value == "delete")
-                .Select(topic => topic.Key.Name),
-        ];
     }
 }

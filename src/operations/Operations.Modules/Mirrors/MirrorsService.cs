@@ -69,8 +69,20 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
     }
 
     public async Task<bool> TryRefreshAsync(
-        string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions) =>
-        FindContext(mirror) is { } context && await _offsets.TryAsync(context, group, isShare, partitions);
+        string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions, UnstoredOffsets unstored)
+    {
+        if (FindContext(mirror) is not { } context)
+        {
+            return false;
+        }
+
+        return await _offsets.TryAsync(
+            context,
+            group,
+            isShare,
+            partitions,
+            (partition, offset) => unstored.Add(group, partition, offset.Offset, offset.Metadata));
+    }
 
     public async Task<MirrorSource> CheckAsync(MirrorSettings settings)
     {

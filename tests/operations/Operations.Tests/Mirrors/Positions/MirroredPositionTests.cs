@@ -198,7 +198,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
             ],
             (await RunDrillAsync()).Positions);
 
-        // A tool that fetches offsets like a consumer gets the source's offset. The cutover must revert that offset.
+        // A tool that fetches offsets like a consumer gets the source's offset. The cutover must not keep it.
         await using var tool = Target.CreateConsumer<string, string>(_name);
         Assert.Equal(9, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
         await (lost?.KillAsync() ?? Task.CompletedTask);
@@ -238,14 +238,14 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("plain", "", 8)]
+    [InlineData("plain", "", 0)]
     [InlineData("writer", "", 0)]
     [InlineData("streams", "AgAAAYvP5WgA", 0)]
-    [InlineData("dated", "time=2026-01-01", 8)]
-    public async Task Non_transactional_output_delays_only_the_offsets_of_known_writers(
+    [InlineData("reader", "", 8)]
+    public async Task Non_transactional_output_delays_the_offsets_of_all_but_known_readers(
         string kind, string metadata, long expected)
     {
-        await StartAsync($"p-{kind}", ("groups.writers", ".*writer"));
+        await StartAsync($"p-{kind}", ("groups.writers", ".*writer"), ("groups.readers", ".*reader"));
         await PauseTopicAsync(Output);
         await SendAsync(Source, Output, 3);
         (await Source.Admin.AlterGroupOffsetsAsync(_name, CreateInputOffsets(8, metadata))).ThrowIfFailed();
@@ -387,7 +387,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
         await ForceCutoverAsync(_name, Output, repartition.Topic);
 
-        Assert.Equal(isPointKnown ? 2 : 10, await GetOffsetAsync(Target));
+        Assert.Equal(isPointKnown ? 2 : 0, await GetOffsetAsync(Target));
         Assert.Equal(
             !isPointKnown,
             notes.Any(note => note.Note.Text.Contains($"deleted from {repartition.Topic}", StringComparison.Ordinal)));
@@ -474,6 +474,32 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
         Assert.Contains(
             "At least 20 are missing, in partition 0: offsets 10 to 29.", topic.Note, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_tool_gets_the_source_offsets_of_a_group_that_no_round_has_seen_without_storing_them()
+    {
+        await StartAsync("p-unseen");
+        await clusters.PauseAsync(_name);
+        await SendAsync(Source, Output, 1);
+        await CommitAsync(Source, 9);
+        await using var tool = Target.CreateConsumer<string, string>(_name);
+        Assert.Equal(9, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
+
+        await ForceCutoverAsync(_name, Output);
+
+        Assert.Equal(0, await GetOffsetAsync(Target));
+    }
+
+    [Fact]
+    public async Task The_drill_reports_topics_whose_results_hold_no_group_back()
+    {
+        await Source.Admin.CreateTopicAsync("0-unmirrored-results", partitions: 1);
+        await StartAsync("p-unmirrored");
+        await RunGroupsRoundAsync();
+
+        var (_, note) = Assert.Single((await RunDrillAsync()).Notes, entry => entry.Note.Subject == "other topics");
+        Assert.Contains("0-unmirrored-results", note.Text, StringComparison.Ordinal);
     }
 
     private static async Task SendAsync(MilenaClient cluster, string topic, int count)
