@@ -138,6 +138,13 @@ internal static partial class StatefulFeatures
         All.SelectMany(feature => feature.Topics)
             .FirstOrDefault(topic => topic.Matches(name, settings ?? ReadOnlyDictionary<string, string>.Empty));
 
+    /// <summary>
+    /// Whether a consumer group's offsets never expire. A persistent query needs them however long it is paused, and
+    /// deletes its group when it is terminated.
+    /// </summary>
+    public static bool IsDeletedByOwner(string group) =>
+        IsOfSql(group) && group.Contains("query_", StringComparison.Ordinal);
+
     private static bool IsOfSql(string name) => name.StartsWith(SqlPrefix, StringComparison.Ordinal);
 
     private static bool IsCommandTopic(string name) => name.EndsWith("_command_topic", StringComparison.Ordinal);

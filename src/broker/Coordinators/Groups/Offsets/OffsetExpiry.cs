@@ -1,4 +1,5 @@
 using Milena.Coordinators.Runtime;
+using Milena.Model;
 
 namespace Milena.Coordinators.Groups.Offsets;
 
@@ -130,7 +131,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
             return;
         }
 
-        if (group.KnowsSubscriptions)
+        if (group.KnowsSubscriptions && !StatefulFeatures.IsDeletedByOwner(group.Id))
         {
             foreach (var (topic, partitions) in group.Offsets.Topics.ToArray())
             {

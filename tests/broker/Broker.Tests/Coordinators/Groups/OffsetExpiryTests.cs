@@ -30,6 +30,16 @@ public sealed class OffsetExpiryTests
         Assert.Null(_harness.Log[^1].Value);
     }
 
+    [Theory]
+    [InlineData("_confluent-ksql-default_query_CTAS_TOTALS_1", 1)]
+    [InlineData("_confluent-ksql-default_transient_1", -1)]
+    public void Offsets_of_a_persistent_query_never_expire(string group, long expectedOffset)
+    {
+        Commits.Send(_harness, group, "orders", 0, 1);
+        _harness.Advance(2 * Retention);
+        Assert.Equal(expectedOffset, Commits.Fetch(_harness, group, "orders", 0));
+    }
+
     [Fact]
     public void Offsets_of_a_group_expire_after_the_last_member_left()
     {
