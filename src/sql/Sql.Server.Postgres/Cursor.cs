@@ -29,6 +29,7 @@ internal sealed class Cursor(
     private Task<bool>? _moveNext;
     private bool _isClosed;
     private long _warnedTotal;
+    private bool _hasWarned;
 
     public IReadOnlyList<ResultColumn> Columns => columns;
 
@@ -46,10 +47,11 @@ internal sealed class Cursor(
     /// <summary>Rechecks the user's permission to read the query's topics; null if the query reads no topic.</summary>
     public ReadAccess? Access { get; init; }
 
-    /// <returns>The warning about dropped records; null if none was dropped since the last call.</returns>
+    /// <returns>The warning about outdated rows and dropped records; null if there is nothing new.</returns>
     public string? TakeWarning()
     {
-        if (Dropped is null || Dropped.Total == _warnedTotal)
+        var hasNews = Dropped?.Total > _warnedTotal || (Access?.Warning is not null && !_hasWarned);
+        if (Dropped is null || !hasNews)
         {
             return null;
         }
@@ -57,8 +59,10 @@ internal sealed class Cursor(
         Access?.Check();
         var report = Dropped.Report();
         _warnedTotal = report.Total;
+        _hasWarned = true;
+        var warning = Access?.FormatWarnings(report) ?? report.ToString();
         // The protocol's strings end at the first zero byte.
-        return report.ToString().Replace('\0', ' ');
+        return warning.Replace('\0', ' ');
     }
 
     /// <summary>

@@ -41,6 +41,7 @@ internal static class SqlError
     public const string OutOfMemory = "53200";
     public const string ProgramLimitExceeded = "54000";
     public const string StatementTooComplex = "54001";
+    public const string ObjectNotInPrerequisiteState = "55000";
 
     public static SqlException Of(string state, string message) => new(message) { State = state };
 }

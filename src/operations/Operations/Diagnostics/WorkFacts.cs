@@ -71,7 +71,7 @@ public sealed record QueryFacts(string Id, Condition Condition, string? Group = 
     private static Condition GetCondition(CatalogQuery query) => query switch
     {
         { HasFailed: true } => Condition.Failed,
-        { State: "PAUSED" } => Condition.Paused,
+        { State: "PAUSED" or "WAITING" } => Condition.Paused,
         { State: "RETRYING" or "STALLED" } => Condition.Retrying,
         { State: "UNKNOWN" } => Condition.Unknown,
         _ => Condition.Running,

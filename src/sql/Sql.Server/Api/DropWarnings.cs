@@ -3,15 +3,16 @@ using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Milena.Platform;
+using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>Warns an HTTP client that its query has dropped records.</summary>
+/// <summary>Warns an HTTP client that its query has dropped records, or reads outdated rows.</summary>
 /// <remarks>
 /// ksqlDB's Java client treats any unknown object in the row stream as an error. Warnings are therefore written into
 /// the stream only if the client opts in with a request header.
 /// </remarks>
-internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
+internal sealed class DropWarnings(HttpContext context, DropCounter dropped, ReadAccess access)
 {
     /// <summary>The minimum time between two warnings of a running query.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -31,7 +32,8 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
     /// <param name="isLast">Whether the query has ended.</param>
     public bool IsDue(bool isLast)
     {
-        if (!AreEnabled || dropped.Total <= _sentTotal)
+        var hasNews = dropped.Total > _sentTotal || (access.Warning is not null && _sentAt == 0);
+        if (!AreEnabled || !hasNews)
         {
             return false;
         }
@@ -47,7 +49,7 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
         _sentTotal = report.Total;
         _sentAt = Stopwatch.GetTimestamp();
         writer.WriteStartObject();
-        writer.WriteString("warning", report.ToString());
+        writer.WriteString("warning", access.FormatWarnings(report));
         writer.WriteNumber(DropJson.Member, report.Total);
         writer.WriteEndObject();
     }

@@ -69,7 +69,7 @@ internal static class RowResponse
         var cancellation = context.RequestAborted;
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         context.Response.ContentType = format.MediaType;
-        var warnings = new DropWarnings(context, stream.Dropped);
+        var warnings = new DropWarnings(context, stream.Dropped, stream.Access);
         warnings.WriteCount();
         var output = context.Response.BodyWriter;
         using var writer = new Utf8JsonWriter(output, Options);
@@ -159,8 +159,7 @@ internal static class RowResponse
             }
 
             WriteWarningIfDue(isLast: true);
-            var isIncompletePullQuery = !stream.IsPushQuery && stream.Dropped.Total > 0;
-            if (isIncompletePullQuery && format.FinalMessage(stream.Dropped.Report().ToString()) is { } warning)
+            if (stream.FinalWarning is { } text && format.FinalMessage(text) is { } warning)
             {
                 WritePart(warning);
             }

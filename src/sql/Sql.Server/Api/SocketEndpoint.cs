@@ -90,9 +90,8 @@ internal static class SocketEndpoint
             }
         }
 
-        if (!stream.IsPushQuery && stream.Dropped.Total > 0)
+        if (stream.FinalWarning is { } warning)
         {
-            var warning = stream.Dropped.Report().ToString();
             await SendJsonAsync(socket, ResponseFormat.Objects.FinalMessage(warning)!, cancellation);
         }
     }

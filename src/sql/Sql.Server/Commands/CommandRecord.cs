@@ -60,6 +60,11 @@ internal sealed record CommandRecord(Command Command, Statement Statement, Chang
             statement.Text = view.Sink.Text;
         }
 
+        if (change is not null)
+        {
+            change = change with { WrittenAt = record.Timestamp };
+        }
+
         return new CommandRecord(command, statement, change);
     }
 }

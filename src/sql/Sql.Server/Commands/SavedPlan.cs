@@ -50,6 +50,11 @@ namespace Milena.Sql.Server.Commands;
 /// not know that kind and waits, which keeps it from running the query a second time in a different consumer group.
 /// </param>
 /// <param name="View">Null unless the kind is "view".</param>
+/// <param name="Logs">See <see cref="AddQuery.Logs"/>.</param>
+/// <param name="Recovery">
+/// Null unless the kind is "recover". An older node waits there and keeps running the query, which holds a rebuild back
+/// until that node is upgraded.
+/// </param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
     string? Id = null,
@@ -70,7 +75,9 @@ internal sealed record SavedPlan(
     bool ExactNumbers = false,
     bool IsPaused = false,
     IReadOnlyDictionary<string, string>? Groups = null,
-    SavedViewQuery? View = null)
+    SavedViewQuery? View = null,
+    IReadOnlyDictionary<string, LogMark>? Logs = null,
+    SavedRecovery? Recovery = null)
 {
     /// <summary>The name of the record header that holds the plan.</summary>
     public const string Header = "milena.plan";
@@ -97,6 +104,7 @@ internal sealed record SavedPlan(
             ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
             ("pause" or "resume" or ResumeInNewGroups, _) =>
                 new PauseOrResume(plan.Id, plan.Change == "pause") { NewGroups = plan.Groups },
+            ("recover", _) => plan.Recovery!.ToChange(plan.Id!, plan.Logs!),
             ("setting", _) => new ChangeSetting(plan.Name!, plan.Value!),
             ("drop", _) => new RemoveSource(
                 plan.Name!,
@@ -120,6 +128,7 @@ internal sealed record SavedPlan(
         AlterColumns alter => new SavedPlan("alter", Sink: SavedSource.Of(alter.Source)),
         PauseOrResume { NewGroups: { } groups } resume => new SavedPlan(ResumeInNewGroups, resume.Id, Groups: groups),
         PauseOrResume pause => new SavedPlan(pause.IsPaused ? "pause" : "resume", pause.Id),
+        RecoverQuery step => new SavedPlan("recover", step.Id, Logs: step.Logs, Recovery: SavedRecovery.Of(step)),
         ChangeSetting setting => new SavedPlan("setting", Name: setting.Name, Value: setting.Value),
         EndQuery end => new SavedPlan("terminate", end.Id),
         AddType add => new SavedPlan("type", Name: add.Name, Type: add.Type.ToString()),
@@ -139,6 +148,7 @@ internal sealed record SavedPlan(
         View = add.View is null ? null : SavedViewQuery.Of(add.View, add.Sink),
         Topics = add.Begins?.Where(topic => topic.Value.Id is not null)
             .ToDictionary(topic => topic.Key, topic => topic.Value.Id!.Value),
+        Logs = add.Logs,
         Expected = add.Expected,
         MovesStreams = add.MovesStreams,
         BindsAll = true,
@@ -216,6 +226,7 @@ internal sealed record SavedPlan(
         {
             Begins = Begins?.ToDictionary(
                 topic => topic.Key, topic => new TopicStart(topic.Value, FindTopicId(topic.Key))),
+            Logs = Logs,
             Expected = Expected,
             MovesStreams = MovesStreams,
             BindsAll = BindsAll,

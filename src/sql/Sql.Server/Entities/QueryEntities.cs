@@ -30,9 +30,9 @@ internal sealed record RunningQuery(
 /// Explains why a query or connector in the state RUNNING is unhealthy. This is a separate, Milena-specific member,
 /// because ksqlDB clients do not recognize additional states.
 /// </summary>
-/// <param name="State">RETRYING, STALLED or UNKNOWN.</param>
+/// <param name="State">RETRYING, STALLED, WAITING, REBUILDING or UNKNOWN.</param>
 /// <param name="Reason">
-/// A sentence for the user. It never names a topic, because the user may not be authorized to see that topic.
+/// A sentence for the user. It never names an input topic, because the user may not be authorized to see it.
 /// </param>
 internal sealed record WorkHealth(string State, string Reason)
 {
@@ -41,6 +41,11 @@ internal sealed record WorkHealth(string State, string Reason)
 
     public static WorkHealth Stalled { get; } =
         new("STALLED", "The query has records to read, and has committed none of them for minutes.");
+
+    public static WorkHealth Rebuilding { get; } =
+        new("REBUILDING", "The query computes its results again from its input.");
+
+    public static WorkHealth Waiting(string reason) => new("WAITING", reason);
 
     /// <returns>Null if <paramref name="reason"/> is null.</returns>
     public static WorkHealth? Unknown(string? reason) => reason is null ? null : new("UNKNOWN", reason);

@@ -4,6 +4,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Schemas;
 using Milena.Sql.Execution;
+using Milena.Sql.Server.Recovery;
 using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
@@ -16,14 +17,13 @@ namespace Milena.Sql.Server.Running;
 /// blocking is allowed.
 /// </remarks>
 /// <param name="address">The address at which other nodes reach this node.</param>
-/// <param name="queryChanged">Called after this node's part of a query has started or failed.</param>
 internal sealed partial class ClusterHost(
     MilenaClient client,
     ISchemaRegistry schemas,
     SqlOptions options,
     string address,
     ProcessingLog? processingLog,
-    Action queryChanged,
+    SharedCatalog catalog,
     ILoggerFactory logs) : IStreamHost, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, PersistentQuery> _queries = [];
@@ -145,8 +145,9 @@ internal sealed partial class ClusterHost(
     {
         var previousRun = _stopTasks.GetValueOrDefault(plan.Id, Task.CompletedTask);
         _writers.Add(plan);
+        var guard = new QueryGuard(plan, client, options, catalog, IsChecking, _logger);
         var query = new PersistentQuery(
-            plan, previousRun, _writers, client, options, address, processingLog, queryChanged, logs);
+            plan, previousRun, _writers, guard, client, options, address, processingLog, catalog.Changes.Notify, logs);
         _queries[plan.Id] = query;
         if (_hasCaughtUp)
         {
@@ -166,7 +167,7 @@ internal sealed partial class ClusterHost(
     {
         _writers.Release(plan.Id);
         var group = options.GroupOf(plan);
-        _cleanup.CleanUpQuery(group, ListInternalTopics(group));
+        _cleanup.CleanUpQuery(group, [.. plan.ListInternalTopics(group)]);
         if (options.StateDirectory is { } directory)
         {
             _stopTasks[plan.Id] = DeleteStateAsync(
@@ -179,16 +180,9 @@ internal sealed partial class ClusterHost(
             var previousGroup = options.GetKsqlGroup(plan);
             if (previousGroup != group)
             {
-                _cleanup.CleanUpQuery(previousGroup, ListInternalTopics(previousGroup));
+                _cleanup.CleanUpQuery(previousGroup, [.. plan.ListInternalTopics(previousGroup)]);
             }
         }
-
-        IReadOnlyList<string> ListInternalTopics(string application) =>
-            [
-                .. plan.Topology.InternalTopics.Keys.Select(topic => $"{application}-{topic}"),
-                .. plan.Topology.Stores.Where(store => store.Value.IsLogged)
-                    .Select(store => $"{application}-{store.Key}-changelog")
-            ];
     }
 
     /// <summary>Stops the query. Its consumer group keeps its offsets.</summary>
@@ -301,6 +295,8 @@ internal sealed partial class ClusterHost(
             StateStays(_logger, e.Message);
         }
     }
+
+    private bool IsChecking(Plan query) => _queries.GetValueOrDefault(query.Id) is { IsChecking: true };
 
     private static T WaitForResult<T>(Task<T> response) => response.GetAwaiter().GetResult();
 

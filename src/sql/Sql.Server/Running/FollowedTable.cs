@@ -27,10 +27,10 @@ internal sealed class FollowedTable : IAsyncDisposable
     private readonly Lock _lock = new();
 
     /// <summary>The records of a table without windows, by key.</summary>
-    private Dictionary<byte[], StoredRecord> _records = new(ByteOrder.Instance);
+    private Dictionary<byte[], StoredRecord> _records = new(RecordKeyComparer.Instance);
 
     /// <summary>The records of a windowed table: by key without its window, then in window order.</summary>
-    private Dictionary<byte[], SortedDictionary<byte[], StoredRecord>> _windows = new(ByteOrder.Instance);
+    private Dictionary<byte[], SortedDictionary<byte[], StoredRecord>> _windows = new(RecordKeyComparer.Instance);
     private Task<IReadOnlyDictionary<TopicPartition, long>>? _queuedEndOffsetsRequest;
     private Task _runningEndOffsetsRequest = Task.CompletedTask;
     private readonly long _startedAt = Stopwatch.GetTimestamp();
@@ -113,7 +113,7 @@ internal sealed class FollowedTable : IAsyncDisposable
             all.AddRange(_windows.Values.SelectMany(key => key.Values));
         }
 
-        all.Sort((left, right) => ByteOrder.Instance.Compare(left.Key, right.Key));
+        all.Sort((left, right) => RecordKeyComparer.Instance.Compare(left.Key, right.Key));
         return all;
     }
 
@@ -232,8 +232,8 @@ internal sealed class FollowedTable : IAsyncDisposable
             catch (SqlException e)
             {
                 _outOfMemoryError = e;
-                _records = new(ByteOrder.Instance);
-                _windows = new(ByteOrder.Instance);
+                _records = new(RecordKeyComparer.Instance);
+                _windows = new(RecordKeyComparer.Instance);
                 _memory.Dispose();
                 throw;
             }
@@ -265,7 +265,7 @@ internal sealed class FollowedTable : IAsyncDisposable
         var key = record.Key[..^_windowLength];
         if (!_windows.TryGetValue(key, out var windows))
         {
-            windows = new SortedDictionary<byte[], StoredRecord>(ByteOrder.Instance);
+            windows = new SortedDictionary<byte[], StoredRecord>(RecordKeyComparer.Instance);
             _windows[key] = windows;
         }
 
@@ -276,21 +276,5 @@ internal sealed class FollowedTable : IAsyncDisposable
         }
 
         return addedBytes;
-    }
-
-    private sealed class ByteOrder : IEqualityComparer<byte[]>, IComparer<byte[]>
-    {
-        public static ByteOrder Instance { get; } = new();
-
-        public int Compare(byte[]? x, byte[]? y) => x.AsSpan().SequenceCompareTo(y);
-
-        public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
-
-        public int GetHashCode(byte[] obj)
-        {
-            var hash = default(HashCode);
-            hash.AddBytes(obj);
-            return hash.ToHashCode();
-        }
     }
 }

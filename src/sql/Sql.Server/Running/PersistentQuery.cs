@@ -3,6 +3,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Platform;
 using Milena.Sql.Execution;
+using Milena.Sql.Server.Recovery;
 using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
@@ -23,6 +24,7 @@ internal sealed partial class PersistentQuery(
     Plan plan,
     Task before,
     TopicWriters writers,
+    QueryGuard guard,
     MilenaClient client,
     SqlOptions options,
     string address,
@@ -65,6 +67,11 @@ internal sealed partial class PersistentQuery(
 
     /// <summary>Counts the records that this instance has dropped, across restarts.</summary>
     public QueryDrops Drops { get; } = new(plan, processingLog, logs.CreateLogger("Milena.Sql"));
+
+    public QueryGuard Guard => guard;
+
+    /// <summary>Whether the query has yet to find out if it runs, waits, rebuilds or fails.</summary>
+    public bool IsChecking => guard.IsChecking && guard.Health is null && !HasFailed;
 
     /// <summary>Whether the query has failed and waits for its next attempt.</summary>
     public bool HasFailed { get; private set; }
@@ -116,9 +123,9 @@ internal sealed partial class PersistentQuery(
             throw new SqlException(problem);
         }
 
-        await new ViewTopics(client).CheckIntactAsync(plan, ApplicationId, _stopping.Token);
         while (true)
         {
+            await guard.WaitUntilRunnableAsync(_stopping.Token);
             var upstream = await writers.UpstreamOfAsync(plan, _stopping.Token);
             var needsRestart = await RunTopologyAsync(upstream);
             if (!needsRestart)
@@ -131,8 +138,8 @@ internal sealed partial class PersistentQuery(
     }
 
     /// <returns>
-    /// True if the topology must be restarted because the set of upstream writers to wait for has changed. Tasks set up
-    /// their watermarks only at startup.
+    /// True if the topology must be restarted: the guard has interrupted it, or the set of upstream writers to wait for
+    /// has changed. Tasks set up their watermarks only at startup.
     /// </returns>
     private async Task<bool> RunTopologyAsync(Upstream upstream)
     {
@@ -155,7 +162,8 @@ internal sealed partial class PersistentQuery(
             ReserveMemory = budget.Add,
             CommitsAtFailure = !baseOptions.ExactlyOnce,
             StateDirectory = options.StateDirectory,
-            FirstOffsets = plan.Begins is { Count: > 0 } ? GetSavedStartOffsetsAsync : null,
+            FirstOffsets = FindStartOffsetsAsync,
+            Consumer = baseOptions.Consumer with { OnSkipped = guard.CheckSkip },
         };
         Drops.ListenToRows(() => TaskContext.Current);
         await using var application = plan.Topology.Start(client, ApplicationId, Drops.AddHandlers(streamsOptions));
@@ -165,17 +173,29 @@ internal sealed partial class PersistentQuery(
         SqlMetrics.Add(application, plan.Id);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         var outdated = writers.WhenOutdatedAsync(plan, upstream, ending.Token);
+        var interrupted = guard.WhenInterruptedAsync(ending.Token);
         try
         {
-            var first = await Task.WhenAny(application.Completion, outdated);
+            var first = await Task.WhenAny(application.Completion, outdated, interrupted);
             await first;
-            return first == outdated;
+            return first == outdated || first == interrupted;
+        }
+        catch (StreamsException)
+        {
+            // The topology may notice a changed topic before the guard does.
+            if (await guard.VerifyStateAsync(_stopping.Token))
+            {
+                throw;
+            }
+
+            return true;
         }
         finally
         {
             _stateBytes = budget.Bytes;
             await ending.CancelAsync();
             SqlMetrics.Remove(application);
+            await interrupted;
         }
     }
 
@@ -187,7 +207,7 @@ internal sealed partial class PersistentQuery(
         await Task.Delay(ProgressCheckInterval, _stopping.Token);
         var streamsOptions = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs) with
         {
-            FirstOffsets = plan.Begins is { Count: > 0 } ? GetSavedStartOffsetsAsync : null,
+            FirstOffsets = FindStartOffsetsAsync,
         };
         var detector = new StallDetector(client, plan.Topology, ApplicationId, streamsOptions);
         IReadOnlyCollection<RestoreProgress> previousProgress = [];
@@ -195,7 +215,7 @@ internal sealed partial class PersistentQuery(
         {
             var restoring = Restoring.ToHashSet();
             var hasRestoreAdvanced = !restoring.IsSubsetOf(previousProgress);
-            if (hasRestoreAdvanced)
+            if (hasRestoreAdvanced || guard.IsHeld)
             {
                 detector.Reset();
             }
@@ -225,42 +245,8 @@ internal sealed partial class PersistentQuery(
         processingLog?.WriteQueryFailure(plan, address, error);
     }
 
-    /// <summary>The start offsets that were saved with the statement.</summary>
-    /// <remarks>
-    /// Omits topics that have been recreated since, because all their records are newer than the statement.
-    /// </remarks>
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> GetSavedStartOffsetsAsync(
-        CancellationToken cancellation)
-    {
-        var descriptions = await client.Admin.DescribeTopicsAsync([.. plan.Begins!.Keys], cancellation: cancellation);
-        if (descriptions.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition)
-            is { } failure)
-        {
-            throw failure;
-        }
-
-        var offsets = new Dictionary<TopicPartition, long>();
-        foreach (var (topic, start) in plan.Begins)
-        {
-            if (!descriptions.Values.TryGetValue(topic, out var description))
-            {
-                continue;
-            }
-
-            var wasRecreated = start.Id is not null && start.Id != description.Id;
-            if (wasRecreated)
-            {
-                continue;
-            }
-
-            foreach (var (partition, offset) in start.Offsets.Index())
-            {
-                offsets.Add(new TopicPartition(topic, partition), offset);
-            }
-        }
-
-        return offsets;
-    }
+    private Task<IReadOnlyDictionary<TopicPartition, long>> FindStartOffsetsAsync(CancellationToken cancellation) =>
+        new StartOffsets(client).FindAsync(plan, cancellation);
 
     [LoggerMessage(
         Level = LogLevel.Warning, Message = "The query {Query} has failed, and starts again in {Pause}: {Reason}")]

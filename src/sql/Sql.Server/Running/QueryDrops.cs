@@ -50,7 +50,7 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
             return response;
         },
         OnDropped = OnDropped,
-        Consumer = options.Consumer with { OnSkipped = OnSkipped },
+        Consumer = options.Consumer with { OnSkipped = options.Consumer.OnSkipped + OnSkipped },
         // Count only source topics; records in internal topics were already counted when they were first read.
         OnRead = (topic, count) => Counter.AddRead(FindSource(topic) is null ? 0 : count),
     };

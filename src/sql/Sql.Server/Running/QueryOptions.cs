@@ -57,12 +57,7 @@ internal static class QueryOptions
             settings = settings.With(Guarantee, server[Guarantee]);
         }
 
-        var options = Of(settings, logs);
-        // A query taken over from ksqlDB has no saved start offsets. If it has state, it rebuilds the state from the
-        // earliest records.
-        var isStatelessTakeover = plan.Begins is null && plan.Topology.Stores.Count == 0;
-        var startsAtEnd = isStatelessTakeover && plan.Sources.Any(source => BeginsAtEnd(source, plan.Settings));
-        return options with { OffsetReset = startsAtEnd ? OffsetReset.Latest : OffsetReset.Earliest };
+        return Of(settings, logs);
     }
 
     /// <summary>

@@ -204,7 +204,7 @@ internal sealed class QueryView(
             return problem;
         }
 
-        return running.IsStalled ? WorkHealth.Stalled : null;
+        return running.IsStalled ? WorkHealth.Stalled : running.Guard.Health;
     }
 
     private bool HasCoordinator(Plan plan) => findCoordinatorProblem(host.GroupOf(plan)) is null;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Milena.Http;
+using Milena.Model;
 using Milena.Security;
 using Milena.Sql.Execution;
 
@@ -14,6 +15,15 @@ namespace Milena.Sql.Server.Running;
 internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<string> granted)
 {
     private ImmutableArray<string> _topics = [.. granted.Distinct()];
+
+    public ImmutableArray<string> Topics => _topics;
+
+    /// <summary>Says that the rows of a topic may be out of date. It is set before the first result.</summary>
+    public string? Warning { get; set; }
+
+    /// <summary>Joins <see cref="Warning"/> and the report of dropped records; null if there is neither.</summary>
+    public string? FormatWarnings(DropReport dropped) =>
+        dropped.Total == 0 ? Warning : $"{Warning} {dropped}".TrimStart();
 
     /// <summary>
     /// Authorizes and adds a source during planning. Each topic is checked only once, because every check is written to

@@ -33,5 +33,8 @@ internal sealed record RowStream(
 {
     public IAsyncEnumerable<ResultRow> Rows { get; } = Access.Guard(Rows);
 
+    /// <summary>The warning with which a pull query ends; null for none.</summary>
+    public string? FinalWarning => IsPushQuery ? null : Access.FormatWarnings(Dropped.Report());
+
     public string Schema => string.Join(", ", Columns);
 }

@@ -16,6 +16,7 @@ using Milena.Sql.Postgres;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Entities;
 using Milena.Sql.Server.Mirroring;
+using Milena.Sql.Server.Recovery;
 
 namespace Milena.Sql.Server.Running;
 
@@ -44,7 +45,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly ClusterTopics _topics;
     private readonly Func<HttpCaller, ISchemaRegistry>? _getUserSchemaRegistry;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ChangeSignal _changes = new();
+    private readonly SharedCatalog _catalog;
+    private readonly ResultStatus _results;
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _submitLock = new(1, 1);
     private readonly ConcurrentDictionary<string, Outcome> _outcomes = [];
@@ -90,9 +92,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _processingLog = options.ReadProcessingLog() is { } logging
             ? new ProcessingLog(client, logging, _logger)
             : null;
-        _host = new ClusterHost(client, schemas, options, address, _processingLog, _changes.Notify, logs);
+        _catalog = new SharedCatalog(() => Engine!.Catalog, options.QueriesFile is null ? _commandTopic : null);
+        _host = new ClusterHost(client, schemas, options, address, _processingLog, _catalog, logs);
+        _results = new ResultStatus(_catalog, _host.Queries, options.ResponseTimeout);
         Engine = new Engine(_host, options.Settings, LoadFunctions(options, _logger), PostgresViews.Instance);
-        Readers = new ReaderQueries(client, _host.Writers, _processingLog, _changes.Notify, logs);
+        Readers = new ReaderQueries(client, _host.Writers, _processingLog, _catalog.Changes.Notify, logs);
         _reader = new PullQueryReader(client) { Memory = options.Memory, MaxCacheBytes = options.MaxColumnCacheBytes };
         // Evict cached columns whenever a topic's settings change. Checking at query time is not enough, because
         // compaction may be turned on and off again between two queries.
@@ -173,7 +177,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <remarks>
     /// Processing progress is not signaled. To follow it, read the committed offsets of the query's consumer group.
     /// </remarks>
-    public Task NextChange() => _changes.Next();
+    public Task NextChange() => _catalog.Changes.Next();
 
     /// <summary>
     /// Serves a statement that does not go through the command topic. The response contains only what the user may see.
@@ -247,8 +251,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
         QueryOptions.CheckDenyList(settings, Engine.Settings);
         if (select.Query.Emits is not null)
         {
-            return await Readers.StartAsync(
+            var changes = await Readers.StartAsync(
                 select, Engine.Catalog, Engine.Settings.With(settings), rights, cancellation);
+            changes.Access.Warning = _results.FindWarning(changes.Access);
+            return changes;
         }
 
         var access = new ReadAccess(rights);
@@ -259,7 +265,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             [.. response.Columns.Select(column => new ResultColumn(column.Name, column.Type, column.IsKey))],
             IsPushQuery: false,
             Limit: null,
-            response.Rows.Select(row => new ResultRow(row)),
+            _results.Guard(response.Rows, access).Select(row => new ResultRow(row)),
             response.Dropped,
             access);
     }
@@ -271,7 +277,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     {
         QueryOptions.CheckDenyList(settings, Engine.Settings);
         var response = Engine.Ask(select, _reader, dialect, Engine.Settings.With(settings), access.Require);
-        return response with { Rows = access.Guard(response.Rows) };
+        return response with { Rows = access.Guard(_results.Guard(response.Rows, access)) };
     }
 
     /// <summary>Sends a row. Rows of one partition are written in the order of the calls.</summary>
@@ -352,6 +358,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
             if (change is null)
             {
                 return new Outcome(id, -1, Outcome.Success, Messages.DescribeNoChange(statement, before));
+            }
+
+            if (statement is ResumeQuery { Id: { } queryId, Choice: { } choice })
+            {
+                await RecoverQueryAsync(queryId, choice, cancellation);
             }
 
             change = await AddClusterStateAsync(change, before, cancellation);
@@ -459,6 +470,15 @@ internal sealed partial class SqlNode : IAsyncDisposable
         return change;
     }
 
+    private async Task RecoverQueryAsync(string id, RecoveryChoice choice, CancellationToken cancellation)
+    {
+        var query = Engine.Queries.FirstOrDefault(plan => plan.Id == id)
+            ?? throw new SqlException($"The query {id} was terminated meanwhile.");
+        var check = await StateCheck.ReadAsync(_client, query, _options.GroupOf(query), cancellation);
+        var step = await new RecoveryPlanner(_client.Admin, _catalog, check).CreateStepAsync(choice, cancellation);
+        await _catalog.WriteStepAsync(query, step, cancellation);
+    }
+
     /// <summary>Adds what all nodes must agree on: a query's id and start offsets, or a dropped topic's id.</summary>
     private async ValueTask<Change> AddClusterStateAsync(Change change, Catalog catalog, CancellationToken cancellation)
     {
@@ -467,7 +487,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
             var views = new ViewTopics(_client);
             await views.CheckUnusedAsync(query, cancellation);
             query = await _host.AssignIdAndStartOffsetsAsync(query, Volatile.Read(ref _nextOffset), cancellation);
-            return await views.AssignStartOffsetsAsync(query, cancellation);
+            query = await views.AssignStartOffsetsAsync(query, cancellation);
+            return await new StartOffsets(_client).MarkLogsAsync(query, cancellation);
         }
 
         if (change is RemoveSource { DeletesTopic: true } drop
@@ -597,7 +618,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             Volatile.Write(ref _nextOffset, record.Offset + 1);
         }
 
-        _changes.Notify();
+        _catalog.Changes.Notify();
     }
 
     private void OnTruncated()

@@ -4,13 +4,7 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>
-/// Checks that a view's output topic, state and committed offsets are consistent with each other. Queries that are not
-/// views are ignored.
-/// </summary>
-/// <remarks>
-/// A view writes only changes. If its output and its state ever diverge, the output stays wrong permanently.
-/// </remarks>
+/// <summary>Prepares the topics of a new view, and looks for records in offset ranges.</summary>
 internal sealed class ViewTopics(MilenaClient client)
 {
     private const int MaxLookups = 50;
@@ -72,17 +66,6 @@ internal sealed class ViewTopics(MilenaClient client)
         return query with { Begins = begins, View = query.View with { TopicId = sinkTopicId } };
     }
 
-    /// <summary>Checks that a view has lost none of its data. Called each time a query starts.</summary>
-    /// <exception cref="SqlException">A topic or the committed offsets of the view have been lost.</exception>
-    public async Task CheckIntactAsync(Plan plan, string group, CancellationToken cancellation)
-    {
-        if (plan.View is not null && await FindDataLossAsync(plan, group, cancellation) is { } loss)
-        {
-            throw new SqlException(
-                $"{plan.Sink.Name} cannot be kept current: {loss}. Drop it with its topic, and create it again.");
-        }
-    }
-
     /// <summary>
     /// Whether any of the ranges contains a committed record. Waits for open transactions in the ranges to finish.
     /// </summary>
@@ -140,7 +123,7 @@ internal sealed class ViewTopics(MilenaClient client)
     /// Looks up a topic's ID, with retries because a new topic's metadata takes time to reach every broker.
     /// </summary>
     /// <returns>Null if the topic does not exist.</returns>
-    private async Task<Guid?> FindTopicIdAsync(string topic, CancellationToken cancellation)
+    public async Task<Guid?> FindTopicIdAsync(string topic, CancellationToken cancellation)
     {
         for (var lookups = 0; lookups < MaxLookups; lookups++)
         {
@@ -155,61 +138,5 @@ internal sealed class ViewTopics(MilenaClient client)
         }
 
         return null;
-    }
-
-    private async Task<string?> FindDataLossAsync(Plan plan, string group, CancellationToken cancellation)
-    {
-        // A different topic ID may mean a copy made by a backup or mirror. Such a copy is unusable, because rows, state
-        // and offsets are copied at different times.
-        var sinkId = await FindTopicIdAsync(plan.Sink.Topic, cancellation);
-        var isSinkReplaced = plan.View!.TopicId is { } savedSinkId && savedSinkId != sinkId;
-        if (sinkId is null || isSinkReplaced)
-        {
-            return $"its topic {plan.Sink.Topic} was deleted, or is a copy from a backup or a mirror";
-        }
-
-        var changelogs = plan.Topology.Stores.Where(store => store.Value.IsLogged)
-            .Select(store => $"{group}-{store.Key}-changelog")
-            .ToList();
-        var sources = plan.Sources.Select(source => source.Topic).Distinct().ToList();
-        // Read the offsets before describing the topics. Changelogs are created before the first commit, so if offsets
-        // exist, a changelog that is missing afterwards must have been deleted.
-        var committed = await client.Admin.ListGroupOffsetsAsync(group, cancellation);
-        var found = await client.Admin.DescribeTopicsAsync([.. changelogs, .. sources], cancellation: cancellation);
-        if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure)
-        {
-            throw failure;
-        }
-
-        if (sources.Find(WasRecreated) is { } source)
-        {
-            return $"the topic {source}, which it reads, was deleted and created again";
-        }
-
-        if (committed.Count > 0)
-        {
-            var lostChangelog = changelogs.Find(found.Errors.ContainsKey);
-            return lostChangelog is null ? null : $"the topic {lostChangelog} with its state is deleted";
-        }
-
-        if (sources.Count == 0 || !await HasRecordsAsync(plan.Sink.Topic, cancellation))
-        {
-            return null;
-        }
-
-        // Read the offsets again: another node may be committing the first rows and offsets right now.
-        var stableOffsets = await client.Admin.ListGroupOffsetsAsync([group], requireStable: true, cancellation);
-        if (stableOffsets[group].Count > 0)
-        {
-            return null;
-        }
-
-        return $"its topic has rows, but the group {group} has no offsets, which were deleted or have expired";
-
-        bool WasRecreated(string topic)
-        {
-            var savedId = plan.Begins?.GetValueOrDefault(topic)?.Id;
-            return savedId is not null && found.Values.TryGetValue(topic, out var current) && current.Id != savedId;
-        }
     }
 }

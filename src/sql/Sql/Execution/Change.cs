@@ -6,7 +6,11 @@ namespace Milena.Sql.Execution;
 /// The effect of a statement on the catalog, with everything that was inferred for it. Applied by
 /// <see cref="Engine.Apply"/>.
 /// </summary>
-internal abstract record Change;
+internal abstract record Change
+{
+    /// <summary>When the statement was written to the command topic; null if it was not read from there.</summary>
+    public DateTimeOffset? WrittenAt { get; init; }
+}
 
 /// <summary>CREATE STREAM or TABLE with columns.</summary>
 internal sealed record AddSource(Source Source, bool OrReplace) : Change;
@@ -41,6 +45,9 @@ internal sealed record AddQuery(
     /// when the query starts.
     /// </summary>
     public IReadOnlyDictionary<string, TopicStart>? Begins { get; init; }
+
+    /// <summary>The logs to which the query's state belongs, by topic. Null if they were not saved.</summary>
+    public IReadOnlyDictionary<string, LogMark>? Logs { get; init; }
 
     /// <summary>
     /// The columns of the streams and tables that the query was planned for, by source name. Null if they were not

@@ -219,6 +219,9 @@ internal sealed class Engine(
                 CheckPreconditions(pause);
                 SetPaused(pause);
                 break;
+            case RecoverQuery step:
+                ApplyRecoveryStep(step);
+                break;
             case ChangeSetting set:
                 Settings = Settings.With(set.Name, set.Value);
                 break;
@@ -461,7 +464,8 @@ internal sealed class Engine(
 
         var names = add.View?.Sources ?? [add.Query.From.Name, .. add.Query.Joins.Select(join => join.Source.Name)];
         List<Source> sources = [.. names.Select(Find)];
-        var (topology, steps, problem) = BuildTopology(add, movesStreams, firstSource);
+        var alwaysRepartitions = replaced?.AlwaysRepartitions ?? false;
+        var (topology, steps, problem) = BuildTopology(add, movesStreams, alwaysRepartitions, firstSource);
         // A query that replaces another keeps its id, and so continues where the old one stopped.
         var id = replaced?.Id ?? FindUnusedQueryId(add, number);
         // Never reuse a group: a terminated query with the same id may still have offsets and state in the cluster.
@@ -482,6 +486,11 @@ internal sealed class Engine(
             // The new query processes the records that the replaced query has not read yet.
             Begins = replaced is null ? add.Begins : replaced.Begins,
             Group = replaced?.Group ?? unusedGroup,
+            Logs = replaced is null ? add.Logs : replaced.Logs,
+            CreatedAt = replaced?.CreatedAt ?? add.WrittenAt,
+            IsTakenOver = replaced?.IsTakenOver ?? add is { Begins: null, IsPaused: false },
+            Rebuild = replaced?.Rebuild,
+            AlwaysRepartitions = alwaysRepartitions,
         };
     }
 
@@ -515,7 +524,7 @@ internal sealed class Engine(
     /// </summary>
     /// <returns>An empty topology and the reason, if this node cannot plan the query.</returns>
     private (Topology Topology, IReadOnlyList<string> Steps, string? Problem) BuildTopology(
-        AddQuery add, bool movesStreams, Source? firstSource)
+        AddQuery add, bool movesStreams, bool alwaysRepartitions, Source? firstSource)
     {
         try
         {
@@ -525,9 +534,10 @@ internal sealed class Engine(
                 return (view.Write(add.Sink), view.Steps, null);
             }
 
-            var planner = new Planner(Find, add.Settings.Functions, movesStreams: movesStreams);
+            var planner = new Planner(
+                Find, add.Settings.Functions, movesStreams: movesStreams, alwaysRepartitions: alwaysRepartitions);
             var planned = add.Planned;
-            if (planned is null || movesStreams != add.MovesStreams || firstSource is not null)
+            if (planned is null || movesStreams != add.MovesStreams || alwaysRepartitions || firstSource is not null)
             {
                 var existingSink = add.CreatesSink ? null : add.Sink;
                 planned = planner.Plan(add.Query, existingSink, firstSource: firstSource);
@@ -570,10 +580,16 @@ internal sealed class Engine(
             if (query.IsUnstartedCopy && change.NewGroups?.GetValueOrDefault(query.Id) is { } group)
             {
                 // An empty set of start offsets makes the query read every topic from the beginning.
-                changed = changed with { Group = group, Begins = new Dictionary<string, TopicStart>() };
+                changed = changed with
+                {
+                    Group = group,
+                    Begins = new Dictionary<string, TopicStart>(),
+                    Logs = null,
+                    CreatedAt = change.WrittenAt,
+                };
             }
 
-            Catalog = Catalog with { Queries = [.. Queries.Select(other => other.Id == changed.Id ? changed : other)] };
+            UpdateQuery(changed);
             if (changed.IsPaused)
             {
                 host.Pause(changed.Id);
@@ -584,6 +600,49 @@ internal sealed class Engine(
             }
         }
     }
+
+    private void ApplyRecoveryStep(RecoverQuery step)
+    {
+        if (Queries.FirstOrDefault(step.AppliesTo) is not { } query)
+        {
+            return;
+        }
+
+        var changed = step.ApplyTo(query);
+        if (step.Step == RecoveryStep.CaughtUp)
+        {
+            UpdateQuery(changed);
+            return;
+        }
+
+        RestartQuery(query, step.Step == RecoveryStep.Rebuild ? QueryTopology.Replan(changed, Catalog) : changed);
+        if (step.Step == RecoveryStep.Cleared && step.Logs[query.Sink.Topic].IsRewritten)
+        {
+            // The readers would count the rows of the stream twice.
+            foreach (var reader in Queries.Where(other => other.Reads(query.Sink.Topic)))
+            {
+                RestartQuery(reader, step.AddMarksTo(reader));
+            }
+        }
+    }
+
+    private void RestartQuery(Plan query, Plan changed)
+    {
+        UpdateQuery(changed);
+        host.Stop(query.Id);
+        if (changed.Group != query.Group)
+        {
+            host.Forget(query);
+        }
+
+        if (!changed.IsPaused)
+        {
+            host.Start(changed);
+        }
+    }
+
+    private void UpdateQuery(Plan changed) =>
+        Catalog = Catalog with { Queries = [.. Queries.Select(other => other.Id == changed.Id ? changed : other)] };
 
     private void EndQueries(IEnumerable<Plan> queries, bool isReplaced = false)
     {

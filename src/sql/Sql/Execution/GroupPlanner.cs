@@ -79,6 +79,9 @@ internal sealed class GroupPlanner
         ]);
     }
 
+    /// <inheritdoc cref="Execution.Plan.AlwaysRepartitions"/>
+    public bool AlwaysRepartitions { get; init; }
+
     /// <summary>Whether the query groups by the record key, so that no repartitioning is needed.</summary>
     private bool IsGroupedByKey
     {
@@ -249,7 +252,7 @@ internal sealed class GroupPlanner
 
     private KGroupedStream<SqlKey, object?[]> GroupStream(StreamsBuilder builder, Compiled? where)
     {
-        if (IsGroupedByKey)
+        if (IsGroupedByKey && !AlwaysRepartitions)
         {
             var readColumns = QueryRules.GetReferencedColumns(_query, _items);
             return _input.Stream(builder, readColumns).Filter(IsGroupable).GroupByKey(Store.Keys, _rowSerde);

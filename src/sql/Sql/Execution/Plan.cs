@@ -50,7 +50,26 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
 
     /// <summary>
     /// The name under which the query keeps its offsets and internal topics. It is unique, except that a query inherits
-    /// it from the query that it replaces.
+    /// it from the query that it replaces. Each rebuild has a new one.
     /// </summary>
     public string Group { get; init; } = Id;
+
+    /// <inheritdoc cref="AddQuery.Logs"/>
+    public IReadOnlyDictionary<string, LogMark>? Logs { get; init; }
+
+    /// <summary>When the query began its state in this cluster; null if that is unknown.</summary>
+    public DateTimeOffset? CreatedAt { get; init; }
+
+    /// <summary>Whether ksqlDB has created the query in this cluster.</summary>
+    public bool IsTakenOver { get; init; }
+
+    /// <summary>Null unless the query is being rebuilt.</summary>
+    public Rebuild? Rebuild { get; init; }
+
+    /// <summary>
+    /// Whether GROUP BY repartitions even by the record key, because added partitions have spread a key's records.
+    /// </summary>
+    public bool AlwaysRepartitions { get; init; }
+
+    public bool Reads(string topic) => Sources.Any(source => source.Topic == topic);
 }

@@ -13,11 +13,13 @@ namespace Milena.Sql.Execution;
 /// <param name="movesStreams">
 /// Whether a stream-table join repartitions the stream, not the table. See <see cref="JoinPartitioning.Of"/>.
 /// </param>
+/// <param name="alwaysRepartitions">See <see cref="Execution.Plan.AlwaysRepartitions"/>.</param>
 internal sealed class Planner(
     Func<string, Source> sourceOf,
     FunctionCatalog functions,
     Func<string, int?>? partitionsOf = null,
-    bool movesStreams = true)
+    bool movesStreams = true,
+    bool alwaysRepartitions = false)
 {
     /// <param name="into">The target of INSERT INTO; null if the results are a new stream or table.</param>
     /// <param name="isForReader">
@@ -57,7 +59,11 @@ internal sealed class Planner(
         PlannedQuery planned;
         if (query.GroupBy.Count > 0)
         {
-            planned = new GroupPlanner(functions, input, query, items, firstSource).Plan(new StreamsBuilder(), where);
+            var groupPlanner = new GroupPlanner(functions, input, query, items, firstSource)
+            {
+                AlwaysRepartitions = alwaysRepartitions,
+            };
+            planned = groupPlanner.Plan(new StreamsBuilder(), where);
         }
         else if (input.IsTable)
         {

@@ -5,7 +5,18 @@ internal sealed record TerminateQuery(string? Id) : Statement;
 
 internal sealed record PauseQuery(string? Id) : Statement;
 
-internal sealed record ResumeQuery(string? Id) : Statement;
+internal sealed record ResumeQuery(string? Id) : Statement
+{
+    /// <summary>Null for a plain RESUME.</summary>
+    public RecoveryChoice? Choice { get; init; }
+}
+
+/// <summary>How a query continues whose state does not fit its topics.</summary>
+internal enum RecoveryChoice
+{
+    Rebuild,
+    KeepState,
+}
 
 /// <summary>SET and UNSET, which apply to the statements of one session.</summary>
 /// <param name="Value">Null for UNSET.</param>

@@ -24,7 +24,8 @@ internal sealed partial class Parser
 
         if (TryTake("RESUME"))
         {
-            return new ResumeQuery(ReadQueryIdOrAll());
+            var id = ReadQueryIdOrAll();
+            return new ResumeQuery(id) { Choice = id is null ? null : ReadRecoveryChoice() };
         }
 
         if (TryTake("SET"))
@@ -84,5 +85,15 @@ internal sealed partial class Parser
         }
 
         return Take().Text;
+    }
+
+    private RecoveryChoice? ReadRecoveryChoice()
+    {
+        if (TryTake("REBUILD"))
+        {
+            return RecoveryChoice.Rebuild;
+        }
+
+        return TryTake("KEEP", "STATE") ? RecoveryChoice.KeepState : null;
     }
 }

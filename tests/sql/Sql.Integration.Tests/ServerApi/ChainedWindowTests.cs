@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Sql.Execution;
 using Milena.Sql.Server;
+using Milena.Sql.Server.Recovery;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
@@ -153,8 +154,9 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     public async Task No_window_waits_for_a_query_that_a_paused_plan_has_replaced()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "replaced_", Options);
+        var catalog = new SharedCatalog(() => new Catalog(), commandTopic: null);
         await using var host =
-            new ClusterHost(sql.Client, sql.Schemas, Options, "nowhere", null, () => { }, NullLoggerFactory.Instance);
+            new ClusterHost(sql.Client, sql.Schemas, Options, "nowhere", null, catalog, NullLoggerFactory.Instance);
         var engine = new Engine(host, new Dictionary<string, string>());
         const string Copy = "STREAM copied AS SELECT n FROM original";
         foreach (var statement in engine.Parse(

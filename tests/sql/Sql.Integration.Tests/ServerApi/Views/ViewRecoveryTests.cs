@@ -54,50 +54,6 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
         }
     }
 
-    [Theory]
-    [InlineData("offsets", "has no offsets")]
-    [InlineData("state", "with its state is deleted")]
-    [InlineData("rows", "was deleted, or is a copy")]
-    public async Task A_view_fails_with_a_reason_if_its_offsets_state_or_topic_are_lost(string lost, string reason)
-    {
-        await using var sql = await SqlInTest.StartAsync(broker, $"{lost}_");
-        await sql.RunAsync($"""
-            CREATE STREAM s (k INT) WITH (KAFKA_TOPIC='{lost}_in', VALUE_FORMAT='JSON', PARTITIONS=1);
-            INSERT INTO s VALUES (1);
-            CREATE MATERIALIZED VIEW v WITH (kafka_topic = '{lost}_out') AS SELECT k, count(*) FROM s GROUP BY k;
-            REFRESH MATERIALIZED VIEW v;
-            PAUSE ALL;
-            """);
-        var node = await sql.NodeAsync();
-        var admin = sql.Client.Admin;
-        var group = node.Options.GroupOf(node.Engine.Queries[0]);
-        await sql.WhenAsync(() => admin.DescribeGroupAsync(group), found => found.Members.Count == 0);
-        if (lost == "offsets")
-        {
-            await admin.DeleteGroupAsync(group);
-        }
-        else if (lost == "state")
-        {
-            await admin.DeleteTopicAsync((await admin.ListTopicsAsync()).Select(topic => topic.Name)
-                .First(
-                    name => name.StartsWith(group, StringComparison.Ordinal)
-                        && name.EndsWith("-changelog", StringComparison.Ordinal)));
-        }
-        else
-        {
-            await admin.DeleteTopicAsync("rows_out");
-            await admin.CreateTopicAsync("rows_out", 1);
-        }
-
-        await sql.RunAsync("RESUME ALL; INSERT INTO s VALUES (1);");
-        var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
-        Assert.Contains(reason, failures.Values.Single().ErrorMessage, StringComparison.Ordinal);
-        Assert.Contains(
-            "has failed",
-            (string?)(await sql.AssertRejectedAsync("REFRESH MATERIALIZED VIEW v;", 40001))["message"],
-            StringComparison.Ordinal);
-    }
-
     [Fact]
     public async Task A_view_from_a_queries_file_resumes_after_a_restart_but_fails_after_an_edit()
     {

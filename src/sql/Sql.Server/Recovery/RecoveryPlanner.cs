@@ -1,0 +1,193 @@
+using System.Security.Cryptography;
+using Milena.Client;
+using Milena.Model;
+using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Server.Recovery;
+
+/// <summary>Decides whether a query may rebuild by itself, and creates the steps that continue it.</summary>
+internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, StateCheck check)
+{
+    private const string CleanupPolicy = "cleanup.policy";
+
+    private readonly Plan _query = check.Query;
+
+    private string? MissingTopic => _query.Sources.Append(_query.Sink)
+        .Select(source => source.Topic)
+        .FirstOrDefault(topic => !check.Logs.ContainsKey(topic));
+
+    /// <summary>Whether the query can bring the records of a key together from any partitions.</summary>
+    private bool CanRepartition => _query is { View: null, Query.GroupBy.Count: > 0, Sources: [{ IsTable: false }] };
+
+    /// <param name="obstacle">Why the query does not rebuild by itself; null if the mismatch says it.</param>
+    public static SqlException CreateStopError(Plan query, Mismatch mismatch, string? obstacle = null)
+    {
+        var resume = $"RESUME `{query.Id.Replace("`", "``", StringComparison.Ordinal)}`";
+        var effect = query.IsCumulative ? "replace its rows by those" : "write again all results";
+        List<string> sentences = [$"{query.Sink.Name} cannot be kept current: {mismatch.Reason}."];
+        if (obstacle is not null)
+        {
+            sentences.Add($"It does not rebuild by itself, because {obstacle}.");
+        }
+
+        sentences.Add($"Run {resume} REBUILD; to {effect} of the records that remain.");
+        if (mismatch.CanKeepState)
+        {
+            sentences.Add($"Or run {resume} KEEP STATE; to continue, though records may be missing or count twice.");
+        }
+
+        return new SqlException(string.Join(' ', sentences));
+    }
+
+    /// <returns>Why a rebuild could lose or double results; null if it cannot.</returns>
+    public async Task<string?> FindObstacleAsync(CancellationToken cancellation)
+    {
+        if (MissingTopic is { } missing)
+        {
+            return $"the topic {missing} must first be created again";
+        }
+
+        var obstacle = FindQueryObstacle();
+        foreach (var input in check.Inputs)
+        {
+            obstacle ??= await FindInputObstacleAsync(input, cancellation);
+        }
+
+        return obstacle ?? await FindSinkObstacleAsync(check.Sink!, cancellation);
+    }
+
+    public RecoverQuery CreateRebuild() => new(_query.Id, _query.Group, RecoveryStep.Rebuild)
+    {
+        // Random, because a backup or a mirror may have brought the group of another site's rebuild.
+        NewGroup = $"{_query.Id}_{RandomNumberGenerator.GetHexString(12, lowercase: true)}",
+        Logs = check.Inputs.Union([check.Sink!]).ToDictionary(log => log.Name, log => log.CreateMark(check.LogStarts)),
+        AlwaysRepartitions = CanRepartition && check.FindResizedInput() is not null,
+    };
+
+    /// <summary>Creates the step that a user has chosen.</summary>
+    /// <exception cref="SqlException">The step would not continue the query.</exception>
+    public async Task<RecoverQuery> CreateStepAsync(RecoveryChoice choice, CancellationToken cancellation)
+    {
+        if (_query.Problem is null && !_query.IsRebuildable)
+        {
+            throw new SqlException($"The query {_query.Id} has no state. Use RESUME without REBUILD or KEEP STATE.");
+        }
+
+        // The user may not be allowed to see the query's sources, so these errors name no topic.
+        if (MissingTopic is not null)
+        {
+            throw new SqlException($"A topic of the query {_query.Id} does not exist. Create it first.");
+        }
+
+        if (await admin.FindStandbyReasonAsync([_query.Sink.Topic], isRunning: true, cancellation) is { } standby)
+        {
+            throw new SqlException(standby);
+        }
+
+        if (choice == RecoveryChoice.Rebuild)
+        {
+            return CreateRebuild();
+        }
+
+        if (await check.FindMismatchAsync(cancellation) is { CanKeepState: false })
+        {
+            throw new SqlException($"The state of the query {_query.Id} cannot be kept. EXPLAIN says why.");
+        }
+
+        var logs = check.Inputs.Union([check.Sink!, .. check.RepartitionTopics]);
+        return new RecoverQuery(_query.Id, _query.Group, RecoveryStep.KeepState)
+        {
+            Logs = logs.ToDictionary(log => log.Name, CreateKeptMark),
+        };
+    }
+
+    private LogMark CreateKeptMark(MarkedLog log) => log.CreateMark(check.LogStarts) with
+    {
+        IsIncomplete = log.Mark.IsIncomplete || log.IsAnotherLog || log.HasLostStart(check.LogStarts),
+    };
+
+    private string? FindQueryObstacle()
+    {
+        var sink = _query.Sink;
+        var canReadersRebuild = sink.View is not null && catalog.FindReaders(sink.Topic).All(plan => plan.IsCumulative);
+        if (!sink.IsTable && !canReadersRebuild)
+        {
+            return "its readers would get all its rows a second time";
+        }
+
+        if (catalog.FindWriters(sink.Topic).Count() > 1)
+        {
+            return "another query writes to its topic too";
+        }
+
+        var isLookupJoin = _query.View is null && _query.Sources.DistinctBy(source => source.IsTable).Count() > 1;
+        if (isLookupJoin)
+        {
+            return "a table may no longer have the rows that its join has looked up";
+        }
+
+        if (check.FindResizedInput() is not { IsAnotherLog: false } resized)
+        {
+            return null;
+        }
+
+        var isTable = _query.Sources.Any(source => source.Topic == resized.Name && source.IsTable);
+        var dependsOnPartitions = isTable || (_query.View is null && !CanRepartition);
+        return dependsOnPartitions ? $"a key that is in two partitions of {resized.Name} would count as two" : null;
+    }
+
+    private async Task<string?> FindInputObstacleAsync(MarkedLog input, CancellationToken cancellation)
+    {
+        if (!input.Partitions.All(check.LogStarts.ContainsKey))
+        {
+            return $"a partition of {input.Name} has no leader";
+        }
+
+        // If the sink is new as well, both may be copies with other offsets, which hide what retention has deleted.
+        if (input.IsAnotherLog && (check.Sink!.IsAnotherLog || !check.ReflectsContentsOf(input)))
+        {
+            return $"the new topic {input.Name} may lack records that it has counted";
+        }
+
+        var policy = await FindCleanupPolicyAsync(input, cancellation);
+        var isStream = StateCheck.NeedsAllRecords(_query, input.Name);
+        if (isStream && IsCompacted(policy))
+        {
+            return $"compaction may have removed records from {input.Name}";
+        }
+
+        var keepsAllRows = !isStream && policy == "compact";
+        var hasLostRecords = input.Mark.IsIncomplete || input.HasLostStart(check.LogStarts);
+        return hasLostRecords && !keepsAllRows ? $"the topic {input.Name} no longer has all records" : null;
+    }
+
+    /// <remarks>A topic that was created again, perhaps by the first write to it, lacks a table's settings.</remarks>
+    private async Task<string?> FindSinkObstacleAsync(MarkedLog sink, CancellationToken cancellation)
+    {
+        if (!sink.IsAnotherLog || _query.Sink is not { IsTable: true, Window: null })
+        {
+            return null;
+        }
+
+        var policy = await FindCleanupPolicyAsync(sink, cancellation);
+        return IsCompacted(policy) ? null : $"{sink.Name} needs {CleanupPolicy}=compact to keep its rows";
+    }
+
+    private static bool IsCompacted(string? policy) => policy?.Contains("compact", StringComparison.Ordinal) == true;
+
+    /// <returns>Null without the permission to read it.</returns>
+    private async Task<string?> FindCleanupPolicyAsync(MarkedLog log, CancellationToken cancellation)
+    {
+        try
+        {
+            var settings = await admin.DescribeConfigsAsync(ConfigResource.Topic(log.Name), cancellation);
+            return settings.GetValueOrDefault(CleanupPolicy)?.Value;
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,155 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Sql.Execution;
+using Milena.Sql.Server.Mirroring;
+using Milena.Sql.Server.Running;
+using Milena.Streams;
+
+namespace Milena.Sql.Server.Recovery;
+
+/// <summary>Deletes the old results of a query that rebuilds. Any nodes may do it at once, or crash in it.</summary>
+/// <remarks>
+/// A slow node must not delete new results. So each node first fences the others with a shared transactional id, then
+/// fixes the offsets to clear, and then checks that <see cref="RecoveryStep.Cleared"/> is not written yet. If another
+/// node has finished before the fence, those offsets hold no rows. If one finishes later, it has fenced this node.
+/// </remarks>
+/// <param name="cancellation">Cancelled when this node applies the next step of the query.</param>
+internal sealed class ResultClearing(
+    MilenaClient client, SqlOptions options, SharedCatalog catalog, Plan query, CancellationToken cancellation)
+{
+    private const int TombstonesPerTransaction = 10_000;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan FirstFencedBackoff = TimeSpan.FromSeconds(2);
+
+    private readonly string _topic = query.Sink.Topic;
+
+    public async Task RunAsync()
+    {
+        await WaitForQueriesToStopAsync();
+        var ownsResults = query.IsCumulative && catalog.FindWriters(_topic).Count() == 1;
+        if (ownsResults && query.Sink.IsTable)
+        {
+            await ClearTableInTurnAsync();
+        }
+        else if (ownsResults)
+        {
+            await ClearStreamAsync();
+        }
+
+        var sink = await ReadSinkAsync();
+        var ends = (await FixRangesAsync()).ToDictionary(range => range.Key, range => range.Value.End);
+        var mark = sink.CreateMark(ends) with { IsRewritten = ownsResults && !query.Sink.IsTable };
+        var step = new RecoverQuery(query.Id, query.Group, RecoveryStep.Cleared)
+        {
+            Logs = new Dictionary<string, LogMark> { [_topic] = mark },
+        };
+        await catalog.WriteStepAsync(query, step, cancellation);
+    }
+
+    /// <remarks>The readers stop too, so that no join looks up a row while it is deleted.</remarks>
+    private async Task WaitForQueriesToStopAsync()
+    {
+        var readers = catalog.FindReaders(_topic).Where(reader => catalog.Precedes(query, reader));
+        foreach (var group in readers.Append(query.Rebuild!.Previous).Select(options.GroupOf))
+        {
+            while (await QueryPosition.HasMembersAsync(client.Admin, group, cancellation))
+            {
+                await Task.Delay(PollInterval, cancellation);
+            }
+        }
+    }
+
+    private async Task<MarkedLog> ReadSinkAsync()
+    {
+        var logs = await MarkedLog.ReadAsync(client.Admin, query, [_topic], cancellation);
+        return logs.GetValueOrDefault(_topic)
+            ?? throw new SqlException($"The topic {_topic} does not exist. Create it again, or terminate the query.");
+    }
+
+    /// <summary>Returns offset ranges of the sink that hold none of the new results.</summary>
+    private async Task<Dictionary<TopicPartition, (long From, long End)>> FixRangesAsync()
+    {
+        var ranges = await new ViewTopics(client).FetchOffsetRangesAsync([_topic], isStable: false, cancellation);
+        await catalog.CatchUpAsync(cancellation);
+        cancellation.ThrowIfCancellationRequested();
+        return ranges;
+    }
+
+    private async Task ClearStreamAsync()
+    {
+        var ends = (await FixRangesAsync()).ToDictionary(range => range.Key, range => (long?)range.Value.End);
+        var deleted = await client.Admin.DeleteRecordsAsync(ends, cancellation);
+        deleted.ThrowIfFailed();
+    }
+
+    private async Task ClearTableInTurnAsync()
+    {
+        for (var backoff = FirstFencedBackoff; ; backoff *= 2)
+        {
+            try
+            {
+                await ClearTableAsync();
+                return;
+            }
+            catch (ClientException e) when (TransactionalCommits.IsTransient(e) && backoff < options.MaxRetryBackoff)
+            {
+                // Another node has probably taken over. The growing pause gives it the time to finish.
+                await Task.Delay(backoff, cancellation);
+            }
+        }
+    }
+
+    private async Task ClearTableAsync()
+    {
+        await using var producer =
+            client.CreateProducer(new ProducerOptions { TransactionalId = $"{options.GroupOf(query)}-clearing" });
+        var fence = await producer.BeginTransactionAsync(cancellation);
+        await fence.DisposeAsync();
+
+        var sink = await ReadSinkAsync();
+        foreach (var (partition, (from, end)) in await FixRangesAsync())
+        {
+            using var memory = new MemoryAccount(options.Memory, $"To be rebuilt, the table in the topic {_topic}");
+            var keys = await ReadKeysAsync(partition, Math.Max(from, sink.FindStart(partition) ?? 0), end, memory);
+            foreach (var chunk in keys.Chunk(TombstonesPerTransaction))
+            {
+                await using var transaction = await producer.BeginTransactionAsync(cancellation);
+                foreach (var key in chunk)
+                {
+                    await producer.PostAsync(
+                        _topic, key, value: null, partition: partition.Partition, cancellation: cancellation);
+                }
+
+                await transaction.CommitAsync(cancellation);
+            }
+        }
+    }
+
+    /// <summary>Reads the keys that have a row. Waits for the open transactions in the range.</summary>
+    private async Task<HashSet<byte[]>> ReadKeysAsync(
+        TopicPartition partition, long from, long end, MemoryAccount memory)
+    {
+        var keys = new HashSet<byte[]>(RecordKeyComparer.Instance);
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
+        consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = from });
+        while ((consumer.Position(partition) ?? from) < end)
+        {
+            var records = await consumer.PollAsync(cancellation);
+            foreach (var record in records.Where(record => record.Offset < end && record.Key is not null))
+            {
+                var key = record.Key!;
+                if (record.Value is not null && keys.Add(key))
+                {
+                    memory.Add(Sizes.Entry + key.Length);
+                }
+                else if (record.Value is null && keys.Remove(key))
+                {
+                    memory.Add(-Sizes.Entry - key.Length);
+                }
+            }
+        }
+
+        return keys;
+    }
+}

@@ -1,0 +1,237 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Sql.Execution;
+using Milena.Sql.Server.Mirroring;
+using Milena.Sql.Server.Running;
+using Milena.Streams;
+
+namespace Milena.Sql.Server.Recovery;
+
+/// <summary>Why a query's state, offsets and results do not belong together.</summary>
+/// <param name="Reason">A clause about the query, for the user.</param>
+/// <param name="CanKeepState">Whether the query can run on, though its results may be off.</param>
+internal sealed record Mismatch(string Reason, bool CanKeepState = false);
+
+/// <summary>Compares the topics and offsets of a query with what its state expects, at one moment.</summary>
+/// <param name="logs">The query's sources, sink and internal topics that exist.</param>
+internal sealed class StateCheck(
+    MilenaClient client,
+    Plan query,
+    string group,
+    IReadOnlyDictionary<string, MarkedLog> logs,
+    IReadOnlyDictionary<TopicPartition, long> logStarts,
+    IReadOnlyDictionary<TopicPartition, CommittedOffset> committed)
+{
+    public Plan Query => query;
+
+    public IReadOnlyDictionary<string, MarkedLog> Logs => logs;
+
+    /// <summary>Lacks the partitions without a leader.</summary>
+    public IReadOnlyDictionary<TopicPartition, long> LogStarts => logStarts;
+
+    public bool HasOffsets => committed.Count > 0;
+
+    public MarkedLog? Sink => logs.GetValueOrDefault(query.Sink.Topic);
+
+    public IEnumerable<MarkedLog> Inputs => logs.Values.Where(log => query.Reads(log.Name));
+
+    public IEnumerable<MarkedLog> RepartitionTopics => FindLogs(query.ListRepartitionTopics(group));
+
+    public static async Task<StateCheck> ReadAsync(
+        MilenaClient client, Plan query, string group, CancellationToken cancellation)
+    {
+        var topics = query.Sources.Append(query.Sink).Select(source => source.Topic)
+            .Concat(query.ListInternalTopics(group));
+        var logs = await MarkedLog.ReadAsync(client.Admin, query, topics, cancellation);
+
+        // Read the log starts before the offsets, so that a running query does not seem overtaken.
+        var logStarts = await MarkedLog.ListOffsetsAsync(client.Admin, logs.Values, OffsetSpec.Earliest, cancellation);
+        var committed = await client.Admin.ListGroupOffsetsAsync(group, cancellation);
+        return new StateCheck(client, query, group, logs, logStarts, committed);
+    }
+
+    /// <returns>Null if the gap may be only a transaction's marker, or a user has accepted it.</returns>
+    public static Mismatch? FindGap(Plan query, TopicPartition partition, long offset, long logStart)
+    {
+        var mark = MarkedLog.GetMark(query, partition.Topic);
+        var firstUnread = Math.Max(offset, mark.Starts.ElementAtOrDefault(partition.Partition));
+        if (DropCause.ForSkippedOffsets(partition.Topic, partition.Partition, firstUnread, logStart) is null)
+        {
+            return null;
+        }
+
+        return new Mismatch(
+            $"the offsets {firstUnread} to {logStart - 1} of {partition} were deleted before it read them",
+            CanKeepState: true);
+    }
+
+    /// <summary>Whether every record of a topic counts. A table's records may go, as its rows do.</summary>
+    public static bool NeedsAllRecords(Plan query, string topic) =>
+        query.IsCumulative && query.Sources.Any(source => source.Topic == topic && !source.IsTable);
+
+    /// <remarks>What rules out keeping the state is looked for first.</remarks>
+    public async Task<Mismatch?> FindMismatchAsync(CancellationToken cancellation)
+    {
+        if (query.Sources.Any(source => !logs.ContainsKey(source.Topic)))
+        {
+            // The query waits for the topic, and its status says so.
+            return null;
+        }
+
+        return FindRewrittenInput()
+            ?? FindLostTopic()
+            ?? FindChangedPartitions()
+            ?? await FindLostOffsetsAsync(cancellation)
+            ?? FindDivergedLog();
+    }
+
+    /// <summary>Finds input that is gone. Only a stopped query's offsets tell: a running one is further.</summary>
+    public Mismatch? FindUnreadLoss()
+    {
+        // A copy of a repartition topic may have been purged further than the offsets that were copied with it.
+        var needed = Inputs.Where(log => NeedsAllRecords(query, log.Name))
+            .Concat(RepartitionTopics.Where(log => log.HasDiverged));
+        var gaps =
+            from log in needed
+            from partition in log.Partitions
+            let offset = committed.ContainsKey(partition) ? committed[partition].Offset : log.FindStart(partition)
+            where offset is not null
+            select FindGap(query, partition, offset.Value, logStarts.GetValueOrDefault(partition));
+        return gaps.FirstOrDefault(gap => gap is not null);
+    }
+
+    /// <summary>Finds an input whose partitions no longer match those of the state that is kept for it.</summary>
+    public MarkedLog? FindResizedInput()
+    {
+        if (query.View is { } view)
+        {
+            return Inputs.FirstOrDefault(
+                log => query.HasState && log.Topic.Partitions.Count != view.Partitions.GetValueOrDefault(log.Name, 1));
+        }
+
+        var names = query.Topology.CreateTopicNames(group);
+        var resized =
+            from subtopology in Subtopology.SplitTopology(query.Topology)
+            from store in subtopology.Stores.Where(name => query.Topology.Stores[name].IsLogged)
+            from input in Inputs
+            where subtopology.Sources.Any(source => source.Reads(input.Name, names))
+            let changelog = logs.GetValueOrDefault(names.GetChangelogTopic(store))
+            let expectedCount = changelog?.Topic.Partitions.Count ?? input.Mark.Starts.Count
+            where expectedCount > 0 && expectedCount != input.Topic.Partitions.Count
+            select input;
+        return resized.FirstOrDefault();
+    }
+
+    /// <summary>
+    /// Whether the results stand for what a topic holds. In contrast, ksqlDB's aggregates count all records that a
+    /// stream has ever had, so they continue when its topic is created again.
+    /// </summary>
+    public bool ReflectsContentsOf(MarkedLog input) => query.View is not null || !NeedsAllRecords(query, input.Name);
+
+    private IEnumerable<MarkedLog> FindLogs(IEnumerable<string> topics) =>
+        topics.Where(logs.ContainsKey).Select(topic => logs[topic]);
+
+    private Mismatch? FindRewrittenInput()
+    {
+        var rewritten = Inputs.FirstOrDefault(log => query.IsCumulative && log.Mark.IsRewritten);
+        return rewritten is null ? null : new Mismatch($"the topic {rewritten.Name}, which it reads, was rebuilt");
+    }
+
+    private Mismatch? FindLostTopic()
+    {
+        if (query.View is not null && Sink is null)
+        {
+            return new Mismatch($"its topic {query.Sink.Topic} was deleted");
+        }
+
+        // Internal topics are created before the first commit.
+        var lost = query.ListInternalTopics(group).FirstOrDefault(topic => HasOffsets && !logs.ContainsKey(topic));
+        return lost is null ? null : new Mismatch($"the topic {lost} with its state is missing");
+    }
+
+    private Mismatch? FindChangedPartitions()
+    {
+        if (FindResizedInput() is not { } input)
+        {
+            return null;
+        }
+
+        return new Mismatch(
+            $"the topic {input.Name} now has {input.Topic.Partitions.Count} partitions, which its state does not fit");
+    }
+
+    private async Task<Mismatch?> FindLostOffsetsAsync(CancellationToken cancellation)
+    {
+        // Deleting a topic deletes its offsets too.
+        if (HasOffsets || Inputs.All(log => log.IsAnotherLog) || !await HasRunAsync(cancellation))
+        {
+            return null;
+        }
+
+        // Another node may be committing for the first time right now.
+        var stableOffsets = await client.Admin.ListGroupOffsetsAsync([group], requireStable: true, cancellation);
+        if (stableOffsets[group].Count > 0)
+        {
+            return null;
+        }
+
+        return new Mismatch($"its topic has rows, but the group {group} has no offsets");
+    }
+
+    private async Task<bool> HasRunAsync(CancellationToken cancellation)
+    {
+        if (query.View is not null)
+        {
+            return await HasRecordsAsync([Sink!], cancellation);
+        }
+
+        // Others may write to the sink too, so it counts only if it was copied here without the state. Without
+        // transactions, a running query writes its state before its first offsets.
+        var witnesses = FindLogs(query.ListChangelogs(group));
+        if (Sink is { IsAnotherTopic: true })
+        {
+            witnesses = witnesses.Append(Sink);
+        }
+
+        return await HasRecordsAsync([.. witnesses], cancellation)
+            && !await QueryPosition.HasMembersAsync(client.Admin, group, cancellation);
+    }
+
+    private async Task<bool> HasRecordsAsync(List<MarkedLog> written, CancellationToken cancellation)
+    {
+        if (written.Count == 0)
+        {
+            return false;
+        }
+
+        var topics = new ViewTopics(client);
+        var ranges = await topics.FetchOffsetRangesAsync(written.Select(log => log.Name), isStable: true, cancellation);
+        foreach (var (partition, (from, end)) in ranges.ToList())
+        {
+            ranges[partition] = (Math.Max(from, logs[partition.Topic].FindStart(partition) ?? 0), end);
+        }
+
+        return await topics.HasRecordsAsync(ranges, cancellation);
+    }
+
+    private Mismatch? FindDivergedLog()
+    {
+        if (!query.IsCumulative)
+        {
+            return null;
+        }
+
+        var diverged = Sink is { HasDiverged: true } ? Sink : Inputs.FirstOrDefault(HasInputDiverged);
+        if (diverged is null)
+        {
+            return null;
+        }
+
+        var cause = diverged.IsAnotherLog ? "was created again" : "comes from a restore or a forced cutover";
+        return new Mismatch($"the topic {diverged.Name} {cause}", CanKeepState: HasOffsets);
+    }
+
+    /// <remarks>The forced cutover of a copy that the query has read all along changes no record.</remarks>
+    private bool HasInputDiverged(MarkedLog input) =>
+        input.IsAnotherLog ? ReflectsContentsOf(input) : input.HasDiverged && input.IsAnotherTopic;
+}

@@ -1,0 +1,277 @@
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Model;
+using Milena.Sql.Execution;
+using Milena.Sql.Server;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Integration.Tests.ServerApi.Views;
+
+/// <summary>Views and stateful queries after events that separate their state, offsets and results.</summary>
+[Trait("Set", "Full")]
+public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
+{
+    private const string View =
+        "CREATE MATERIALIZED VIEW totals AS SELECT shop, count(*) AS n FROM sales GROUP BY shop;";
+
+    private const string Table = "CREATE TABLE totals AS SELECT shop, COUNT(*) AS n FROM sales GROUP BY shop;";
+    private const string Above = "CREATE MATERIALIZED VIEW overall AS SELECT sum(n)::int AS n FROM totals;";
+
+    private readonly string _service = $"{Guid.NewGuid():N}_";
+    private readonly SortedDictionary<string, int> _counts = [];
+    private int _partitions = 1;
+
+    public enum Event
+    {
+        LostOffsets,
+        LostState,
+        RecreatedResult,
+        ForkedResult,
+        AddedPartition,
+    }
+
+    private AdminClient Admin => broker.Client.Admin;
+
+    private string Input => $"{_service}sales";
+
+    private string Output => $"{_service}TOTALS";
+
+    private SqlOptions Options => SqlInTest.Defaults with
+    {
+        Settings = new Dictionary<string, string>(SqlInTest.Defaults.Settings)
+        {
+            ["ksql.output.topic.name.prefix"] = _service,
+        },
+    };
+
+    [Theory]
+    [InlineData(View, 1)]
+    [InlineData(Table, 2)]
+    public async Task Two_servers_rebuild_the_totals_after_each_event(string statement, int seed)
+    {
+        var random = new Random(seed);
+        var events = Enum.GetValues<Event>();
+        random.Shuffle(events);
+        await using var sql = await CreateAsync(statement + Above);
+        await using var other = await SqlInTest.StartAsync(broker, _service, Options);
+        await SellAsync("a", "b", "c");
+        await AssertTotalsAsync(sql);
+        foreach (var happened in events)
+        {
+            var before = await PauseAsync(sql);
+            await CauseAsync(happened, before);
+            await SellAsync(random.GetItems<string>(["a", "b", "c", "d"], 20));
+            await sql.RunAsync("RESUME ALL;");
+
+            await WhenRebuiltAsync(sql, before);
+            await AssertTotalsAsync(sql);
+            await sql.RunAsync("REFRESH MATERIALIZED VIEW overall;");
+            Assert.Equal([$"[{_counts.Values.Sum()}]"], await sql.QueryAsync("SELECT * FROM overall;"));
+        }
+    }
+
+    [Fact]
+    public async Task Running_views_follow_a_recreated_source_in_the_order_of_their_dependencies()
+    {
+        await using var sql = await CreateAsync("""
+            CREATE MATERIALIZED VIEW kept AS SELECT shop FROM sales;
+            CREATE MATERIALIZED VIEW totals AS SELECT shop, count(*) AS n FROM kept GROUP BY shop;
+            """);
+        await SellAsync("gone", "a");
+        await AssertTotalsAsync(sql);
+
+        await RecreateInputAsync();
+        _counts.Clear();
+        await SellAsync("a", "b");
+
+        await AssertTotalsAsync(sql);
+        Assert.Equal(2, (await sql.QueryAsync("SELECT * FROM kept;")).Count);
+    }
+
+    [Fact]
+    public async Task An_aggregate_of_a_stream_counts_on_in_a_recreated_source()
+    {
+        await using var sql = await CreateAsync(Table);
+        await SellAsync("a", "b");
+        await AssertTotalsAsync(sql);
+        await PauseAsync(sql);
+
+        await RecreateInputAsync();
+        await SellAsync("a");
+        await sql.RunAsync("RESUME ALL;");
+
+        await AssertTotalsAsync(sql);
+    }
+
+    [Fact]
+    public async Task A_rebuild_refuses_readers_and_is_finished_by_the_next_server()
+    {
+        await using var writer = broker.Client.CreateProducer(
+            new ProducerOptions { TransactionalId = _service, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var open = await writer.BeginTransactionAsync();
+        await using (var first = await CreateAsync(View))
+        {
+            await SellAsync("a", "b");
+            await AssertTotalsAsync(first);
+
+            // The clearing waits for this transaction, as it would for the last one of the old query.
+            await writer.SendAsync(Output, "\"stale\""u8.ToArray(), """{"N":1}"""u8.ToArray());
+            await first.RunAsync($"RESUME {(await FindQueryAsync(first)).Id} REBUILD;");
+
+            Assert.Contains("is being rebuilt", await SelectTextAsync(first), StringComparison.Ordinal);
+            var shown = await first.RunAsync("SHOW QUERIES;");
+            Assert.Contains("REBUILDING", shown.ToJsonString(), StringComparison.Ordinal);
+        }
+
+        await open.CommitAsync();
+        await using var second = await SqlInTest.StartAsync(broker, _service, Options);
+        await AssertTotalsAsync(second);
+    }
+
+    [Theory]
+    [InlineData(View)]
+    [InlineData(Table)]
+    public async Task A_query_without_enough_input_stops_until_a_user_decides(string statement)
+    {
+        await using var sql = await CreateAsync(statement);
+        await SellAsync("a");
+        await AssertTotalsAsync(sql);
+        var query = await PauseAsync(sql);
+        await SellAsync("missed", "missed", "b");
+        await Admin.DeleteRecordsAsync(new TopicPartition(Input, 0), 3);
+        _counts.Remove("missed");
+
+        await ResumeAndExpectFailureAsync(sql, $"RESUME `{query.Id}` KEEP STATE;");
+        Assert.Contains("may be out of date", await SelectTextAsync(sql), StringComparison.Ordinal);
+        await sql.RunAsync($"RESUME `{query.Id}` KEEP STATE;");
+        await AssertTotalsAsync(sql);
+
+        await CauseAsync(Event.LostState, await PauseAsync(sql));
+        await ResumeAndExpectFailureAsync(sql, "no longer has all records");
+        await sql.AssertRejectedAsync($"RESUME `{query.Id}` KEEP STATE;", 40001);
+        await sql.RunAsync($"RESUME `{query.Id}` REBUILD;");
+        await WhenRebuiltAsync(sql, query);
+        _counts.Remove("a");
+        await AssertTotalsAsync(sql);
+    }
+
+    [Fact]
+    public async Task A_running_view_stops_before_it_skips_deleted_records()
+    {
+        await using var sql = await CreateAsync(View);
+        await SellAsync("a");
+        await AssertTotalsAsync(sql);
+
+        // An open transaction keeps the view from reading what follows it.
+        await using var writer = broker.Client.CreateProducer(
+            new ProducerOptions { TransactionalId = _service, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var open = await writer.BeginTransactionAsync();
+        await writer.SendAsync(Input, "b"u8.ToArray(), "{}"u8.ToArray());
+        await SellAsync("b", "b");
+        await Admin.DeleteRecordsAsync(new TopicPartition(Input, 0), 4);
+
+        await ExpectFailureAsync(sql, "were deleted before it read them");
+    }
+
+    private static async Task<Plan> FindQueryAsync(SqlInTest sql) =>
+        (await sql.NodeAsync()).Engine.Queries.Single(query => query.Sink.Name == "TOTALS");
+
+    private static Task<Plan> WhenRebuiltAsync(SqlInTest sql, Plan before) =>
+        sql.WhenAsync(() => FindQueryAsync(sql), query => query.Group != before.Group && query.Rebuild is null);
+
+    private static async Task<string> SelectTextAsync(SqlInTest sql) =>
+        (await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT * FROM totals;" })).Text;
+
+    private static async Task ResumeAndExpectFailureAsync(SqlInTest sql, string text)
+    {
+        await sql.RunAsync("RESUME ALL;");
+        await ExpectFailureAsync(sql, text);
+    }
+
+    private static async Task ExpectFailureAsync(SqlInTest sql, string text)
+    {
+        var node = await sql.NodeAsync();
+        var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
+        Assert.Contains(text, failures.Values.Single().ErrorMessage, StringComparison.Ordinal);
+    }
+
+    private string GetGroup(Plan query) => (Options with { ServiceId = _service }).GroupOf(query);
+
+    private async Task<SqlInTest> CreateAsync(string statements)
+    {
+        var sql = await SqlInTest.StartAsync(broker, _service, Options);
+        await sql.RunAsync($"""
+            CREATE STREAM sales (shop STRING KEY, price INT)
+              WITH (KAFKA_TOPIC='{Input}', VALUE_FORMAT='JSON', PARTITIONS=1);
+            {statements}
+            """);
+        return sql;
+    }
+
+    private async Task<Plan> PauseAsync(SqlInTest sql)
+    {
+        await sql.RunAsync("PAUSE ALL;");
+        var query = await FindQueryAsync(sql);
+        await sql.WhenAsync(() => Admin.DescribeGroupAsync(GetGroup(query)), found => found.Members.Count == 0);
+        return query;
+    }
+
+    private async Task SellAsync(params string[] shops)
+    {
+        await using var client = broker.CreateClient();
+        foreach (var shop in shops)
+        {
+            await client.SendAsync(Input, shop, "{}", partition: _partitions - 1);
+            _counts[shop] = _counts.GetValueOrDefault(shop) + 1;
+        }
+    }
+
+    private async Task RecreateInputAsync()
+    {
+        await Admin.DeleteTopicAsync(Input);
+        await Admin.CreateTopicAsync(Input, _partitions);
+    }
+
+    private async Task CauseAsync(Event happened, Plan query)
+    {
+        switch (happened)
+        {
+            case Event.LostOffsets:
+                await Admin.DeleteGroupAsync(GetGroup(query));
+                break;
+            case Event.LostState:
+                await Admin.DeleteTopicAsync(query.ListChangelogs(GetGroup(query)).First());
+                break;
+            case Event.RecreatedResult:
+                await Admin.DeleteTopicAsync(Output);
+                await Admin.CreateTopicAsync(
+                    Output, 1, null, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+                break;
+            case Event.ForkedResult:
+                // The copy of the results is ahead of the copy of the input.
+                var ahead = await broker.Client.SendAsync(Output, "\"stale\"", """{"N":1}""");
+                await Admin.AlterConfigAsync(
+                    ConfigResource.Topic(Output), "milena.forks", $"2000000000:{ahead.Offset + 1}");
+                break;
+            case Event.AddedPartition:
+                _partitions++;
+                await Admin.CreatePartitionsAsync(Input, _partitions);
+                break;
+        }
+    }
+
+    private async Task AssertTotalsAsync(SqlInTest sql)
+    {
+        if ((await FindQueryAsync(sql)).View is null)
+        {
+            await sql.WhenCommittedAsync(GetGroup(await FindQueryAsync(sql)), Input);
+        }
+        else
+        {
+            await sql.RunAsync("REFRESH MATERIALIZED VIEW totals;");
+        }
+
+        var rows = await sql.QueryAsync("SELECT * FROM totals;");
+        Assert.Equal(_counts.Select(shop => $"[\"{shop.Key}\",{shop.Value}]"), rows.Order());
+    }
+}
