@@ -136,7 +136,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation)
     {
         var chunkLength = Math.Min(BlockLength, ColumnBatch.MaxCount);
-        var versions = new Dictionary<int, LogVersion>();
+        var versions = new Dictionary<int, ScanVersion>();
         var spans = await FindOffsetSpansAsync(source.Topic, range, cancellation, versions);
         var isWorthCaching = Cache.IsEnabled && spans.Exists(span => span.Length >= chunkLength);
         var isCached = isWorthCaching && await IsUncompactedAsync(source.Topic, cancellation);
@@ -267,7 +267,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     /// <summary>The spans of a topic's current offsets that may contain records of the range.</summary>
     /// <param name="versions">Receives the log version of each partition whose topic id and epoch are known.</param>
     private async Task<List<OffsetSpan>> FindOffsetSpansAsync(
-        string topic, RecordRange range, CancellationToken cancellation, Dictionary<int, LogVersion>? versions = null)
+        string topic, RecordRange range, CancellationToken cancellation, Dictionary<int, ScanVersion>? versions = null)
     {
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
         var found = await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation);
@@ -275,7 +275,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         foreach (var partition in found.Partitions.Where(
             partition => found.Id != Guid.Empty && partition.LeaderEpoch >= 0))
         {
-            versions[partition.Partition] = new LogVersion(found.Id, partition.LeaderEpoch, BlockLength);
+            versions[partition.Partition] = new ScanVersion(found.Id, partition.LeaderEpoch, BlockLength);
         }
 
         var partitions = Enumerable.Range(0, found.Partitions.Count)

@@ -28,7 +28,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     /// Starts a read of a partition. Evicts the partition's chunks if the stream definition or the log version has
     /// changed, and marks the chunks within <paramref name="span"/> as recently used.
     /// </summary>
-    public Log Open(Source source, OffsetSpan span, LogVersion version)
+    public Log Open(Source source, OffsetSpan span, ScanVersion version)
     {
         lock (_gate)
         {
@@ -199,7 +199,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     internal record struct Entry(Log Log, Chunk Chunk, long Bytes, long UsedAt);
 
     /// <summary>The chunks of one partition. Only the cache uses the members, under its lock.</summary>
-    internal sealed class Log(Source? definition, string topic, int partition, LogVersion version)
+    internal sealed class Log(Source? definition, string topic, int partition, ScanVersion version)
     {
         public Source? Definition => definition;
 
@@ -207,7 +207,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
 
         public int Partition => partition;
 
-        public LogVersion Version => version;
+        public ScanVersion Version => version;
 
         public Dictionary<long, LinkedListNode<Entry>> Chunks { get; } = [];
 

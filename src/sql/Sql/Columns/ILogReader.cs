@@ -38,7 +38,7 @@ internal interface IBatchCursor : IAsyncDisposable
 /// from the start of the log.
 /// </param>
 internal sealed record ScanPlan(
-    List<List<OffsetSpan>> Parts, int ChunkLength, IReadOnlyDictionary<int, LogVersion> Versions);
+    List<List<OffsetSpan>> Parts, int ChunkLength, IReadOnlyDictionary<int, ScanVersion> Versions);
 
 /// <summary>A record batch. An empty batch only reports that the cursor's position has advanced.</summary>
 /// <param name="Records">The uncompressed records. Empty if there are none to read.</param>

@@ -10,7 +10,7 @@ namespace Milena.Sql.PullQueries;
 /// </summary>
 /// <param name="LeaderEpoch">Part of the version, because a new leader may have truncated the log.</param>
 /// <param name="BlockLength">The number of offsets per block.</param>
-internal readonly record struct LogVersion(Guid TopicId, int LeaderEpoch, int BlockLength);
+internal readonly record struct ScanVersion(Guid TopicId, int LeaderEpoch, int BlockLength);
 
 /// <summary>A column of whole numbers or times that a query compares with constants.</summary>
 /// <param name="IsOfRecord">Whether the column is available without decoding the record's value.</param>
@@ -41,7 +41,7 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     /// Removes the blocks that cannot contain a matching row from a span. The span is split only at block boundaries.
     /// </summary>
     /// <remarks>Must be called for all partitions before their records are read.</remarks>
-    public List<OffsetSpan> PruneBlocks(OffsetSpan span, LogVersion version)
+    public List<OffsetSpan> PruneBlocks(OffsetSpan span, ScanVersion version)
     {
         var summaries = SummariesBySource.GetOrCreateValue(source).AddOrUpdate(
             span.Partition,
@@ -160,9 +160,9 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     }
 
     /// <summary>The summaries of one partition. A block with only nulls has a minimum above its maximum.</summary>
-    public sealed class PartitionSummaries(LogVersion version)
+    public sealed class PartitionSummaries(ScanVersion version)
     {
-        public LogVersion Version => version;
+        public ScanVersion Version => version;
 
         public ConcurrentDictionary<(long Block, int Column), (long Min, long Max)> Blocks { get; } = [];
 

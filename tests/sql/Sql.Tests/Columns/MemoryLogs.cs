@@ -86,7 +86,7 @@ internal sealed class MemoryLogs : ITopicReader, ILogReader, IDisposable
             Divide(source, range, keepsPartitions),
             ChunkLength,
             Enumerable.Range(0, _records[source.Topic].Length)
-                .ToDictionary(partition => partition, _ => new LogVersion(default, LeaderEpoch, 0))));
+                .ToDictionary(partition => partition, _ => new ScanVersion(default, LeaderEpoch, 0))));
 
     public IBatchCursor Open(string topic) => new Cursor(this, _batches[topic]);
 
