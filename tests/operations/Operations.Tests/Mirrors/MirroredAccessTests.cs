@@ -92,11 +92,15 @@ public sealed class MirroredAccessTests
         }
 
         // The source denies writers before the cutover and readers after it. Neither change is copied to the target,
-        // even during failback.
+        // even during failback. Nor is the deletion of a user after the last cutover.
         var last = new AclRule(AclResourceType.Group, "last", "User:ann", AclOperation.Read);
         (await source.CreateAclsAsync([DenyAllWrites])).ThrowIfFailed();
+        await source.SetScramPasswordAsync("kim", "first", iterations: 4096);
         await target.SwitchMirrorAsync("old", ["orders"], now: false, Wait.Timeout);
         await source.DeleteRuleAsync(added);
+        await source.DeleteUserAsync("kim");
+        await targetBroker.RunRoundAsync("old", MirrorEvents.Access);
+        Assert.Contains("kim", (await target.DescribeScramUsersAsync()).Keys);
         await target.ReturnMirrorTopicsAsync("old", ["orders"], finish: false);
         (await source.CreateAclsAsync([last])).ThrowIfFailed();
         await targetBroker.RunRoundAsync("old", MirrorEvents.Access);
