@@ -58,7 +58,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <summary>
     /// What a transactional producer needs to commit offsets for this consumer; null without a group.
     /// </summary>
-    public ConsumerGroupMetadata? GroupMetadata => _core.Membership.Metadata;
+    public ConsumerGroupMetadata? GroupMetadata => _core.Commits.IssueGroupMetadata();
 
     /// <inheritdoc cref="ConsumerCore.FindStallReason"/>
     internal string? StallReason => _core.FindStallReason();
@@ -68,6 +68,9 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// has reported positions and lag.
     /// </summary>
     internal Task NextChange() => _core.Fetcher.Changed.Next();
+
+    /// <summary>The id of the topic from which the partition's last records were returned; empty if unknown.</summary>
+    internal Guid GetReadTopicId(TopicPartition partition) => _core.Fetcher.Find(partition)?.ReadTopicId ?? Guid.Empty;
 
     /// <summary>
     /// Replaces the subscription with these topics, from the next read on. A topic that does not exist yet is read once
@@ -610,6 +613,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
         finally
         {
+            position.ReadTopicId = position.TopicId;
             position.ReturnedOffset = current.NextOffset;
             position.ReturnedEpoch = current.LeaderEpoch;
             if (_unprocessedPositions.Count == 0 || _unprocessedPositions[^1] != position)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
 
@@ -17,6 +18,9 @@ internal sealed partial class ConsumerCommits(
     Replay? replay,
     ILogger logger)
 {
+    /// <summary>The consumer behind each group metadata. A field there would change the record's equality.</summary>
+    private static readonly ConditionalWeakTable<ConsumerGroupMetadata, ConsumerCommits> Issuers = [];
+
     private readonly SemaphoreSlim _commitLock = new(1);
     private Task _autoCommit = Task.CompletedTask;
     private long _autoCommittedAt = cluster.Options.Time.GetTimestamp();
@@ -60,7 +64,7 @@ internal sealed partial class ConsumerCommits(
             return;
         }
 
-        var topicIds = GetFetchedTopicIds(offsets.Keys);
+        var topicIds = GetReadTopicIds(offsets);
         await _commitLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
@@ -131,7 +135,7 @@ internal sealed partial class ConsumerCommits(
             throw new InvalidOperationException("The consumer has no group to commit offsets for.");
         }
 
-        var topicIds = GetFetchedTopicIds(offsets.Keys);
+        var topicIds = GetReadTopicIds(offsets);
         try
         {
             while (true)
@@ -140,19 +144,8 @@ internal sealed partial class ConsumerCommits(
                 var generation = membership.Metadata!.Generation;
                 try
                 {
-                    await id.SendOffsetsAsync(transaction, () => membership.Metadata!, offsets, cancellation)
+                    await SendOffsetsAsync(id, transaction, () => membership.Metadata!, offsets, topicIds, cancellation)
                         .ConfigureAwait(false);
-                    // The request identifies topics only by name, so its offsets may now apply to a recreated topic.
-                    // Reset such offsets to 0. Checking after the request leaves no gap: if a topic is deleted even
-                    // later, the group drops its offsets.
-                    var recreated = await committer.FindRecreatedAsync(topicIds, cancellation).ConfigureAwait(false);
-                    if (recreated.Count > 0)
-                    {
-                        var beginnings = recreated.ToDictionary(partition => partition, _ => new CommittedOffset(0));
-                        await id.SendOffsetsAsync(transaction, () => membership.Metadata!, beginnings, cancellation)
-                            .ConfigureAwait(false);
-                    }
-
                     return;
                 }
                 catch (ClientException e) when (e.Code == ErrorCode.IllegalGeneration)
@@ -171,6 +164,44 @@ internal sealed partial class ConsumerCommits(
         {
             id.Fail(e);
             throw;
+        }
+    }
+
+    /// <summary>Returns group metadata by which a transaction can find this consumer's topic ids.</summary>
+    public ConsumerGroupMetadata? IssueGroupMetadata()
+    {
+        var metadata = membership.Metadata;
+        if (metadata is not null)
+        {
+            Issuers.Add(metadata, this);
+        }
+
+        return metadata;
+    }
+
+    /// <returns>Null if the application has made the metadata itself, or the consumer is closed.</returns>
+    public static ConsumerCommits? FindIssuer(ConsumerGroupMetadata metadata) =>
+        Issuers.TryGetValue(metadata, out var issuer) && !issuer._isClosed ? issuer : null;
+
+    /// <summary>Sends offsets for a transaction, and resets those of recreated topics to 0.</summary>
+    /// <remarks>
+    /// The request identifies topics only by name. Checking their ids after it leaves no gap: if a topic is deleted
+    /// even later, the group drops its offsets.
+    /// </remarks>
+    public async Task SendOffsetsAsync(
+        TransactionalId id,
+        Transaction transaction,
+        Func<ConsumerGroupMetadata> getGroup,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        IReadOnlyDictionary<TopicPartition, Guid> topicIds,
+        CancellationToken cancellation)
+    {
+        await id.SendOffsetsAsync(transaction, getGroup, offsets, cancellation).ConfigureAwait(false);
+        var recreated = await committer!.FindRecreatedAsync(topicIds, cancellation).ConfigureAwait(false);
+        if (recreated.Count > 0)
+        {
+            var beginnings = recreated.ToDictionary(partition => partition, _ => new CommittedOffset(0));
+            await id.SendOffsetsAsync(transaction, getGroup, beginnings, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -244,8 +275,20 @@ internal sealed partial class ConsumerCommits(
     /// The id of the topic that each partition was read from; empty if unknown. Commits check these ids, because the
     /// consumer notices a recreated topic only while fetching it, and an old offset would skip the new topic's records.
     /// </summary>
-    private Dictionary<TopicPartition, Guid> GetFetchedTopicIds(IEnumerable<TopicPartition> partitions) =>
-        partitions.ToDictionary(partition => partition, partition => fetcher.Find(partition)?.TopicId ?? Guid.Empty);
+    public Dictionary<TopicPartition, Guid> GetReadTopicIds(
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
+    {
+        var topicIds = new Dictionary<TopicPartition, Guid>();
+        foreach (var (partition, offset) in offsets)
+        {
+            // Offset 0 skips nothing, so it may be committed for a new topic before any of its records is read.
+            var position = fetcher.Find(partition);
+            var topicId = offset.Offset == 0 ? position?.TopicId : position?.ReadTopicId;
+            topicIds[partition] = topicId ?? Guid.Empty;
+        }
+
+        return topicIds;
+    }
 
     /// <summary>
     /// A member may commit only its own partitions. Otherwise it could overwrite a newer commit of the partition's

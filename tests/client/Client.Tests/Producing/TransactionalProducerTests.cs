@@ -140,6 +140,34 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
             (await consumer.CommittedAsync([partition], Deadline)).Values, committed => committed.Offset > 0);
     }
 
+    [SkippableTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_given_offset_from_a_deleted_topic_is_not_committed_for_the_recreated_topic(bool isPaused)
+    {
+        var name = $"given-{isPaused}";
+        var partition = new TopicPartition(name, 0);
+        CreateTopic(name, 1);
+        await SendAsync(name, 0, 0, 10);
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = name });
+        await using var consumer = Client.CreateConsumer<string, int>([name], name, ReadCommittedOptions);
+        await using var transaction = await producer.BeginTransactionAsync(Deadline);
+        await ReadAsync(consumer, 10);
+        if (isPaused)
+        {
+            consumer.Pause(partition);
+        }
+
+        await Client.Admin.DeleteTopicAsync(name, Deadline);
+        CreateTopic(name, 1);
+        var offsets = new Dictionary<TopicPartition, CommittedOffset> { [partition] = new(10) };
+        await transaction.AddOffsetsAsync(consumer.GroupMetadata!, offsets, Deadline);
+        await transaction.CommitAsync(Deadline);
+
+        Assert.DoesNotContain(
+            (await consumer.CommittedAsync([partition], Deadline)).Values, committed => committed.Offset > 0);
+    }
+
     [SkippableFact]
     public async Task CommittedAsync_works_for_a_recreated_topic_despite_stale_metadata()
     {

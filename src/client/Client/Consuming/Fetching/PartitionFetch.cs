@@ -113,6 +113,7 @@ internal sealed partial class PartitionFetch(
             else if (position.TopicId == Guid.Empty)
             {
                 position.TopicId = id;
+                position.ReadTopicId = id;
             }
             else
             {

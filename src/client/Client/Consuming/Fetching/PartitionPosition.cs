@@ -37,6 +37,12 @@ internal sealed class PartitionPosition
     /// </summary>
     public Guid TopicId { get; set; }
 
+    /// <summary>
+    /// The topic that the application's offsets belong to. After a topic was created again, it stays the deleted one
+    /// until the application reads from the new one.
+    /// </summary>
+    public Guid ReadTopicId { get; set; }
+
     /// <summary>The deleted topic of the same name that was read before, if there was one.</summary>
     public Guid FormerTopicId { get; set; }
 
@@ -165,6 +171,7 @@ internal sealed class PartitionPosition
         var position = At(before.Partition, offset);
         position.HasReturnedRecords = before.HasReturnedRecords;
         position.TopicId = before.TopicId;
+        position.ReadTopicId = before.ReadTopicId;
         position.FormerTopicId = before.FormerTopicId;
         if (before.ProcessedOffset >= 0 && before.ProcessedOffset < offset.Offset)
         {

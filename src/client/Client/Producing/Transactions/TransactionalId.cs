@@ -222,7 +222,16 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     {
         try
         {
-            await SendOffsetsAsync(transaction, () => group, offsets, cancellation).ConfigureAwait(false);
+            if (ConsumerCommits.FindIssuer(group) is { } consumer)
+            {
+                var topicIds = consumer.GetReadTopicIds(offsets);
+                await consumer.SendOffsetsAsync(this, transaction, () => group, offsets, topicIds, cancellation)
+                    .ConfigureAwait(false);
+            }
+            else
+            {
+                await SendOffsetsAsync(transaction, () => group, offsets, cancellation).ConfigureAwait(false);
+            }
         }
         catch (Exception e)
         {
