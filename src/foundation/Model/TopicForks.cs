@@ -5,8 +5,8 @@ using System.Globalization;
 namespace Milena.Model;
 
 /// <summary>
-/// The point at which a topic's history diverged because of a forced cutover from a lost cluster. From the start
-/// offsets onward, the lost cluster may hold different records at the same offsets.
+/// The point at which a topic's history diverged because of a forced cutover or a restore. From the start offsets
+/// onward, the original may have held different records at the same offsets.
 /// </summary>
 /// <param name="Id">
 /// The time of the cutover in seconds since 1970, so that clusters which do not know of each other choose different

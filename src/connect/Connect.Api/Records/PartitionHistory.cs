@@ -10,7 +10,7 @@ public readonly record struct PartitionFork(long StartOffset, long Shift);
 
 /// <summary>
 /// Maps a partition's log offsets to sink offsets, which are the offsets that sink tasks see. The two are equal unless
-/// a cluster failover has caused a <see cref="PartitionFork"/>.
+/// a cluster failover, a restore or a recreated topic has caused a <see cref="PartitionFork"/>.
 /// </summary>
 /// <remarks>
 /// After a fork, sink offsets jump past any offset that the failed cluster can have assigned. They therefore keep

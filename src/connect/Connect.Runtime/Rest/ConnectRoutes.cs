@@ -45,6 +45,10 @@ internal static class ConnectRoutes
         Map("PATCH", "/connectors/{connector}/offsets", offsets.ChangeAsync);
         Map("DELETE", "/connectors/{connector}/offsets", offsets.ResetAsync);
 
+        var sinkLogs = new SinkLogEndpoints(requests);
+        Map("GET", "/connectors/{connector}/log-ids", sinkLogs.GetAsync);
+        Map("PATCH", "/connectors/{connector}/log-ids", sinkLogs.ChangeAsync);
+
         routes.MapGet("/connector-plugins", plugins.ListAsync);
         Map("GET", "/connector-plugins/{plugin}/config", plugins.DescribeAsync);
         Map("PUT", "/connector-plugins/{plugin}/config/validate", plugins.ValidateAsync);

@@ -42,6 +42,11 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         }
 
         var offsets = await ListOffsetsAsync(worker, connector, context.RequestAborted);
+        await RespondWithOffsetsAsync(context, offsets);
+    }
+
+    public static async Task RespondWithOffsetsAsync(HttpContext context, IEnumerable<OffsetEntry> offsets)
+    {
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartObject();
@@ -135,7 +140,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     private static IReadOnlyDictionary<string, object?> ToPartitionMap(TopicPartition partition) =>
         new Dictionary<string, object?> { [Topic] = partition.Topic, [Partition] = partition.Partition };
 
-    private static void ThrowIfNotStopped(ConnectorConfig connector)
+    public static void ThrowIfNotStopped(ConnectorConfig connector)
     {
         if (connector.Target != TargetState.Stopped)
         {
@@ -183,7 +188,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         return true;
     }
 
-    private static List<OffsetChange> ReadChanges(JsonElement body)
+    public static List<OffsetChange> ReadChanges(JsonElement body)
     {
         if (!body.TryGetProperty("offsets", out var offsets)
             || offsets.ValueKind != JsonValueKind.Array
@@ -365,10 +370,10 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             .Create<SinkConnector>();
     }
 
-    private readonly record struct OffsetEntry(
+    public readonly record struct OffsetEntry(
         IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?> Offset);
 
     /// <param name="Offset">Null deletes the partition's offset.</param>
-    private readonly record struct OffsetChange(
+    public readonly record struct OffsetChange(
         IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?>? Offset);
 }

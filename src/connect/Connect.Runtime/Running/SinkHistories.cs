@@ -9,35 +9,19 @@ namespace Milena.Connect.Runtime;
 /// Knows the <see cref="PartitionHistory"/> of each partition of a sink task. Only the indexer is thread-safe.
 /// </summary>
 /// <remarks>
-/// A fork is the point at which a partition's log diverged in a cluster failover. Every fork starts a new leader epoch,
-/// so the forks are reloaded whenever the records' epoch changes.
+/// Every fork starts a new leader epoch, and a topic that is restored or created again has a new id. So a history is
+/// reloaded whenever the records' epoch or topic id changes.
 /// </remarks>
-internal sealed class SinkHistories(AdminClient admin)
+internal sealed class SinkHistories(
+    TaskSetup setup, AdminClient admin, Consumer<byte[], byte[]> consumer, SinkPositions positions)
 {
-    /// <summary>
-    /// A fork's ID is a time in seconds, and its offset shift is the ID times this factor. No partition receives this
-    /// many records per second, so the shifted offsets of two forks cannot overlap. Shifted offsets have 18 digits.
-    /// </summary>
-    private const long ShiftPerId = 100_000_000;
+    private readonly ConcurrentDictionary<SinkPartition, SinkPartitionLog> _logs = [];
+    private readonly SinkLogStore _store = new(setup.Parts.Offsets, setup.Connector);
 
-    private readonly ConcurrentDictionary<SinkPartition, PartitionHistory> _histories = [];
-
-    /// <summary>The leader epoch of the last record for which the history is known to be complete.</summary>
-    private readonly Dictionary<SinkPartition, int> _epochs = [];
+    private DateTimeOffset Now => setup.Parts.Time.GetUtcNow();
 
     public PartitionHistory this[SinkPartition partition] =>
-        _histories.GetValueOrDefault(partition, PartitionHistory.Unforked);
-
-    public static PartitionHistory CreateHistory(TopicForks forks, int partition)
-    {
-        if (forks.All.IsEmpty)
-        {
-            return PartitionHistory.Unforked;
-        }
-
-        return new PartitionHistory(
-            forks.All.Select(fork => new PartitionFork(fork.GetStartOffset(partition), fork.Id * ShiftPerId)));
-    }
+        _logs.GetValueOrDefault(partition)?.History ?? PartitionHistory.Unforked;
 
     /// <summary>
     /// Loads the histories of newly assigned partitions, so that the plug-in's first seeks can be mapped to log
@@ -46,72 +30,104 @@ internal sealed class SinkHistories(AdminClient admin)
     /// <exception cref="ClientException">No broker has responded.</exception>
     public async Task OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
     {
-        var response =
-            await admin.DescribeForksAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation);
-        if (response.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition))
+        var topics = await admin.DescribeLogHistoriesAsync(
+            partitions.Select(partition => partition.Topic).Distinct(), cancellation);
+        if (topics.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition))
         {
-            response.ThrowIfFailed();
+            topics.ThrowIfFailed();
         }
 
+        var stored = await _store.ReadLogsAsync(cancellation);
+        var storedByTopic = stored.ToLookup(entry => entry.Key.Topic, entry => entry.Value);
         foreach (var partition in partitions)
         {
-            // A broker of an earlier version reports no forks.
-            if (response.Values.GetValueOrDefault(partition.Topic) is { All.IsEmpty: false } forks)
-            {
-                _histories[partition] = CreateHistory(forks, partition.Partition);
-            }
-
-            _epochs.Remove(partition);
+            // A new partition is shifted like the others, because their keys may move to it.
+            var own = stored.GetValueOrDefault(partition);
+            var known = own ?? storedByTopic[partition.Topic].MaxBy(sibling => sibling.LastForkId);
+            var log = new SinkPartitionLog(partition, known, IsStored: own is not null);
+            _logs[partition] = topics.Values.TryGetValue(partition.Topic, out var topic)
+                ? log.AdvanceTo(topic, Now)
+                : log;
         }
     }
 
-    /// <summary>Reloads the history of each partition whose records have a new leader epoch.</summary>
+    /// <summary>
+    /// Stores the logs of opened partitions. Offsets that the sink stored without a log are taken to belong to the
+    /// present one, unless they lie beyond its end.
+    /// </summary>
+    /// <param name="seeks">The sink offsets at which the plug-in has asked to continue.</param>
+    /// <exception cref="ClientException">No broker has responded.</exception>
+    public async Task AdoptLogsAsync(
+        IReadOnlyCollection<SinkPartition> partitions,
+        IReadOnlyDictionary<SinkPartition, long> seeks,
+        CancellationToken cancellation)
+    {
+        var logs = partitions.Select(partition => _logs[partition])
+            .Where(log => log is { Topic: not null, IsReplaced: false })
+            .ToList();
+        var recreatedTopics = await FindRecreatedTopicsAsync(
+            logs.FindAll(log => !log.IsStored && seeks.ContainsKey(log.Partition)), seeks, cancellation);
+        await StoreLogsAsync(logs.ConvertAll(ForkIfRecreated), cancellation);
+
+        SinkPartitionLog ForkIfRecreated(SinkPartitionLog log) =>
+            !log.IsStored && recreatedTopics.Contains(log.Partition.Topic) ? log.AddOwnFork(Now) : log;
+    }
+
+    /// <summary>Whether the task's offsets belong to the topic that the consumer reads, not to a namesake.</summary>
+    public bool MatchesReadTopic(SinkPartition partition)
+    {
+        var readTopicId = consumer.GetReadTopicId(ToTopicPartition(partition));
+        return readTopicId == Guid.Empty || readTopicId == _logs.GetValueOrDefault(partition)?.Topic?.TopicId;
+    }
+
+    /// <summary>Selects all records of the partitions whose history must be reloaded before a delivery.</summary>
+    public List<ConsumedRecord<byte[], byte[]>> SelectUnchecked(
+        IReadOnlyList<ConsumedRecord<byte[], byte[]>> records) =>
+        [.. records.GroupBy(GetPartition).Where(MayHaveForked).SelectMany(partitionRecords => partitionRecords)];
+
+    /// <summary>Reloads and stores the histories of the records' partitions. A failed call changes none.</summary>
     /// <returns>
-    /// The partitions whose records must not be delivered, each with the offset from which to read it again.
+    /// The partitions whose records must not be delivered, each with the offset from which to read it instead.
     /// </returns>
     public async Task<Dictionary<SinkPartition, long>> UpdateAsync(
         IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, CancellationToken cancellation)
     {
-        var rewinds = new Dictionary<SinkPartition, long>();
-        var changedPartitions = records.Where(HasNewEpoch).Select(record => record.TopicPartition).ToHashSet();
-        if (changedPartitions.Count == 0)
-        {
-            return rewinds;
-        }
-
-        var response = await admin.DescribeForksAtLeadersAsync(changedPartitions, cancellation);
-        foreach (var partitionRecords in records.Where(record => changedPartitions.Contains(record.TopicPartition))
-            .GroupBy(GetPartition))
+        var resumeOffsets = new Dictionary<SinkPartition, long>();
+        var updatedLogs = new List<SinkPartitionLog>();
+        var topics = await admin.DescribeLogHistoriesAtLeadersAsync(
+            records.Select(record => record.TopicPartition).Distinct(), cancellation);
+        foreach (var partitionRecords in records.GroupBy(GetPartition))
         {
             var partition = partitionRecords.Key;
             var first = partitionRecords.First();
-            if (!response.Values.TryGetValue(first.TopicPartition, out var forks))
+            if (!topics.Values.TryGetValue(first.TopicPartition, out var topic))
             {
-                if (response.Errors[first.TopicPartition] is { IsRetriable: false } error)
+                if (topics.Errors[first.TopicPartition] is { IsRetriable: false } error)
                 {
                     throw error;
                 }
 
-                rewinds[partition] = first.Offset;
+                resumeOffsets[partition] = first.Offset;
                 continue;
             }
 
-            // An older broker reports no forks. Keep the known forks in that case, or the sink would skip records.
-            var history = forks.All.IsEmpty ? this[partition] : CreateHistory(forks, partition.Partition);
-
-            // A task that ran during the cutover may hold a position from the failed cluster that lies past the start
-            // of the fork. Rewind to that start, so that none of this cluster's records is missed.
-            var newForks = history.Forks.Except(this[partition].Forks);
-            if (newForks.Min(fork => (long?)fork.StartOffset) is { } start && start < first.Offset)
+            var log = _logs[partition].AdvanceTo(topic, Now);
+            var readTopicId = consumer.GetReadTopicId(first.TopicPartition);
+            if (log.FindResumeOffset(this[partition], first.Offset, positions.FindNextOffset(partition)) is { } offset)
             {
-                rewinds[partition] = start;
+                resumeOffsets[partition] = offset;
+            }
+            else if (readTopicId != Guid.Empty && readTopicId != topic.TopicId)
+            {
+                // The topic was replaced after the fetch, so this is not the history of these records.
+                resumeOffsets[partition] = first.Offset;
             }
 
-            _histories[partition] = history;
-            _epochs[partition] = partitionRecords.Last().LeaderEpoch;
+            updatedLogs.Add(log with { LeaderEpoch = partitionRecords.Last().LeaderEpoch });
         }
 
-        return rewinds;
+        await StoreLogsAsync(updatedLogs, cancellation);
+        return resumeOffsets;
     }
 
     /// <summary>Where a record is in the log, for messages.</summary>
@@ -128,24 +144,74 @@ internal sealed class SinkHistories(AdminClient admin)
     public Dictionary<SinkPartition, long> ToLogOffsets(IReadOnlyDictionary<SinkPartition, long> offsets) =>
         offsets.ToDictionary(entry => entry.Key, entry => this[entry.Key].ToLogOffset(entry.Value));
 
-    /// <exception cref="ConnectException">
-    /// The offset comes from an unknown fork, so seeking to it would skip all records.
-    /// </exception>
-    public long ResolveSeekOffset(SinkPartition partition, long offset)
+    /// <inheritdoc cref="SinkPartitionLog.ResolveSeekOffset"/>
+    public long ResolveSeekOffset(SinkPartition partition, long offset) =>
+        _logs.GetValueOrDefault(partition)?.ResolveSeekOffset(offset) ?? offset;
+
+    private bool MayHaveForked(IGrouping<SinkPartition, ConsumedRecord<byte[], byte[]>> records)
     {
-        if (this[partition].LacksForkOf(offset))
+        var partition = records.Key;
+        if (!positions.Partitions.Contains(partition))
         {
-            throw new ConnectException(
-                $"The sink has stored the offset {offset} for {partition.Topic}-{partition.Partition}. It is from after a forced cutover of a mirror, "
-                + $"which this topic does not know. Copy the topic's setting {TopicForks.Setting} from the cluster that made the cutover, "
-                + "or correct the stored offset.");
+            // The partition was revoked after its records were read, so they are not delivered.
+            return false;
         }
 
-        return this[partition].ToLogOffset(offset);
+        var epoch = _logs[partition].LeaderEpoch;
+        var wasReset = records.First().Offset < positions.FindNextOffset(partition);
+        return wasReset || !MatchesReadTopic(partition) || records.Any(record => record.LeaderEpoch != epoch);
     }
 
-    private bool HasNewEpoch(ConsumedRecord<byte[], byte[]> record) =>
-        !_epochs.TryGetValue(GetPartition(record), out var epoch) || epoch != record.LeaderEpoch;
+    /// <summary>Finds the topics that end before an offset which the sink has stored.</summary>
+    private async Task<HashSet<string>> FindRecreatedTopicsAsync(
+        List<SinkPartitionLog> logs, IReadOnlyDictionary<SinkPartition, long> seeks, CancellationToken cancellation)
+    {
+        var recreated = new HashSet<string>();
+        if (logs.Count == 0)
+        {
+            return recreated;
+        }
+
+        var sites = await admin.DescribeStandbyAsync(
+            logs.Select(log => log.Partition.Topic), brokerId: null, cancellation);
+        var ends = await admin.ListOffsetsAsync(
+            logs.ToDictionary(log => ToTopicPartition(log.Partition), _ => OffsetSpec.Latest),
+            cancellation: cancellation);
+        foreach (var log in logs)
+        {
+            var sinkOffset = seeks[log.Partition];
+            var role = sites.GetValueOrDefault(log.Partition.Topic).Role;
+            var mayCatchUp = role is SiteRole.Mirrored or SiteRole.Restoring;
+            var isBeyondEnd = ends.Values.TryGetValue(ToTopicPartition(log.Partition), out var end)
+                && log.ResolveSeekOffset(sinkOffset) > end.Offset;
+            if (mayCatchUp || !isBeyondEnd)
+            {
+                continue;
+            }
+
+            if (SinkPartitionLog.IsShifted(sinkOffset))
+            {
+                throw log.CreateUnknownForkError(sinkOffset);
+            }
+
+            recreated.Add(log.Partition.Topic);
+        }
+
+        return recreated;
+    }
+
+    private async Task StoreLogsAsync(List<SinkPartitionLog> logs, CancellationToken cancellation)
+    {
+        var changes = logs.Where(log => log.HasUnstoredChange).ToDictionary(log => log.Partition, log => log.Current!);
+        await _store.WriteLogsAsync(changes, cancellation);
+        foreach (var log in logs)
+        {
+            _logs[log.Partition] = log with { Known = log.Current, IsStored = true };
+        }
+    }
+
+    private static TopicPartition ToTopicPartition(SinkPartition partition) =>
+        new(partition.Topic, partition.Partition);
 
     private static SinkPartition GetPartition(ConsumedRecord<byte[], byte[]> record) =>
         new(record.Topic, record.Partition);

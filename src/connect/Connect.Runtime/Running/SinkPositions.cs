@@ -63,6 +63,9 @@ internal sealed class SinkPositions
         long? CapAtOffset(long? value) => value is null ? null : Math.Min(value.Value, offset);
     }
 
+    /// <summary>The offset after the last record that was put; null before there is one.</summary>
+    public long? FindNextOffset(SinkPartition partition) => _positions.GetValueOrDefault(partition)?.Next;
+
     /// <summary>For each partition with records that were put, the offset after the last one.</summary>
     public Dictionary<SinkPartition, long> GetNextOffsets(IEnumerable<SinkPartition> partitions) =>
         partitions.Where(partition => _positions.GetValueOrDefault(partition)?.Next is not null)

@@ -20,6 +20,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     private readonly ConfigValues _config;
     private readonly SinkRecords _records;
     private readonly SinkHistories _histories;
+    private readonly AdminClient _admin;
+    private readonly StandbyWatch _standby;
     private readonly SinkGaps _gaps;
     private readonly Consumer<byte[], byte[]> _consumer;
     private readonly SinkConsumer _consumerControl;
@@ -59,11 +61,13 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         var transforms = new TransformChain(setup.Parts.Plugins, Settings);
         // Create the objects that hold connections last, so that a wrong setting leaks none.
         _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), producerClient, producerOptions);
-        _histories = new SinkHistories(consumerClient.Admin);
-        _records = new SinkRecords(Errors, converters, transforms, _deadLetters, _histories);
         _gaps = new SinkGaps(Drops, _positions);
         _consumer = consumerClient.CreateConsumer<byte[], byte[]>(
             SinkGroup.Of(setup.Connector, Settings), consumerOptions with { OnSkipped = _gaps.Add });
+        _admin = consumerClient.Admin;
+        _standby = new StandbyWatch(this, _admin, isSink: true);
+        _histories = new SinkHistories(setup, _admin, _consumer, _positions);
+        _records = new SinkRecords(Errors, converters, transforms, _deadLetters, _histories);
         var callbacks = new RebalanceCallbacks
         {
             Assigned = OpenPartitionsAsync,
@@ -144,6 +148,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     {
         await CallPluginAsync(() => new ValueTask(_task.StartAsync(this, _config, stopping)));
         started();
+        await WaitForActiveSiteAsync(stopping);
         _committedAt = Setup.Parts.Time.GetTimestamp();
         while (!stopping.IsCancellationRequested)
         {
@@ -158,6 +163,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
                         $"The task could not write what it had kept: {writeFailure.Message}", writeFailure);
                 }
 
+                await CheckActiveSiteAsync(stopping);
                 using (WatchBatch(records.Count))
                 {
                     await _gaps.CountAsync(_consumer, stopping);
@@ -253,43 +259,6 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
 
         return _retries.IsFailing ? _retries.GetRemainingPause(CallInterval) : CallInterval;
-    }
-
-    /// <summary>Updates the partitions' failover histories, and rewinds partitions where that is needed.</summary>
-    /// <returns>The records that may be delivered. The records of rewound partitions are read again.</returns>
-    private async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> CheckHistoriesAsync(
-        IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, CancellationToken stopping)
-    {
-        var rewinds = await _histories.UpdateAsync(records, stopping);
-        if (rewinds.Count == 0)
-        {
-            return records;
-        }
-
-        foreach (var (partition, offset) in rewinds)
-        {
-            _consumerControl.Seek(ToTopicPartition(partition), offset);
-            _positions.Truncate(partition, offset);
-        }
-
-        return [.. records.Where(record => !rewinds.ContainsKey(ToSinkPartition(record.TopicPartition)))];
-    }
-
-    private async Task OpenHistoriesAsync(List<SinkPartition> partitions)
-    {
-        while (true)
-        {
-            try
-            {
-                await _histories.OpenAsync(partitions, Abandoned);
-                return;
-            }
-            catch (ClientException e) when (e.IsRetriable)
-            {
-                ReadsAgain(Logger, $"{Setup.Connector}-{Setup.Index}", e.Message);
-                await Task.Delay(CallInterval, Abandoned);
-            }
-        }
     }
 
     private void InterruptRead()
@@ -450,6 +419,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
         var offsets = flushedOffsets.Where(
             pair => nextOffsets.ContainsKey(pair.Key) && _positions.MayCommit(pair.Key, pair.Value))
+            .Where(pair => _histories.MatchesReadTopic(pair.Key))
             .ToDictionary(pair => ToTopicPartition(pair.Key), pair => new CommittedOffset(pair.Value));
         if (offsets.Count > 0)
         {
@@ -482,9 +452,10 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         try
         {
             List<SinkPartition> opened = [.. partitions.Select(ToSinkPartition)];
-            await OpenHistoriesAsync(opened);
+            await RetryClusterCallAsync(() => _histories.OpenAsync(opened, Abandoned), Abandoned);
             _positions.Open(opened);
             await WatchPluginCallAsync(CallPluginAsync(() => _task.OpenAsync(opened, Abandoned)));
+            await RetryClusterCallAsync(() => _histories.AdoptLogsAsync(opened, _seeks, Abandoned), Abandoned);
             _consumerControl.ApplyPauseState(partitions);
             ApplyRequestedSeeks();
         }

@@ -15,6 +15,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     private readonly TransformChain _transforms;
     private readonly TopicCreation _topics;
     private readonly CallRetries _retries;
+    private readonly StandbyWatch _standby;
     private string? _usedTopic;
 
     /// <param name="configureProducer">Adjusts the producer options that result from the connector's settings.</param>
@@ -31,6 +32,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         _retries = new CallRetries(this, Errors, setup.Parts.Time);
         Offsets = new ConnectorOffsets(setup.Parts, Settings);
         var client = GetOrCreateClient(ClientSettings.ProducerPrefix);
+        _standby = new StandbyWatch(this, client.Admin, isSink: false);
         var configuredOptions = ClientSettings.ReadProducerOptions(Settings, setup.Parts.WorkerSettings);
         Producer = client.CreateProducer(configureProducer(configuredOptions));
         Plugin = connector.CreateTask();
@@ -120,7 +122,10 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         }
     }
 
-    /// <summary>Transforms and converts a record, and creates its topic if the settings ask for that.</summary>
+    /// <summary>
+    /// Transforms and converts a record, creates its topic if the settings ask for that, and waits until this cluster
+    /// is the topic's active site.
+    /// </summary>
     /// <returns>Null if a transform or a failure dropped the record, and for an offset without a record.</returns>
     protected async ValueTask<OutgoingRecord?> PrepareAsync(SourceRecord record, CancellationToken cancellation)
     {
@@ -146,6 +151,10 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         {
             _usedTopic = outgoing.Topic;
             Setup.Parts.UseTopic(Setup.Connector, outgoing.Topic);
+            if (_standby.IsCheckDue(outgoing.Topic))
+            {
+                await _standby.WaitUntilActiveAsync([outgoing.Topic], cancellation);
+            }
         }
 
         return outgoing;

@@ -517,8 +517,9 @@ public sealed partial class AuthorizationTests : IDisposable
 
     [Theory]
     [InlineData(ErrorCode.None, "milena.forks")]
+    [InlineData(ErrorCode.None, "milena.log.id")]
     [InlineData(ErrorCode.TopicAuthorizationFailed, "milena.forks", "retention.ms")]
-    public async Task Describe_permission_on_a_topic_allows_reading_only_the_milena_forks_setting(
+    public async Task Describe_permission_on_a_topic_allows_reading_only_its_log_history(
         ErrorCode expected, params string[] names)
     {
         _rules.Allows = (operation, _) => operation == Operation.Describe;

@@ -186,6 +186,8 @@ public sealed partial class HttpAuthorizationTests
         connect GET /connectors/{connector}/offsets | Describe Cluster
         connect PATCH /connectors/{connector}/offsets | Alter Cluster | {}
         connect DELETE /connectors/{connector}/offsets | Alter Cluster
+        connect GET /connectors/{connector}/log-ids | Describe Cluster
+        connect PATCH /connectors/{connector}/log-ids | Alter Cluster | {}
         connect GET /connector-plugins | Describe Cluster
         connect GET /connector-plugins/{plugin}/config | Describe Cluster
         connect PUT /connector-plugins/{plugin}/config/validate | Alter Cluster | {}

@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Connect.Integration.Tests.Runtime.Plugins;
+using Milena.Model;
 using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
@@ -88,6 +89,100 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
             Name, ("errors.tolerance", "all"), ("errors.log.enable", "true"), ("errors.log.include.messages", "true"));
 
         await connect.WhenLoggedAsync($"topic='{Name}', partition=0, offset=0,");
+    }
+
+    [Fact]
+    public async Task A_running_sink_gets_a_recreated_topic_at_higher_offsets_and_a_new_sink_at_plain_ones()
+    {
+        const string Name = "recreated-running";
+        const string Newcomer = "recreated-newcomer";
+        await WriteAsync(Name, 0, 2);
+        await StartAsync(Name);
+        await connect.WhenCommittedAsync(Name, 2);
+
+        await RecreateAsync(Name, count: 3);
+        await connect.CreateAsync(Newcomer, ("connector.class", typeof(KeepingSink).FullName!), ("topics", Name));
+
+        await connect.WhenCommittedAsync(Name, 3);
+        await connect.WhenCommittedAsync(Newcomer, 3);
+        AssertOffsetsRise(Name, logOffsets: [0, 1, 0, 1, 2]);
+        Assert.Equal([0, 1, 2], KeepingSink.RecordsOf(Newcomer).Select(record => record.Origin.Offset));
+    }
+
+    [Fact]
+    public async Task A_connector_that_is_deleted_and_created_again_skips_and_repeats_nothing_of_a_recreated_topic()
+    {
+        const string Name = "recreated-deleted";
+        await WriteAsync(Name, 0, 2);
+        await RunAndDeleteAsync(Name, endOffset: 2);
+
+        await RecreateAsync(Name, count: 3);
+        await RunAndDeleteAsync(Name, endOffset: 3);
+        await WriteAsync(Name, 3, 1);
+        await RunAndDeleteAsync(Name, endOffset: 4);
+
+        AssertOffsetsRise(Name, logOffsets: [0, 1, 0, 1, 2, 3]);
+    }
+
+    [Fact]
+    public async Task An_offset_beyond_the_end_that_was_stored_without_a_log_belongs_to_a_namesake()
+    {
+        const string Name = "recreated-unnoticed";
+        await WriteAsync(Name, 0, 2);
+        KeepingSink.StoredOffsets[Name] = 100;
+
+        await StartAsync(Name);
+
+        await connect.WhenCommittedAsync(Name, 2);
+        Assert.Equal(2, KeepingSink.RecordsOf(Name).Count(record => record.Origin.Offset >= 100));
+    }
+
+    [Fact]
+    public async Task A_sink_waits_for_a_restore_and_then_continues_at_its_fork()
+    {
+        const string Name = "restored";
+        var admin = connect.Client.Admin;
+        var topic = ConfigResource.Topic(Name);
+        await WriteAsync(Name, 0, 4);
+        await RunAndDeleteAsync(Name, endOffset: 4);
+        var original = await admin.DescribeTopicAsync(Name);
+        await RecreateAsync(Name, count: 5);
+        await admin.AlterConfigAsync(topic, Standby.Setting, Standby.Restoring);
+
+        await StartAsync(Name);
+        await connect.WhenStatusAsync(
+            Name, status => status.GetRawText().Contains("is unfinished", StringComparison.Ordinal));
+        await admin.AlterConfigAsync(topic, LogHistory.IdSetting, Uuid.ToText(original.Id));
+        await ForkAsync(Name, 3);
+        await admin.AlterConfigsAsync(topic, [ConfigChange.Reset(Standby.Setting)]);
+
+        await connect.WhenCommittedAsync(Name, 5);
+        AssertOffsetsRise(Name, logOffsets: [0, 1, 2, 3, 3, 4]);
+    }
+
+    private static void AssertOffsetsRise(string name, long[] logOffsets)
+    {
+        var records = KeepingSink.RecordsOf(name).ToList();
+        var sinkOffsets = records.ConvertAll(record => record.Origin.Offset);
+        Assert.Equal(logOffsets, records.Select(record => record.LogOffset));
+        Assert.Equal(sinkOffsets.Distinct().Order(), sinkOffsets);
+    }
+
+    private async Task RunAndDeleteAsync(string name, int endOffset)
+    {
+        await StartAsync(name);
+        await connect.WhenCommittedAsync(name, endOffset);
+        await connect.DoAsync("PUT", $"/connectors/{name}/stop");
+        await connect.DoAsync("DELETE", $"/connectors/{name}/offsets");
+        await connect.DoAsync("DELETE", $"/connectors/{name}");
+        KeepingSink.StoredOffsets[name] = KeepingSink.RecordsOf(name).Max(record => record.Origin.Offset) + 1;
+    }
+
+    private async Task RecreateAsync(string topic, int count)
+    {
+        await connect.Client.Admin.DeleteTopicAsync(topic);
+        await connect.Client.Admin.CreateTopicAsync(topic, 1);
+        await WriteAsync(topic, 0, count);
     }
 
     private async Task ForkAsync(string topic, int start)

@@ -38,6 +38,23 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
     }
 
     [Fact]
+    public async Task A_source_writes_nothing_while_another_cluster_has_taken_over_its_topic()
+    {
+        const string Name = "superseded";
+        var admin = connect.Client.Admin;
+        await admin.CreateTopicAsync(Name, 1);
+        await admin.AlterConfigAsync(ConfigResource.Topic(Name), "milena.standby", "superseded");
+
+        await connect.CreateAsync(Name, ("connector.class", Source), ("topic", Name), ("count", "2"));
+        await connect.WhenStatusAsync(
+            Name, status => status.GetRawText().Contains("has taken over", StringComparison.Ordinal));
+        Assert.Equal(0, (await admin.ListOffsetsAsync(Name, OffsetSpec.Latest))[0].Offset);
+
+        await admin.AlterConfigsAsync(ConfigResource.Topic(Name), [ConfigChange.Reset("milena.standby")]);
+        Assert.Equal(["1", "2"], (await connect.ReadAsync(Name, 2)).Select(record => record.Value));
+    }
+
+    [Fact]
     public async Task A_source_gets_the_pause_that_it_asks_for()
     {
         var polls = new ConcurrentQueue<long>();

@@ -106,9 +106,11 @@ internal sealed class BulkSender(SearchServer server)
             else if (error?.FindVersionOfUnknownFork(operation.Record) is { } version)
             {
                 throw new ConnectException(
-                    $"The document '{operation.Id}' in '{operation.Target}' has the version {version}, and would ignore all records. That version is "
-                    + $"from after a forced cutover of a mirror, which the topic {operation.Record.Origin.Topic} does not know. Copy the topic's "
-                    + "setting milena.forks from the cluster that made the cutover, or write to a new index.");
+                    $"The document '{operation.Id}' in '{operation.Target}' has the version {version}, and would "
+                    + "ignore all records. That version is from after a forced cutover, a restore or a recreation of "
+                    + $"the topic {operation.Record.Origin.Topic}, which this connector does not know. Use the name of "
+                    + "the connector that wrote it, copy the topic's setting milena.forks from the cluster where that "
+                    + "ran, or write to a new index.");
             }
             else if (error is null || (error.IsConflict && operation.IsOnce))
             {

@@ -20,6 +20,15 @@ internal sealed class PartitionFeed(IcebergTables tables)
             var table = await tables.OpenAsync(record.Topic, cancellation);
             var version = await table.LoadAsync(cancellation);
             progress = new Progress(version.FindMark(_partition));
+            if (record.History.LacksForkOf(progress.SkipsBelow))
+            {
+                throw new ConnectException(
+                    $"The table {table.Location} has reached the offset {progress.SkipsBelow}. It is from after a "
+                    + $"forced cutover, a restore or a recreation of the topic {_partition.Topic}, which this "
+                    + "connector does not know. Use the name of the connector that wrote it, copy the topic's setting "
+                    + $"milena.forks from the cluster where that ran, or set another {IcebergConfig.Folder}.");
+            }
+
             _progressByTopic[record.Topic] = progress;
             if (table.CommittedSchema.FindProblem() is { } problem)
             {
