@@ -205,7 +205,7 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
     {
         if (!_sources.TryGetValue(mirror.Name, out var source))
         {
-            source = new MirrorSource(mirror, replicas, logs);
+            source = new MirrorSource(mirror, replicas, new ForkCheck(metadata), logs);
             _sources[mirror.Name] = source;
         }
 

@@ -36,10 +36,11 @@ internal sealed class MirrorSource : IAsyncDisposable
     private ClusterLink? _cluster;
     private long? _warnedAt;
 
-    public MirrorSource(MirrorImage mirror, ReplicaHost replicas, ILoggerFactory logs)
+    public MirrorSource(MirrorImage mirror, ReplicaHost replicas, ForkCheck forks, ILoggerFactory logs)
     {
         _mirror = mirror;
         _logs = logs;
+        Forks = forks;
         Time = replicas.Time;
         Logger = logs.CreateLogger("Milena.Mirroring");
         Quota = new ReplicationQuota(Time, replicas.Settings.QuotaWindows, replicas.Settings.QuotaWindow)
@@ -52,6 +53,8 @@ internal sealed class MirrorSource : IAsyncDisposable
 
     /// <summary>This node's share of the mirror's rate.</summary>
     public ReplicationQuota Quota { get; }
+
+    public ForkCheck Forks { get; }
 
     public TimeProvider Time { get; }
 

@@ -74,6 +74,9 @@ internal sealed class MirroredPartition(
     /// </summary>
     public long VerifiedEnd { get; set; } = -1;
 
+    /// <summary>Whether the <see cref="ForkCheck"/> has passed for <see cref="Leader"/>.</summary>
+    public bool HasSourceForks { get; set; }
+
     /// <summary>The log end offset at which a <see cref="DeletedKeyCheck"/> last passed; -1 for none.</summary>
     public long KeyCheckEndOffset { get; set; } = -1;
 
@@ -114,6 +117,7 @@ internal sealed class MirroredPartition(
     public void RestartFollowing(SourceLeader leader)
     {
         Leader = leader;
+        HasSourceForks = false;
         VerifiedEnd = -1;
     }
 

@@ -147,6 +147,23 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
         return new() { Name = topic.Key, Partitions = [.. partitions] };
     }
 
+    /// <summary>Reads the forks of topics from the broker that has served the last fetch. Kafka has none.</summary>
+    public async Task<Dictionary<string, TopicForks>> ReadForksAsync(
+        IEnumerable<string> topics, CancellationToken cancellation)
+    {
+        if (_connection is not WireConnection wire || !wire.Versions.TryFind(ApiKey.DescribeMirrors, out _))
+        {
+            return [];
+        }
+
+        var request = LogHistoryAdministration.CreateSettingRequest(topics, TopicForks.Setting);
+        using var response = await SendRequestAsync<DescribeConfigsResponse>(
+            ApiKey.DescribeConfigs, request, cancellation).ConfigureAwait(false);
+        return response.Message.Results.ToDictionary(
+            result => result.ResourceName,
+            result => TopicForks.Parse(result.Configs.Find(config => config.Name == TopicForks.Setting)?.Value));
+    }
+
     /// <summary>The next request opens a new connection.</summary>
     public async Task CloseAsync()
     {

@@ -196,7 +196,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         var topicNames = MapTopicIdsToNames(requests);
         var unanswered = requests.DistinctBy(fetch => fetch.Partition.Replica.TopicPartition)
             .ToDictionary(fetch => fetch.Partition.Replica.TopicPartition);
-        var appends = new List<Task>();
+        var served = new List<(PartitionRequest Request, FetchResponse.PartitionData Data)>();
         var outOfRange = new List<PartitionRequest>();
         var fetchOffsets = requests.Select(fetch => (fetch.Partition, fetch.Offset));
         using (var response =
@@ -223,10 +223,15 @@ internal sealed class SourceFetcher : IAsyncDisposable
                     }
                     else
                     {
-                        appends.Add(AppendOrRetryLaterAsync(request, data, receivedAt));
+                        served.Add((request, data));
                     }
                 }
             }
+
+            var servedPartitions = served.Select(fetch => fetch.Request.Partition);
+            await _source.Forks.MarkCopiedForksAsync(_connection, servedPartitions, _stopping.Token)
+                .ConfigureAwait(false);
+            var appends = served.ConvertAll(fetch => AppendOrRetryLaterAsync(fetch.Request, fetch.Data, receivedAt));
 
             // Not cancelled: the replicas read the response's buffer until they have replied.
             await Task.WhenAll(appends).ConfigureAwait(false);
@@ -295,6 +300,13 @@ internal sealed class SourceFetcher : IAsyncDisposable
     private async Task AppendOrRetryLaterAsync(
         PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
     {
+        if (!request.Partition.HasSourceForks)
+        {
+            _source.RetryLater(
+                ReleasePartition(request.Partition), $"Its records wait for the source's new {TopicForks.Setting}.");
+            return;
+        }
+
         try
         {
             await VerifyAndAppendBatchesAsync(request, data, receivedAt).ConfigureAwait(false);

@@ -55,6 +55,7 @@ internal sealed class TopicCopier : IMirrorCopier
         ];
         await AddTopicsAsync(context, [.. unmirrored.Except(deletedHere)], notes, cancellation);
         context.RejectedTopics = notes.Where(note => note.IsWarning).Select(note => note.Subject).ToHashSet();
+        notes.AddRange(await ForkCopy.CopyMissingLogIdsAsync(context, cancellation));
         await UpdateTopicsAsync(
             context,
             [.. context.Topics.Where(topic => topic.State < MirrorState.Switched && !topic.IsPaused)],
@@ -91,15 +92,15 @@ internal sealed class TopicCopier : IMirrorCopier
             described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation);
         notes.AddRange(settings.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
             .Select(error => CreateNotMirroredNote(error.Key.Name, error.Value.Message)));
-        var forks = await context.Source.Admin.DescribeForksAsync(
+        var histories = await context.Source.Admin.DescribeLogHistoriesAsync(
             settings.Succeeded.Select(resource => resource.Name), cancellation);
-        notes.AddRange(forks.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
+        notes.AddRange(histories.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
             .Select(error => CreateNotMirroredNote(error.Key, error.Value.Message)));
         var wanted =
             from config in settings.Values
             let topic = described[config.Key.Name]
-            where topic.Partitions.Count > 0 && forks.Values.ContainsKey(topic.Name)
-            let values = TopicSettings.SelectCopied(config.Value).Concat(ForkCopy.SettingsOf(forks[topic.Name]))
+            where topic.Partitions.Count > 0 && histories.Values.GetValueOrDefault(topic.Name)?.TopicId == topic.Id
+            let values = TopicSettings.SelectCopied(config.Value).Concat(histories[topic.Name].ToSettings())
             select new AlterMirrorRequest.AlteredTopic
             {
                 Name = topic.Name,
@@ -122,12 +123,27 @@ internal sealed class TopicCopier : IMirrorCopier
             // One topic that is refused must not keep the others out.
             foreach (var topic in chunk)
             {
-                if (await TryAlterMirrorAsync(context, MirrorAction.AddTopics, [topic], cancellation) is { } reason)
+                if (await TryAddTopicAsync(context, topic, cancellation) is { } reason)
                 {
                     notes.Add(CreateNotMirroredNote(topic.Name, reason));
                 }
             }
         }
+    }
+
+    /// <summary>During a rolling upgrade, the topic is added without its log id, which follows later.</summary>
+    /// <returns>Why the controller refuses; null if it does not.</returns>
+    private static async Task<string?> TryAddTopicAsync(
+        MirrorContext context, AlterMirrorRequest.AlteredTopic topic, CancellationToken cancellation)
+    {
+        var reason = await TryAlterMirrorAsync(context, MirrorAction.AddTopics, [topic], cancellation);
+        if (reason is null || !reason.Contains(LogHistory.IdSetting, StringComparison.Ordinal))
+        {
+            return reason;
+        }
+
+        topic.Values.RemoveAll(setting => setting.Name == LogHistory.IdSetting);
+        return await TryAlterMirrorAsync(context, MirrorAction.AddTopics, [topic], cancellation);
     }
 
     private static async Task UpdateTopicsAsync(

@@ -108,6 +108,7 @@ internal sealed class RegistrationService(
         yield return CreateOnOffFeature(AlterConfigsDecision.ListenerLimitsFeature);
         yield return CreateOnOffFeature(ScheduleTopics.Feature);
         yield return CreateOnOffFeature(KeyIndexFeature.Name);
+        yield return CreateOnOffFeature(LogIdFeature.Name);
     }
 
     private static BrokerRegistrationRequest.Feature CreateOnOffFeature(string name) =>

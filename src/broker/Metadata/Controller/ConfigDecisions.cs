@@ -288,7 +288,7 @@ public static class AlterConfigsDecision
             return $"{change.Name} cannot be set for all brokers while broker {outdatedBroker.Id} runs an earlier version.";
         }
 
-        return null;
+        return change.Operation == Operation.Delete ? null : LogIdFeature.CheckSetting(image, change.Name);
     }
 
     private static (ErrorCode, string)? CheckTarget(MetadataImage image, ConfigResource target) => target.Type switch

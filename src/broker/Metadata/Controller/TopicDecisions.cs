@@ -109,7 +109,9 @@ public static class CreateTopicsDecision
     {
         foreach (var config in topic.Configs)
         {
-            if (TopicSettingRules.Check(config.Name, config.Value) is { } problem)
+            var problem = TopicSettingRules.Check(config.Name, config.Value)
+                ?? LogIdFeature.CheckSetting(image, config.Name);
+            if (problem is not null)
             {
                 return problem;
             }

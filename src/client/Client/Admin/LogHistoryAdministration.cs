@@ -42,6 +42,19 @@ internal static class LogHistoryAdministration
         }
     }
 
+    public static DescribeConfigsRequest CreateSettingRequest(IEnumerable<string> topics, string setting) => new()
+    {
+        Resources =
+        [
+            .. topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
+            {
+                ResourceType = (sbyte)ConfigResourceType.Topic,
+                ResourceName = topic,
+                ConfigurationKeys = [setting],
+            }),
+        ],
+    };
+
     private static async Task ReadHistoriesAsync<TKey>(
         AdminRequest<TKey, LogHistory> request, Func<TKey, string> topicOf)
         where TKey : notnull
@@ -82,18 +95,7 @@ internal static class LogHistoryAdministration
             return [];
         }
 
-        var response = await request.RequestAsync(new DescribeConfigsRequest
-        {
-            Resources =
-            [
-                .. topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
-                {
-                    ResourceType = (sbyte)ConfigResourceType.Topic,
-                    ResourceName = topic,
-                    ConfigurationKeys = [setting],
-                }),
-            ],
-        }).ConfigureAwait(false);
+        var response = await request.RequestAsync(CreateSettingRequest(topics, setting)).ConfigureAwait(false);
 
         // A broker that knows the setting returns it to any client that may describe the topic.
         return response.Results

@@ -48,6 +48,11 @@ internal sealed class ConnectorOffsetCopy
             _stoppedOffsets = (offsets, context.Time.GetTimestamp());
         }
 
+        if (original.IsSink)
+        {
+            await SinkLogCopy.CopyAsync(context, original, source, own, cancellation);
+        }
+
         var (wanted, obstacle) = original.IsSink
             ? await ChooseSinkOffsetsAsync(context, original, offsets, cancellation)
             : await ChooseSourceOffsetsAsync(

@@ -5,14 +5,38 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors.Services;
 
 /// <summary>
-/// Copies <see cref="TopicForks"/> ahead of the records, in both directions, so that sinks see the same offsets in both
-/// clusters. A fork is the point at which a forced cutover made a topic's log diverge from its source.
+/// Copies each topic's <see cref="LogHistory"/>, so that a stored offset names the same record in both clusters. Forks
+/// travel ahead of the records, in both directions.
 /// </summary>
 internal static class ForkCopy
 {
-    /// <summary>The settings that a new topic needs for the forks of its source.</summary>
-    public static IEnumerable<KeyValuePair<string, string>> SettingsOf(TopicForks forks) =>
-        forks.All.IsEmpty ? [] : [KeyValuePair.Create(TopicForks.Setting, forks.ToString())];
+    /// <summary>
+    /// Gives the source's log id to the topics that were mirrored while a broker here could not store it. An id is
+    /// never changed, because stored offsets may name it.
+    /// </summary>
+    public static async Task<List<MirrorNote>> CopyMissingLogIdsAsync(
+        MirrorContext context, CancellationToken cancellation)
+    {
+        var sourceIds = context.Topics.Where(topic => topic.SourceTopicId != Guid.Empty)
+            .ToDictionary(topic => topic.Name, topic => topic.SourceTopicId);
+        var local = await context.Own.Admin.DescribeLogHistoriesAsync(sourceIds.Keys, cancellation);
+        var lacking = local.Values.Where(topic => topic.Value.LogId == topic.Value.TopicId).Select(topic => topic.Key);
+        var source = await context.Source.Admin.DescribeLogHistoriesAsync(lacking, cancellation);
+        foreach (var (topic, history) in source.Values.Where(entry => entry.Value.TopicId == sourceIds[entry.Key]))
+        {
+            try
+            {
+                await context.Own.Admin.AlterConfigAsync(
+                    ConfigResource.Topic(topic), LogHistory.IdSetting, Uuid.ToText(history.LogId), cancellation);
+            }
+            catch (ClientException e) when (e.Code == ErrorCode.InvalidConfig)
+            {
+                return [new MirrorNote("log ids", $"They are not copied yet. {e.Message}")];
+            }
+        }
+
+        return [];
+    }
 
     /// <summary>
     /// Adds the source's new forks. Never removes one, because local sinks may have offsets based on it.
@@ -20,13 +44,14 @@ internal static class ForkCopy
     public static async Task<List<MirrorNote>> CopyFromSourceAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
-        var source = await context.Source.Admin.DescribeForksAsync(topics.Select(topic => topic.Name), cancellation);
-        var localForks = await context.Own.Admin.DescribeForksAsync(source.Succeeded, cancellation);
+        var source = await context.Source.Admin.DescribeLogHistoriesAsync(
+            topics.Select(topic => topic.Name), cancellation);
+        var local = await context.Own.Admin.DescribeLogHistoriesAsync(source.Succeeded, cancellation);
         var notes = new List<MirrorNote>();
-        foreach (var (topic, forks) in localForks.Values)
+        foreach (var (topic, history) in local.Values)
         {
-            await AddForksAsync(context.Own.Admin, topic, forks, source[topic], cancellation);
-            if (IsMissingForks(source[topic], forks))
+            await AddForksAsync(context.Own.Admin, topic, history.Forks, source[topic].Forks, cancellation);
+            if (IsMissingForks(source[topic].Forks, history.Forks))
             {
                 notes.Add(new MirrorNote(
                     topic,
@@ -44,7 +69,7 @@ internal static class ForkCopy
     /// </summary>
     public static async Task CopyToSourceAsync(MirrorContext context, string topic, CancellationToken cancellation)
     {
-        var localForks = (await context.Own.Admin.DescribeForksAsync([topic], cancellation))[topic];
+        var localForks = (await context.Own.Admin.DescribeLogHistoriesAsync([topic], cancellation))[topic].Forks;
         if (localForks.All.IsEmpty)
         {
             return;
@@ -52,7 +77,7 @@ internal static class ForkCopy
 
         try
         {
-            var source = (await context.Source.Admin.DescribeForksAsync([topic], cancellation))[topic];
+            var source = (await context.Source.Admin.DescribeLogHistoriesAsync([topic], cancellation))[topic].Forks;
             await AddForksAsync(context.Source.Admin, topic, source, localForks, cancellation);
         }
         catch (ClientException e) when (!e.IsRetriable)

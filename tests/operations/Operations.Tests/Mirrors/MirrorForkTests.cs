@@ -36,6 +36,47 @@ public sealed class MirrorForkTests(TwoClusters clusters)
         Assert.DoesNotContain(Setting, await Target.Admin.DescribeConfigsAsync(ConfigResource.Topic(Name)));
     }
 
+    [Fact]
+    public async Task A_fork_arrives_before_the_records_behind_it()
+    {
+        const string Name = "forks-first";
+        await Source.Admin.CreateTopicAsync(Name, 1);
+        await Source.SendAsync(Name, "a", "1");
+        await clusters.StartAsync(Name, Name);
+        await clusters.WhenCaughtUpAsync(Name);
+        await using var consumer = Target.CreateConsumer<string, string>(group: null);
+        consumer.Assign(new Dictionary<TopicPartition, long> { [new(Name, 0)] = 0 });
+        var shared = await consumer.NextAsync().AsTask().WaitAsync(Wait.Timeout);
+
+        await Source.Admin.AlterConfigAsync(ConfigResource.Topic(Name), Setting, "1500000000:1");
+        await clusters.Source.WaitForMetadataAsync();
+        await Source.SendAsync(Name, "b", "2");
+
+        // The new epoch makes a reader load the fork.
+        var forked = await consumer.NextAsync().AsTask().WaitAsync(Wait.Timeout);
+        Assert.True(forked.LeaderEpoch > shared.LeaderEpoch);
+        await Target.Admin.StopMirrorAsync(Name, deleteTopics: true);
+    }
+
+    [Fact]
+    public async Task A_mirrored_topic_gets_the_log_id_of_its_source_even_if_it_began_without_one()
+    {
+        const string Name = "log-id";
+        const string IdSetting = "milena.log.id";
+        await Source.Admin.CreateTopicAsync(Name, 1);
+        await clusters.StartAsync(Name, Name);
+        var sourceId = Uuid.ToText((await Source.Admin.DescribeTopicAsync(Name)).Id);
+        Assert.Equal(sourceId, await GetSettingAsync(Target, Name, IdSetting));
+
+        await Target.Admin.AlterConfigsAsync(ConfigResource.Topic(Name), [ConfigChange.Reset(IdSetting)]);
+        await clusters.Target.WaitForMetadataAsync();
+        await clusters.Target.RunRoundAsync(Name, RoundKinds.Topics);
+        await clusters.Target.WaitForMetadataAsync();
+
+        Assert.Equal(sourceId, await GetSettingAsync(Target, Name, IdSetting));
+        await Target.Admin.StopMirrorAsync(Name, deleteTopics: true);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -77,8 +118,11 @@ public sealed class MirrorForkTests(TwoClusters clusters)
         Assert.Equal(ErrorCode.InvalidConfig, error.Code);
     }
 
-    private static async Task<string?> GetForksAsync(MilenaClient client, string topic) =>
-        (await client.Admin.DescribeConfigsAsync([ConfigResource.Topic(topic)], [Setting]))
+    private static Task<string?> GetForksAsync(MilenaClient client, string topic) =>
+        GetSettingAsync(client, topic, Setting);
+
+    private static async Task<string?> GetSettingAsync(MilenaClient client, string topic, string setting) =>
+        (await client.Admin.DescribeConfigsAsync([ConfigResource.Topic(topic)], [setting]))
             .Values.Single()
-            .Value[Setting].Value;
+            .Value[setting].Value;
 }

@@ -82,6 +82,30 @@ public sealed class ConnectorPositionTests : IAsyncLifetime
         Assert.Equal(new("connector", Name, new(Name, 0), 3, 0, null, new(0, 2)), Assert.Single(drill.Positions));
     }
 
+    [Fact]
+    public async Task The_logs_that_a_sink_has_read_are_copied_also_for_topics_that_are_not_mirrored()
+    {
+        const string LogsPath = $"connectors/{Name}/log-ids";
+        await CreateStoppedAsync(
+            "FileStreamSink",
+            "topics",
+            partition: new() { ["kafka_topic"] = Name, ["kafka_partition"] = 0 },
+            offset: new() { ["kafka_offset"] = 0 });
+        var logs = JsonNode.Parse("""
+            {"offsets": [
+              {"partition": {"kafka_topic": "lines", "kafka_partition": 0},
+               "offset": {"log": "MkU3OEVBNTcwNTJENDM2Qg", "own_fork": 1800000000, "last_fork": 1800000000}},
+              {"partition": {"kafka_topic": "unmirrored", "kafka_partition": 0},
+               "offset": {"log": "NkU3OEVBNTcwNTJENDM2Qg", "own_fork": 0, "last_fork": 0}}]}
+            """)!.AsObject();
+        await _source.SendAsync(ConnectModule.Port, HttpMethod.Patch, LogsPath, logs);
+
+        await _target.RunRoundAsync(Name);
+
+        var copied = await _target.SendAsync(ConnectModule.Port, HttpMethod.Get, LogsPath);
+        Assert.True(JsonNode.DeepEquals(logs, copied), $"{copied}");
+    }
+
     private async Task SendAsync(int count)
     {
         await using var client = _source.Connect();
