@@ -40,6 +40,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     private readonly FollowerRole _follower;
     private readonly FollowerAppends _followerAppends;
     private readonly TierRecovery _tierRecovery;
+    private readonly FailbackTruncation _truncation;
     private readonly RepairScheduler _repairs;
 
     public ReplicaActor(ReplicaHost host, ReplicaId id)
@@ -61,6 +62,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         _follower = new FollowerRole(host, _replica, _role, RunTask);
         _followerAppends = new FollowerAppends(host, _replica, _role, _follower, _retention, _logger);
         _tierRecovery = new TierRecovery(host, _replica, _role, _retention, _logger);
+        _truncation = new FailbackTruncation(host, _replica, _role, _mirror, _retention, _logger);
         _repairs = new RepairScheduler(host, _replica, _role, _leader, _follower, _retention, timers, _logger);
     }
 
@@ -126,6 +128,8 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
             case Assign assign: OnAssign(assign); break;
             case RepairScheduler.RepairEnded ended: ResumeAssignment(_repairs.OnRepairEnded(ended)); break;
             case StoreEnds store: ResumeAssignment(_tierRecovery.OnStoreEnds(store.End)); break;
+            case FailbackTruncation.TruncationDue due: RunSuspended(_truncation.OnTruncationDueAsync, due); return;
+            case FailbackTruncation.TruncationEnded: ResumeAssignment(_truncation.DeferredAssignment); break;
             case Move move: RunSuspended(OnMoveAsync, move); return;
             case GoOffline failed: OnGoOffline(failed); break;
             case LogInterrupted: OnLogInterrupted(); break;
@@ -265,6 +269,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
 
         _role.Mirror = assign.Mirror;
         _tierRecovery.Cancel();
+        _truncation.Cancel();
         _repairs.CancelTakeover();
         _repairs.MarkCompleteIfProven(registration);
 
@@ -327,6 +332,11 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
             _leader.Adopt(registration, assign.MinInSyncReplicas);
             _mirror.AbortTransactionsIfForced();
         }
+        else if (_truncation.IsNeeded(registration))
+        {
+            _acks.FailAll(ErrorCode.NotLeaderOrFollower);
+            _truncation.Begin(assign);
+        }
         else
         {
             // Persist the epoch's start offset before its first record, because followers truncate their logs by it.
@@ -345,6 +355,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
 
         _leader.Lead(assign.Registration, assign.MinInSyncReplicas);
         _mirror.AbortTransactionsIfForced();
+        _truncation.AbortReopenedTransactions();
         _repairs.StepDownIfDamaged();
     }
 

@@ -57,6 +57,10 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
         return MirrorRole.AdjustLogSettings(settings, image.Mirrors, topic.Id, partition.Partition);
     }
 
+    /// <inheritdoc cref="MirrorRecords.FindTruncation"/>
+    internal PartitionTruncation? FindTruncation(ReplicaId id) =>
+        MirrorRecords.FindTruncation(store.Current, id.TopicId, id.Partition);
+
     public bool AllowsUncleanElection(string topic) =>
         bool.Parse(configs.TopicValue(store.Current, topic, "unclean.leader.election.enable")!);
 

@@ -27,7 +27,7 @@ public static class CommonRecords
             return null;
         }
 
-        var checkpoints = topic.HasFlowedBack() ? Back.TopicReturn.CheckpointsOf(topic) : [];
+        var checkpoints = topic.HasFlowedBack() ? Back.FailbackCheckpoints.Read(topic) : [];
         return GetMaxOffsets(topic.SwitchOffsets, checkpoints);
     }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Milena.Client;
+using Milena.Operations.Mirrors.Back;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
@@ -13,6 +14,49 @@ public static class MirrorReturns
 
     extension(AdminClient admin)
     {
+        /// <summary>
+        /// Saves the records that only the source has in new topics of this cluster, removes them from the source, and
+        /// starts the failback. The source must run Milena.
+        /// </summary>
+        /// <returns>The topics. Their notes say where the records are.</returns>
+        /// <exception cref="MirrorRejectedException">Some topics stay cut over. The others fail back.</exception>
+        /// <exception cref="TimeoutException">The cluster is still at work. The message says on what.</exception>
+        public async Task<IReadOnlyList<MirrorTopic>> SetAsideSourceRecordsAsync(
+            string name, IEnumerable<string> topics, TimeSpan timeout, CancellationToken cancellation = default)
+        {
+            var waited = Stopwatch.StartNew();
+            var before = (await admin.DescribeMirrorsAsync(name, cancellation))[0].Topics.ToDictionary(
+                topic => topic.Name);
+            var names = topics.ToHashSet();
+
+            // A new request would save the records again, so one that is under way is only waited for.
+            var newNames = names.Except(before.Values.Where(TopicSetAside.IsPermitted).Select(topic => topic.Name))
+                .ToHashSet();
+            await admin.BeginSetAsideAsync(name, newNames, cancellation);
+            while (true)
+            {
+                var mirror = (await admin.DescribeMirrorsAsync(name, cancellation))[0];
+                var chosen = mirror.Topics.Where(topic => names.Contains(topic.Name)).ToList();
+                var inProgress = chosen.FindAll(IsInProgress);
+                if (inProgress.Count == 0)
+                {
+                    ThrowUnlessReturning(chosen);
+                    return chosen;
+                }
+
+                if (waited.Elapsed >= timeout)
+                {
+                    var progress = inProgress.Select(topic => $"{topic.Name}: {FindDelayReason(mirror, topic)}");
+                    throw new TimeoutException(string.Join('\n', progress));
+                }
+
+                await Task.Delay(PollInterval, cancellation);
+            }
+
+            bool IsInProgress(MirrorTopic topic) =>
+                TopicSetAside.IsPermitted(topic) || topic.Epoch <= before.GetValueOrDefault(topic.Name)?.Epoch;
+        }
+
         /// <summary>
         /// Shuts writers out of topics, and waits until they follow the source again. Topics that follow already are
         /// left alone.
@@ -79,11 +123,23 @@ public static class MirrorReturns
         }
     }
 
-    private static string DescribeProgress(MirrorDescription mirror, MirrorTopic topic)
+    private static void ThrowUnlessReturning(List<MirrorTopic> topics)
     {
-        var round = mirror.Rounds.FirstOrDefault(mirrorRound => mirrorRound.Kind == Back.FailbackCopier.Back);
+        if (topics.Exists(topic => topic.State != MirrorState.Returning))
+        {
+            var outcomes = topics.Select(topic => $"{topic.Name}: {topic.Note ?? "The request was withdrawn."}");
+            throw new MirrorRejectedException(string.Join('\n', outcomes));
+        }
+    }
+
+    private static string DescribeProgress(MirrorDescription mirror, MirrorTopic topic) =>
+        $"The topic '{topic.Name}' is still failing back, and takes no writes here. {FindDelayReason(mirror, topic)}"
+            .TrimEnd();
+
+    private static string? FindDelayReason(MirrorDescription mirror, MirrorTopic topic)
+    {
+        var round = mirror.Rounds.FirstOrDefault(mirrorRound => mirrorRound.Kind == FailbackCopier.Back);
         var roundStatus = round?.Error ?? round?.Notes.FirstOrDefault(note => note.Subject == topic.Name)?.Text;
-        var reason = topic.IsPaused ? "It is paused." : roundStatus;
-        return $"The topic '{topic.Name}' is still failing back, and takes no writes here. {reason}".TrimEnd();
+        return topic.IsPaused ? "It is paused." : roundStatus;
     }
 }

@@ -30,9 +30,14 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
         RequestContext context, AlterMirrorRequest request)
     {
         var action = (MirrorAction)request.Action;
-        if (action is < MirrorAction.Start or > MirrorAction.Return)
+        if (action is < MirrorAction.Start or > MirrorAction.Truncate)
         {
             return CreateErrorResponse(ErrorCode.InvalidRequest, $"{request.Action} is no action on a mirror.");
+        }
+
+        if (action == MirrorAction.Truncate && !MayDeleteRecords(context, request))
+        {
+            return CreateErrorResponse(ErrorCode.TopicAuthorizationFailed, "A truncation needs Delete on the topic.");
         }
 
         if (!NeedsSourceCheck(action, request))
@@ -73,6 +78,10 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
 
     private static AlterMirrorResponse CreateErrorResponse(ErrorCode error, string? reason) =>
         new() { ErrorCode = error, ErrorMessage = reason };
+
+    private static bool MayDeleteRecords(RequestContext context, AlterMirrorRequest request) =>
+        request.Topics.TrueForAll(
+            topic => context.Check(Operation.Delete, Resource.Topic(topic.Name)) == ErrorCode.None);
 
     private static bool NeedsSourceCheck(MirrorAction action, AlterMirrorRequest request) => action switch
     {

@@ -18,6 +18,12 @@ public static class MirrorDecisions
 
     public static Decision Decide(MetadataImage image, AlterMirrorRequest request, ControllerContext context)
     {
+        if ((MirrorAction)request.Action == MirrorAction.Truncate)
+        {
+            // The mirror is another cluster's.
+            return TruncationDecision.Decide(image, request);
+        }
+
         var mirror = image.Mirrors.ByName.GetValueOrDefault(request.Mirror);
         var decision = (MirrorAction)request.Action switch
         {
@@ -26,8 +32,8 @@ public static class MirrorDecisions
             MirrorAction.Change =>
                 ValidateAndStoreMirror(image, mirror with { Settings = SettingsAfter(mirror, request) }),
             MirrorAction.Stop => StopMirror(image, mirror, deleteTopics: request.IsFinal),
-            MirrorAction.Pause or MirrorAction.Resume or MirrorAction.Switch or MirrorAction.Return =>
-                DecideTopicAction(image, mirror, request, context),
+            MirrorAction.Pause or MirrorAction.Resume or MirrorAction.Switch or MirrorAction.Return
+                or MirrorAction.SetAside => DecideTopicAction(image, mirror, request, context),
             _ => MirrorSupervisorDecisions.Decide(image, mirror, request, context),
         };
         if (request.ValidateOnly || decision.Records.Count == 0)
@@ -65,6 +71,7 @@ public static class MirrorDecisions
         }
 
         records.AddRange(deleted.SelectMany(id => MirrorRecords.RemoveEpochs(image, id)));
+        records.AddRange(deleted.SelectMany(id => MirrorRecords.RemoveTruncations(image, id)));
         return records;
     }
 
@@ -185,7 +192,7 @@ public static class MirrorDecisions
         return action switch
         {
             MirrorAction.Switch => StartCutover(image, topics, request, context),
-            MirrorAction.Return => AdvanceFailback(image, topics, finish: request.IsFinal, context),
+            MirrorAction.Return or MirrorAction.SetAside => AdvanceFailback(image, topics, request, context),
             // Pause or Resume without topic names applies to the whole mirror.
             _ when names.Count == 0 =>
                 Accept(MirrorRecords.Write(image, mirror with { IsPaused = action == MirrorAction.Pause }), []),
@@ -259,9 +266,8 @@ public static class MirrorDecisions
     }
 
     private static Decision AdvanceFailback(
-        MetadataImage image, List<MirroredTopic> topics, bool finish, ControllerContext context)
+        MetadataImage image, List<MirroredTopic> topics, AlterMirrorRequest request, ControllerContext context)
     {
-        var state = finish ? MirrorState.HandingBack : MirrorState.Returning;
         if (topics.FindAll(topic => topic.State < MirrorState.Switched) is { Count: > 0 } notCutOver)
         {
             return Reject(
@@ -269,10 +275,24 @@ public static class MirrorDecisions
                 $"{DescribeTopicsAsSubject(notCutOver)} not cut over, and still the source's.");
         }
 
+        if ((MirrorAction)request.Action == MirrorAction.SetAside)
+        {
+            return Accept(
+                topics.SelectMany(topic => MirrorRecords.Write(image, PermitSetAside(topic, context))), topics);
+        }
+
+        var state = request.IsFinal ? MirrorState.HandingBack : MirrorState.Returning;
         return Accept(
             topics.Where(topic => topic.State != state)
                 .SelectMany(topic => MirrorRecords.Write(image, TransitionTopic(topic, state, context))),
             topics);
+    }
+
+    private static MirroredTopic PermitSetAside(MirroredTopic topic, ControllerContext context)
+    {
+        var returning = TransitionTopic(topic, MirrorState.Returning, context);
+        var epoch = returning.Epoch.ToString(CultureInfo.InvariantCulture);
+        return returning with { Marks = returning.Marks.SetItem(MirrorMarks.SetAsideEpoch, epoch) };
     }
 
     private static string DescribeTopicsAsSubject(List<MirroredTopic> topics) =>

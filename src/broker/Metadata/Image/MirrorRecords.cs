@@ -17,6 +17,7 @@ internal static class MirrorRecords
     private const string MirrorPrefix = "mirror:";
     private const string TopicPrefix = "mirrored:";
     private const string EpochsPrefix = "mirror-epochs:";
+    private const string TruncationsPrefix = "mirror-truncations:";
     private const string SettingPrefix = "setting.";
     private const string DeletedPrefix = "deleted.";
     private const string MarkPrefix = "mark.";
@@ -76,7 +77,7 @@ internal static class MirrorRecords
 
     public static bool IsMirrorResource(ConfigResource resource) => resource.Type == ConfigResourceType.Broker
         && Array.Exists(
-            [MirrorPrefix, TopicPrefix, EpochsPrefix],
+            [MirrorPrefix, TopicPrefix, EpochsPrefix, TruncationsPrefix],
             prefix => resource.Name.StartsWith(prefix, StringComparison.Ordinal));
 
     /// <summary>
@@ -103,6 +104,17 @@ internal static class MirrorRecords
 
     public static IEnumerable<IMessage> RemoveEpochs(MetadataImage image, Guid topicId) =>
         CreateChangeRecords(image, GetEpochsResource(topicId), []);
+
+    /// <summary>The last truncation that a mirror of this cluster has ordered for a partition.</summary>
+    public static PartitionTruncation? FindTruncation(MetadataImage image, Guid topicId, int partition) =>
+        PartitionTruncation.TryParse(
+            image.ConfigOf(GetTruncationsResource(topicId)).GetValueOrDefault(FormatNumber(partition)));
+
+    public static IMessage WriteTruncation(Guid topicId, int partition, PartitionTruncation truncation) =>
+        CreateConfigRecord(GetTruncationsResource(topicId), FormatNumber(partition), truncation.ToString());
+
+    public static IEnumerable<IMessage> RemoveTruncations(MetadataImage image, Guid topicId) =>
+        CreateChangeRecords(image, GetTruncationsResource(topicId), []);
 
     /// <summary>
     /// Creates the record that notes where the topic diverged from its source in a forced cutover. This is stored in
@@ -164,6 +176,9 @@ internal static class MirrorRecords
 
     private static ConfigResource GetEpochsResource(Guid id) =>
         new(ConfigResourceType.Broker, EpochsPrefix + id.ToString("N"));
+
+    private static ConfigResource GetTruncationsResource(Guid id) =>
+        new(ConfigResourceType.Broker, TruncationsPrefix + id.ToString("N"));
 
     /// <summary>Encodes one number per partition as config entries with comma-separated values.</summary>
     private static IEnumerable<(string Name, string? Value)> WriteList(IEnumerable<long> numbers) =>

@@ -219,7 +219,8 @@ internal sealed class FollowerAppends(
                 replica.TopicPartition, log.LogEndOffset, leaderEpoch);
         }
 
-        if (log.LogEndOffset < highWatermark)
+        var isFailback = host.Metadata.FindTruncation(replica.Id)?.Offset == offset;
+        if (log.LogEndOffset < highWatermark && !isFailback)
         {
             // This happens only after an unclean election, or if too many in-sync replicas lost unflushed records.
             // Follow the leader anyway: the controller has chosen it, and a replica that kept the lost records could

@@ -88,15 +88,19 @@ internal sealed class MirrorLeader(
     /// </summary>
     public void AbortTransactionsIfForced()
     {
-        if (role.Mirror is not { AbortsTransactions: true })
+        if (role.Mirror is { AbortsTransactions: true })
         {
-            return;
+            AbortTransactionsBelow(long.MaxValue);
         }
+    }
 
+    /// <summary>Aborts the open transactions that begin below an offset.</summary>
+    public void AbortTransactionsBelow(long endOffset)
+    {
         role.RunDiskOperation("open transactions cannot be aborted", () =>
         {
             var nowMs = host.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
-            foreach (var producer in OpenTransactions)
+            foreach (var producer in OpenTransactions.Where(open => open.TransactionFirstOffset < endOffset))
             {
                 var marker = new EndTransactionMarker(ControlRecordType.Abort, Math.Max(0, producer.CoordinatorEpoch));
                 var batch = RecordBatchBuilder.BuildMarker(marker, nowMs, producer.ProducerId, producer.Epoch);

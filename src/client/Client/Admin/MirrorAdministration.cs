@@ -161,6 +161,28 @@ public static class MirrorAdministration
             AlterMirrorAsync(
                 admin, "return topics of", MirrorAction.Return, name, topics, validateOnly,
                 request => request.IsFinal = finish, cancellation);
+
+        /// <summary>Begins a failback that first saves and removes the records that only the source has.</summary>
+        internal Task BeginSetAsideAsync(string name, IEnumerable<string> topics, CancellationToken cancellation) =>
+            AlterMirrorAsync(
+                admin, "return topics of", MirrorAction.SetAside, name, topics, validateOnly: false,
+                configureRequest: null, cancellation);
+
+        /// <summary>Has a mirror's source truncate partitions. Their leaders do so later, and may decline.</summary>
+        internal Task TruncateForMirrorAsync(
+            string name,
+            TopicDescription topic,
+            IReadOnlyDictionary<int, PartitionTruncation> truncations,
+            bool validateOnly,
+            CancellationToken cancellation)
+        {
+            var values = truncations.Select(
+                pair => new AlterMirrorRequest.NamedValue { Name = $"{pair.Key}", Value = pair.Value.ToString() });
+            return AlterMirrorAsync(
+                admin, "truncate a topic for", MirrorAction.Truncate, name, topics: null, validateOnly,
+                request => request.Topics = [new() { Name = topic.Name, TopicId = topic.Id, Values = [.. values] }],
+                cancellation);
+        }
     }
 
     private static AlterMirrorRequest.Setting CreateSetting(string name, string? value)

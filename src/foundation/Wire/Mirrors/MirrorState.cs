@@ -48,6 +48,12 @@ public enum MirrorAction : sbyte
     /// <summary>Begins or finishes a failback.</summary>
     Return = 6,
 
+    /// <summary>Begins a failback that first saves and removes the records that only the source has.</summary>
+    SetAside = 7,
+
+    /// <summary>Removes saved records from the end of a topic. A mirror's supervisor sends it to the source.</summary>
+    Truncate = 8,
+
     /// <summary>
     /// Creates mirrored topics. Only a mirror's supervisor may ask for this action and the following ones.
     /// </summary>
@@ -81,6 +87,12 @@ public static class MirrorMarks
 
     /// <summary>When the topic began to take writes, in milliseconds since 1970.</summary>
     public const string SwitchedAt = "switch.at.ms";
+
+    /// <summary>
+    /// The topic's epoch in which an operator has asked for <see cref="MirrorAction.SetAside"/>. The permission ends
+    /// with that epoch.
+    /// </summary>
+    public const string SetAsideEpoch = "back.set-aside.epoch";
 
     /// <summary>
     /// The topic's highest leader epoch at the source. It is updated when the source's epoch has advanced by half of

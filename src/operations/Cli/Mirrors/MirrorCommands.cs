@@ -234,6 +234,7 @@ internal static class MirrorCommands
             Description = "also shut writers out here, and follow the source again once it has all",
         };
         var wait = CreateWaitOption();
+        var setAside = new SetAsideStep();
         return new ClusterCommand(
             "back", "fail back: send the new records of cut-over topics to the source", async session =>
             {
@@ -246,6 +247,7 @@ internal static class MirrorCommands
                     .ConfigureAwait(false);
                 WarnIfPaused(session, mirror, described, names);
                 WarnIfResultsStay(session, described, names);
+                await setAside.RunIfRequestedAsync(session, described, names, timeout, isDryRun).ConfigureAwait(false);
                 string[] notes = [];
                 try
                 {
@@ -282,7 +284,7 @@ internal static class MirrorCommands
             With --finish, it waits until the topics follow again, and ends with 1 if they do not.
             Without, it does not wait: 'milena mirror status' shows whether the source takes the records.
             To end the flow and keep the topics here: milena mirror switch NAME TOPIC --now
-            """) { name, topics, all, finish, wait, dryRun };
+            """) { name, topics, all, finish, setAside.Option, wait, dryRun, setAside.Yes };
     }
 
     private static bool CanFailBack(MirrorTopic topic, bool finishes) =>

@@ -78,11 +78,16 @@ internal sealed class ClusterSide(
     public bool HasPolicy(string topic, string policy) =>
         FindSetting(topic, CleanupPolicy)?.Contains(policy, StringComparison.Ordinal) == true;
 
-    public PartitionLink CreateLink(TopicPartition partition, int lane)
+    public int GetLeaderEpoch(TopicPartition partition) =>
+        topics[partition.Topic].Partitions[partition.Partition].LeaderEpoch;
+
+    /// <param name="leaderEpoch"><inheritdoc cref="PartitionLink.LeaderEpoch" path="/summary"/></param>
+    public PartitionLink CreateLink(TopicPartition partition, int lane, int leaderEpoch = -1)
     {
         var topicSettings = settings.Values.GetValueOrDefault(ConfigResource.Topic(partition.Topic));
         return new PartitionLink(client, topics[partition.Topic], partition.Partition, lane)
         {
+            LeaderEpoch = leaderEpoch,
             IsConditionalOnly = topicSettings?.GetValueOrDefault(KeyIndexes.ConditionalOnlySetting)?.Value == "true",
         };
     }

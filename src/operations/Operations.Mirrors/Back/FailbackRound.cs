@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Milena.Client;
+using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Back;
 
@@ -37,6 +38,9 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
         return new FailbackRound(
             context, source, local, await SourceTransactions.HasEpochsAsync(context.Source, cancellation));
     }
+
+    public LocalLogReader OpenLocalLog(TopicPartition partition, int lane) =>
+        new(own.CreateLink(partition, lane), own.GetStartOffset(partition), own.GetEndOffset(partition));
 
     public async Task RunInLaneAsync(Func<int, Task> work, CancellationToken cancellation)
     {

@@ -42,6 +42,9 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     /// </summary>
     public bool IsConditionalOnly { get; init; }
 
+    /// <summary>The only leader epoch in which fetches succeed; -1 for any.</summary>
+    public int LeaderEpoch { get; init; } = -1;
+
     private int Leader =>
         topic.Partitions[partition].Leader
         ?? throw new ClientException(ErrorCode.LeaderNotAvailable, $"{Name} has no leader.");
@@ -49,14 +52,14 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     /// <summary>The next batches, from the one that covers an offset. Empty at and beyond the high watermark.</summary>
     /// <param name="wait">How long the broker may wait for a batch to arrive.</param>
     public Task<List<StoredBatch>> FetchAsync(long offset, TimeSpan wait, CancellationToken cancellation) =>
-        FetchAsync(offset, wait, readCommitted: false, cancellation);
+        FetchAsync(offset, wait, readCommitted: false, data => ParseBatches(data, offset), cancellation);
 
     /// <summary>
     /// As <see cref="FetchAsync(long, TimeSpan, CancellationToken)"/> up to the last stable offset, with aborted
     /// batches marked.
     /// </summary>
     public Task<List<StoredBatch>> FetchStableAsync(long offset, CancellationToken cancellation) =>
-        FetchAsync(offset, TimeSpan.Zero, readCommitted: true, cancellation);
+        FetchAsync(offset, TimeSpan.Zero, readCommitted: true, data => ParseBatches(data, offset), cancellation);
 
     /// <summary>The batch that covers an offset; null if compaction has removed it.</summary>
     public async Task<StoredBatch?> FindBatchAtAsync(long offset, CancellationToken cancellation)
@@ -68,6 +71,31 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         }
 
         return batches[0];
+    }
+
+    /// <summary>The high watermark; null while a transaction is open.</summary>
+    /// <param name="offset">Any offset in the log's range.</param>
+    public Task<long?> FindSettledEndAsync(long offset, CancellationToken cancellation) => FetchAsync(
+        offset,
+        TimeSpan.Zero,
+        readCommitted: true,
+        data => data.LastStableOffset == data.HighWatermark ? (long?)data.HighWatermark : null,
+        cancellation);
+
+    /// <summary>By producer id, the first offsets of the aborted transactions that were open at an offset.</summary>
+    public Task<Dictionary<long, long>> FindAbortedTransactionsAtAsync(long offset, CancellationToken cancellation) =>
+        FetchAsync(
+            offset,
+            TimeSpan.Zero,
+            readCommitted: true,
+            data => (data.AbortedTransactions ?? []).Where(aborted => aborted.FirstOffset < offset)
+                .ToDictionary(aborted => aborted.ProducerId, aborted => aborted.FirstOffset),
+            cancellation);
+
+    public async Task<bool> KnowsProducerAsync(long producerId, CancellationToken cancellation)
+    {
+        var producers = await client.Admin.DescribeProducersAsync([Name], cancellation);
+        return producers[Name].Any(producer => producer.ProducerId == producerId);
     }
 
     /// <summary>Sends batches in order, without waiting for the responses in between.</summary>
@@ -147,8 +175,12 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         return header.BaseOffset;
     }
 
-    private async Task<List<StoredBatch>> FetchAsync(
-        long offset, TimeSpan wait, bool readCommitted, CancellationToken cancellation)
+    private async Task<T> FetchAsync<T>(
+        long offset,
+        TimeSpan wait,
+        bool readCommitted,
+        Func<FetchResponse.PartitionData, T> read,
+        CancellationToken cancellation)
     {
         var request = new FetchRequest
         {
@@ -164,7 +196,13 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                     TopicId = topic.Id,
                     Partitions =
                     [
-                        new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = FetchBytes },
+                        new()
+                        {
+                            Partition = partition,
+                            CurrentLeaderEpoch = LeaderEpoch,
+                            FetchOffset = offset,
+                            PartitionMaxBytes = FetchBytes,
+                        },
                     ],
                 },
             ],
@@ -179,7 +217,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
             throw new ClientException(error, $"{Name} cannot be read at offset {offset}: {error}.");
         }
 
-        return ParseBatches(data, offset);
+        return read(data);
     }
 
     private List<StoredBatch> ParseBatches(FetchResponse.PartitionData data, long from)

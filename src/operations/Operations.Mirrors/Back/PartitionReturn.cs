@@ -18,6 +18,9 @@ internal sealed class PartitionReturn(
     /// </summary>
     private FailbackRound? _lastCheckedRound;
 
+    /// <summary>Where the last records of both logs were last found equal, and under which local leader.</summary>
+    private (long EndOffset, int LeaderEpoch)? _lastComparison;
+
     public TopicPartition Name => name;
 
     /// <summary>The first offset that is not known to be on the source.</summary>
@@ -39,7 +42,8 @@ internal sealed class PartitionReturn(
             if (ownEnd < NextOffset)
             {
                 throw new MirrorRejectedException(
-                    $"{name}: it ends at offset {ownEnd} here, and has lost records that the source has, up to {NextOffset}.");
+                    $"{name}: it ends at offset {ownEnd} here, and has lost records that the source has, up to {NextOffset}. "
+                    + TopicSetAside.Advice);
             }
 
             if (end < NextOffset)
@@ -61,10 +65,12 @@ internal sealed class PartitionReturn(
         if (start > NextOffset && NextOffset != finalEnd)
         {
             throw new MirrorRejectedException(
-                $"{name}: the source has got records from offset {NextOffset} on and deleted them, so it is unknown whether they were ours.");
+                $"{name}: the source has got records from offset {NextOffset} on and deleted them, so it is unknown whether they were ours. "
+                + TopicSetAside.Advice);
         }
 
         _tail ??= await CreateTailAsync(round, lane, cancellation);
+        await CompareLastRecordsAsync(round, lane, cancellation);
         try
         {
             if (end > NextOffset && VerifiedOffset != finalEnd)
@@ -95,11 +101,80 @@ internal sealed class PartitionReturn(
         pace.BeginTurn();
         await new PartitionReplay(_tail!, check, source, own, transactions, pace, obstacles.CompactionGapError)
             .RunAsync(end, cancellation);
+        await CompareLastRecordsAsync(round, lane, cancellation);
     }
 
     public Task<(long Missing, int LargestBytes)> SurveyAsync(
         FailbackRound round, int lane, CancellationToken cancellation) =>
-        OpenLocalLog(round, lane).SurveyAsync(NextOffset, round.Local.GetEndOffset(name), cancellation);
+        round.OpenLocalLog(name, lane).SurveyAsync(NextOffset, round.Local.GetEndOffset(name), cancellation);
+
+    /// <summary>Finds the offset from which the source's log must go, so that the replay can continue it.</summary>
+    /// <param name="sourceEnd">The source's end offset, at which no transaction is open.</param>
+    /// <exception cref="MirrorRejectedException">The logs differ before the cutover.</exception>
+    public async Task<long> FindCommonEndAsync(
+        FailbackRound round, int lane, long sourceEnd, CancellationToken cancellation)
+    {
+        var comparison = CreateComparison(round, lane);
+        var from = checkpoint;
+        if (checkpoint <= switchOffset || !await IsCommonAsync(checkpoint))
+        {
+            from = await comparison.FindMissingAbortAsync(switchOffset, sourceEnd, isForced, cancellation)
+                ?? switchOffset;
+            if (!await IsCommonAsync(from))
+            {
+                throw new MirrorRejectedException(
+                    $"{name}: one of the clusters has lost records from before the cutover at offset {switchOffset}.");
+            }
+        }
+
+        if (from < switchOffset || from < round.Source.GetStartOffset(name))
+        {
+            return from;
+        }
+
+        _tail = new SourceTail(from);
+        try
+        {
+            await OpenLinks(round, lane).Check.FollowAsync(TimeSpan.Zero, cancellation);
+            return _tail.VerifiedOffset;
+        }
+        catch (MirrorRejectedException)
+        {
+            // The tail has stopped before the first batch that differs.
+            return _tail.VerifiedOffset;
+        }
+
+        async Task<bool> IsCommonAsync(long end) =>
+            end <= Math.Min(sourceEnd, round.Local.GetEndOffset(name))
+            && await comparison.HaveSameLastRecordsAsync(end, cancellation);
+    }
+
+    /// <summary>
+    /// Notices records that one cluster has lost and replaced, and a batch that the source took for a duplicate of
+    /// another cluster's.
+    /// </summary>
+    private async Task CompareLastRecordsAsync(FailbackRound round, int lane, CancellationToken cancellation)
+    {
+        var position = (NextOffset, round.Local.GetLeaderEpoch(name));
+        if (position == _lastComparison)
+        {
+            return;
+        }
+
+        if (!await CreateComparison(round, lane).HaveSameLastRecordsAsync(NextOffset, cancellation))
+        {
+            throw new MirrorRejectedException(
+                $"{name}: the clusters have different records just below offset {NextOffset}. One has lost records, "
+                + $"or another cluster fails back to the source too. {TopicSetAside.Advice}");
+        }
+
+        _lastComparison = position;
+    }
+
+    private LogComparison CreateComparison(FailbackRound round, int lane) => new(
+        round.Source.CreateLink(name, lane),
+        round.Local.CreateLink(name, lane),
+        first: Math.Max(round.Source.GetStartOffset(name), round.Local.GetStartOffset(name)));
 
     private async Task<SourceTail> CreateTailAsync(FailbackRound round, int lane, CancellationToken cancellation)
     {
@@ -108,9 +183,14 @@ internal sealed class PartitionReturn(
         var start = round.Source.GetStartOffset(name);
         if (NextOffset == switchOffset)
         {
-            var first = Math.Max(start, round.Local.GetStartOffset(name));
-            await TailCheck.CompareEndsAsync(
-                source, round.Local.CreateLink(name, lane), first, NextOffset, isForced, cancellation);
+            var missingAbort = await CreateComparison(round, lane)
+                .FindMissingAbortAsync(switchOffset, round.Source.GetEndOffset(name), isForced, cancellation);
+            if (missingAbort is not null)
+            {
+                throw new MirrorRejectedException(
+                    $"{name}: the cutover has aborted a transaction at offset {missingAbort}, "
+                    + $"and the source has something else there. {TopicSetAside.Advice}");
+            }
         }
 
         if (NextOffset > start && await source.FindBatchAtAsync(NextOffset - 1, cancellation) is { } last)
@@ -121,14 +201,11 @@ internal sealed class PartitionReturn(
         return tail;
     }
 
-    private LocalLogReader OpenLocalLog(FailbackRound round, int lane) =>
-        new(round.Local.CreateLink(name, lane), round.Local.GetStartOffset(name), round.Local.GetEndOffset(name));
-
     private (TailCheck Check, PartitionLink Source, LocalLogReader Own, SourceTransactions Transactions) OpenLinks(
         FailbackRound round, int lane)
     {
         var source = round.Source.CreateLink(name, lane);
-        var own = OpenLocalLog(round, lane);
+        var own = round.OpenLocalLog(name, lane);
         var transactions = new SourceTransactions(round.Source.Admin, source, round.HasEpochs);
         return (new TailCheck(_tail!, source, own, transactions), source, own, transactions);
     }

@@ -24,14 +24,7 @@ internal static class RecordRuns
             return [batch];
         }
 
-        var compressed = batch.Bytes.Span[RecordBatchHeader.Size..];
-        if (!Compression.TryDecompress(
-            header.Codec, compressed, Compression.MaxDecompressedBound, out var decompressed, out var reason))
-        {
-            throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be read: {reason}");
-        }
-
-        using var section = decompressed!;
+        using var section = DecompressRecords(batch);
         using var records = new PooledBytes(section.Length);
         List<StoredBatch> runs = [];
         var run = header with
@@ -74,6 +67,19 @@ internal static class RecordRuns
         }
 
         return runs;
+    }
+
+    /// <exception cref="InvalidDataException">The records cannot be read.</exception>
+    public static PooledBytes DecompressRecords(StoredBatch batch)
+    {
+        var compressed = batch.Bytes.Span[RecordBatchHeader.Size..];
+        if (!Compression.TryDecompress(
+            batch.Header.Codec, compressed, Compression.MaxDecompressedBound, out var decompressed, out var reason))
+        {
+            throw new InvalidDataException($"The batch at offset {batch.Header.BaseOffset} cannot be read: {reason}");
+        }
+
+        return decompressed!;
     }
 
     /// <summary>Copies a record with other deltas. Key, value and headers keep their bytes.</summary>

@@ -8,36 +8,6 @@ namespace Milena.Operations.Mirrors.Back;
 internal sealed class TailCheck(
     SourceTail tail, PartitionLink source, LocalLogReader own, SourceTransactions transactions)
 {
-    /// <summary>
-    /// Verifies that the abort markers just before the cutover offset also exist in the source. A forced cutover may
-    /// have aborted a transaction that the source continued.
-    /// </summary>
-    /// <param name="first">The lowest offset that both clusters still have.</param>
-    /// <param name="isForced">
-    /// Whether the cutover was forced, and so may have written the markers itself. An offset that the source has
-    /// compacted away then counts as a mismatch, because its content is unknown.
-    /// </param>
-    /// <exception cref="MirrorRejectedException">The logs differ.</exception>
-    public static async Task CompareEndsAsync(
-        PartitionLink source, PartitionLink own, long first, long end, bool isForced, CancellationToken cancellation)
-    {
-        for (var offset = end - 1; offset >= first; offset--)
-        {
-            if (await own.FindBatchAtAsync(offset, cancellation) is not { Outcome: ControlRecordType.Abort })
-            {
-                break;
-            }
-
-            var sourceBatch = await source.FindBatchAtAsync(offset, cancellation);
-            var mustBeAbortMarker = isForced || sourceBatch?.Header.RecordCount > 0;
-            if (sourceBatch?.Outcome != ControlRecordType.Abort && mustBeAbortMarker)
-            {
-                throw new MirrorRejectedException(
-                    $"{source.Name}: the cutover has aborted a transaction at offset {offset}, and the source has something else there.");
-            }
-        }
-    }
-
     /// <exception cref="MirrorRejectedException">
     /// A transaction is open on the source that the replay cannot continue.
     /// </exception>
@@ -90,12 +60,6 @@ internal sealed class TailCheck(
             throw CreateForeignWriterError();
         }
 
-        if (SourceTail.IsPlainReplay(header))
-        {
-            tail.Add(header);
-            return;
-        }
-
         // Compaction in the source leaves empty batches. An empty data batch that still has a producer id can be
         // verified below; any other empty batch cannot.
         if (header.RecordCount == 0 && (header.IsControl || !header.HasProducerId))
@@ -104,8 +68,8 @@ internal sealed class TailCheck(
             return;
         }
 
-        // Replayed non-transactional batches were accepted above, so any other one comes from a foreign writer.
-        if (!header.IsTransactional)
+        var isPlainReplay = SourceTail.IsPlainReplay(header);
+        if (!header.IsTransactional && !isPlainReplay)
         {
             throw CreateForeignWriterError();
         }
@@ -121,6 +85,18 @@ internal sealed class TailCheck(
         if (header.IsControl)
         {
             CheckMarker(batch, localBatch);
+            tail.Add(header);
+            return;
+        }
+
+        // Another cluster that fails back to this source uses the same producers.
+        if (localBatch is { } local && !BatchComparison.HaveSameRecords(batch, local))
+        {
+            throw CreateForeignWriterError();
+        }
+
+        if (isPlainReplay)
+        {
             tail.Add(header);
             return;
         }
@@ -187,8 +163,9 @@ internal sealed class TailCheck(
         tail,
         source.Name,
         $"another writer has written to the source since the cutover, at offset {tail.NextOffset}. "
-        + "Its records do not come here: stop it, and read them at the source.");
+        + "Its records do not come here, and neither do those that a forced cutover left behind.");
 
     private static MirrorRejectedException CreateDivergenceError(SourceTail tail, TopicPartition name, string reason) =>
-        new($"{name}: {reason} Both clusters agree below offset {tail.VerifiedOffset}; from there on, only this one has all that was written here.");
+        new($"{name}: {reason} Both clusters agree below offset {tail.VerifiedOffset}; from there on, only this one has all that was written here. "
+            + TopicSetAside.Advice);
 }

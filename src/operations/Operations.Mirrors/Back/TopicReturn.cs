@@ -1,4 +1,3 @@
-using System.Globalization;
 using Milena.Client;
 using Milena.Model;
 using Milena.Wire;
@@ -11,8 +10,6 @@ namespace Milena.Operations.Mirrors.Back;
 /// </summary>
 internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
 {
-    private const int PartitionsPerMark = 1000;
-
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CheckpointInterval = TimeSpan.FromSeconds(30);
 
@@ -23,6 +20,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     private (int Epoch, long Since, TimeSpan Length) _pause;
     private long? _checkpointAt;
     private long? _failingSince;
+    private TopicSetAside? _setAside;
 
     /// <summary>Whether all partitions passed the failback checks. No partition is replayed before that.</summary>
     private bool _isValidated;
@@ -50,7 +48,11 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             var blockers = new FailbackBlockers(topic, round);
             ThrowIfBlocked(blockers.DeletedTopicError);
             AddPartitions(topic, round);
-            if (isRequested)
+            if (TopicSetAside.IsPermitted(topic))
+            {
+                await SetAsideAsync(topic, round, cancellation);
+            }
+            else if (isRequested)
             {
                 Note = await ReplayToSourceAsync(topic, round, blockers, finalEnds, cancellation);
             }
@@ -74,7 +76,11 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             _isValidated = false;
             _pause = (topic.Epoch, startedAt, WatchInterval + (10 * time.GetElapsedTime(startedAt)));
             Note = new MirrorNote(topic.Name, $"Records cannot flow back. {e.Message}", IsWarning: isRequested);
-            if (finalEnds is not null)
+            if (TopicSetAside.IsPermitted(topic))
+            {
+                await round.Context.MoveAsync([topic], MirrorState.Switched, e.Message, cancellation);
+            }
+            else if (finalEnds is not null)
             {
                 await round.Context.MoveAsync(
                     [topic], MirrorState.Returning, $"It takes writes again. {Note.Text}", cancellation);
@@ -100,18 +106,6 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         return false;
     }
 
-    /// <summary>Reads the stored checkpoints: for each partition, the offset up to which both logs match.</summary>
-    public static List<long> CheckpointsOf(MirrorTopic topic)
-    {
-        List<long> checkpoints = [];
-        for (var chunk = 0; topic.Marks.GetValueOrDefault(GetCheckpointMarkName(chunk)) is { } text; chunk++)
-        {
-            checkpoints.AddRange(text.Split(',').Select(offset => long.Parse(offset, CultureInfo.InvariantCulture)));
-        }
-
-        return checkpoints;
-    }
-
     /// <summary>Whether retrying cannot help, because the error needs an operator or cannot be fixed at all.</summary>
     private static bool IsPermanent(Exception error) =>
         error is MirrorRejectedException or NotSupportedException or ClientException
@@ -131,7 +125,20 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
     }
 
-    private static string GetCheckpointMarkName(int chunk) => $"back.{chunk}";
+    private async Task SetAsideAsync(MirrorTopic topic, FailbackRound round, CancellationToken cancellation)
+    {
+        if (_setAside?.Epoch != topic.Epoch)
+        {
+            _setAside = new TopicSetAside(topic);
+        }
+
+        // What is known about the source's log does not outlast its truncation.
+        var partitions = _partitions.ToList();
+        _partitions.Clear();
+        _isValidated = false;
+        await round.RunInLaneAsync(lane => _setAside.RunAsync(partitions, round, lane, cancellation), cancellation);
+        Note = new MirrorNote(topic.Name, "The records that only the source has are being set aside.");
+    }
 
     private async Task<MirrorNote?> CheckFailbackPossibleAsync(
         MirrorTopic topic, FailbackRound round, FailbackBlockers blockers, CancellationToken cancellation)
@@ -265,7 +272,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             throw new ClientException(ErrorCode.UnknownTopicId, "The topic was deleted here.");
         }
 
-        var checkpoints = CheckpointsOf(topic);
+        var checkpoints = FailbackCheckpoints.Read(topic);
         for (var index = _partitions.Count; index < round.Local.GetPartitionCount(topic.Name); index++)
         {
             // A checkpoint left from an earlier cutover is below the current cutover offset, so it has no effect.
@@ -278,9 +285,6 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
     }
 
-    /// <summary>
-    /// Stores the progress, so that the next supervisor need not verify everything since the cutover.
-    /// </summary>
     private async Task SaveCheckpointAsync(MirrorTopic topic, MirrorContext context, CancellationToken cancellation)
     {
         if (_checkpointAt is { } last && time.GetElapsedTime(last) < CheckpointInterval)
@@ -288,10 +292,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             return;
         }
 
-        var marks = _partitions.Select(partition => partition.VerifiedOffset).Chunk(PartitionsPerMark)
-            .Select(
-                (offsets, chunk) =>
-                    KeyValuePair.Create(GetCheckpointMarkName(chunk), (string?)string.Join(',', offsets)))
+        var marks = FailbackCheckpoints.ToMarks(_partitions.Select(partition => partition.VerifiedOffset))
             .Where(mark => topic.Marks.GetValueOrDefault(mark.Key) != mark.Value).ToDictionary();
         if (marks.Count > 0)
         {

@@ -113,7 +113,7 @@ internal static class OffsetReturn
     }
 
     /// <returns>The first error; null if the source has accepted all offsets.</returns>
-    private static async Task<ClientException?> CommitAsync(
+    public static async Task<ClientException?> CommitAsync(
         AdminClient source,
         string group,
         bool isShare,

@@ -45,7 +45,9 @@ internal static class Backlogs
     }
 
     /// <summary>Transactions of four producers in a random order, with one record in each batch.</summary>
-    public static async Task WriteOverlappingAsync(MilenaClient client, string topic, Random random)
+    /// <param name="halfway">Runs after half of the records, while transactions are open.</param>
+    public static async Task WriteOverlappingAsync(
+        MilenaClient client, string topic, Random random, Func<Task>? halfway = null)
     {
         var options = new ProducerOptions { Linger = TimeSpan.Zero, TransactionTimeout = TimeSpan.FromMinutes(10) };
         var producers = Enumerable.Range(0, 4)
@@ -61,6 +63,11 @@ internal static class Backlogs
             }
 
             await SendAsync(producer, topic, $"{step}");
+            if (step == 20 && halfway is not null)
+            {
+                await halfway();
+            }
+
             if (random.Next(3) == 0)
             {
                 await FinishAsync(producer);

@@ -1,0 +1,88 @@
+using Milena.Model;
+
+namespace Milena.Operations.Mirrors.Back;
+
+/// <summary>Compares both clusters' copies of a partition just below an offset up to which they should agree.</summary>
+/// <param name="first">The lowest offset that both clusters still have.</param>
+internal sealed class LogComparison(PartitionLink source, PartitionLink own, long first)
+{
+    /// <summary>How many markers are passed in the search for the source's last records.</summary>
+    private const int MaxSkippedBatches = 16;
+
+    /// <summary>Whether the source's last batch of records below an offset has the records that are here.</summary>
+    /// <remarks>A log that has lost its end has other records from there on, so the last batch shows a loss.</remarks>
+    public async Task<bool> HaveSameLastRecordsAsync(long end, CancellationToken cancellation)
+    {
+        for (var offset = end - 1; offset >= Math.Max(first, end - MaxSkippedBatches); offset--)
+        {
+            if (await source.FindBatchAtAsync(offset, cancellation) is { Header.IsControl: false } sourceBatch)
+            {
+                return await own.FindBatchAtAsync(offset, cancellation) is not { } localBatch
+                    || BatchComparison.HaveSameRecords(sourceBatch, localBatch);
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// Finds the first of the abort markers just before the cutover offset that the source lacks. A forced cutover may
+    /// have aborted a transaction that the source continued.
+    /// </summary>
+    /// <param name="isForced">
+    /// Whether the cutover was forced, and so may have written the markers itself. An offset that the source has
+    /// compacted away then counts as a mismatch, because its content is unknown.
+    /// </param>
+    /// <returns>Null if the source has them all.</returns>
+    public async Task<long?> FindMissingAbortAsync(
+        long switchOffset, long sourceEnd, bool isForced, CancellationToken cancellation)
+    {
+        var markers = await ReadAbortMarkersBeforeAsync(switchOffset, cancellation);
+        var unmatchedProducers = markers.ConvertAll(marker => marker.ProducerId);
+        foreach (var marker in markers)
+        {
+            if (marker.BaseOffset >= sourceEnd)
+            {
+                return marker.BaseOffset;
+            }
+
+            var sourceBatch = await source.FindBatchAtAsync(marker.BaseOffset, cancellation);
+            if (sourceBatch is not { Outcome: ControlRecordType.Abort } sourceMarker)
+            {
+                if (isForced || sourceBatch?.Header.RecordCount > 0)
+                {
+                    return marker.BaseOffset;
+                }
+
+                continue;
+            }
+
+            // The markers may come in any order. One that an earlier failback has replayed has another producer at the
+            // source, which does not know ours.
+            var isMatched = unmatchedProducers.Remove(sourceMarker.Header.ProducerId);
+            if (isForced && !isMatched && await source.KnowsProducerAsync(marker.ProducerId, cancellation))
+            {
+                return marker.BaseOffset;
+            }
+        }
+
+        return null;
+    }
+
+    private async Task<List<RecordBatchHeader>> ReadAbortMarkersBeforeAsync(long end, CancellationToken cancellation)
+    {
+        List<RecordBatchHeader> markers = [];
+        for (var offset = end - 1; offset >= first; offset--)
+        {
+            if (await own.FindBatchAtAsync(offset, cancellation) is not { Outcome: ControlRecordType.Abort } marker)
+            {
+                break;
+            }
+
+            markers.Add(marker.Header);
+        }
+
+        markers.Reverse();
+        return markers;
+    }
+}

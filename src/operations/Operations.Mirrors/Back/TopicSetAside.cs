@@ -1,0 +1,196 @@
+using System.Globalization;
+using Milena.Client;
+using Milena.Model;
+using Milena.Wire;
+
+namespace Milena.Operations.Mirrors.Back;
+
+/// <summary>
+/// Carries out one request of an operator to save the records that only the source has, and to remove them there.
+/// </summary>
+/// <remarks>
+/// One round checks, rewinds the source's groups, saves and truncates. A later round finds no difference left, and ends
+/// the request by a change of state. A successor repeats what is unfinished, and may save records a second time.
+/// </remarks>
+internal sealed class TopicSetAside(MirrorTopic topic)
+{
+    public const string Advice = "If the source runs Milena, stop its writers, and use 'milena mirror back' with "
+        + "--set-aside, which saves its extra records here and removes them there.";
+
+    /// <summary>The forks that the source gets once it is truncated.</summary>
+    private const string PendingForksMark = "back.set-aside.forks";
+
+    private readonly SetAsideTopics _copies = new(topic);
+    private Dictionary<int, PartitionTruncation> _ordered = [];
+    private string? _pendingForks = topic.Marks.GetValueOrDefault(PendingForksMark);
+
+    public int Epoch => topic.Epoch;
+
+    public static bool IsPermitted(MirrorTopic topic) =>
+        topic.Marks.GetValueOrDefault(MirrorMarks.SetAsideEpoch) == topic.Epoch.ToString(CultureInfo.InvariantCulture);
+
+    /// <exception cref="MirrorRejectedException">The request cannot succeed.</exception>
+    /// <exception cref="ClientException">A later round may succeed.</exception>
+    public async Task RunAsync(
+        IReadOnlyList<PartitionReturn> partitions, FailbackRound round, int lane, CancellationToken cancellation)
+    {
+        var commonEnds = new long[partitions.Count];
+        var truncations = new Dictionary<int, PartitionTruncation>();
+        foreach (var partition in partitions.Take(round.Source.GetPartitionCount(topic.Name)))
+        {
+            var tail = await FindTailAsync(partition, round, lane, cancellation);
+            commonEnds[partition.Name.Partition] = tail.Offset;
+            if (tail.Offset < tail.SavedEndOffset)
+            {
+                ThrowIfDeclined(partition.Name, tail);
+                truncations[partition.Name.Partition] = tail;
+            }
+        }
+
+        var context = round.Context;
+        var groups = await SourceGroupRewind.PlanAsync(context, topic, commonEnds, truncations.Keys, cancellation);
+        if (truncations.Count == 0)
+        {
+            await groups.ApplyAsync(cancellation);
+            await FinishAsync(context, commonEnds, cancellation);
+            return;
+        }
+
+        await CheckReplayPossibleAsync(commonEnds, round, lane, cancellation);
+        await OrderTruncationsAsync(round, truncations, validateOnly: true, cancellation);
+        if (groups.HasReadExtraRecords)
+        {
+            await PlanForkAsync(context, commonEnds, cancellation);
+        }
+
+        await groups.ApplyAsync(cancellation);
+        foreach (var (index, truncation) in truncations)
+        {
+            await _copies.SaveAsync(index, truncation, round, lane, cancellation);
+        }
+
+        // This also fails if the operator has withdrawn the request meanwhile.
+        await context.MarkAsync(topic, FailbackCheckpoints.ToMarks(commonEnds), cancellation);
+        await OrderTruncationsAsync(round, truncations, validateOnly: false, cancellation);
+        _ordered = truncations;
+    }
+
+    /// <returns>An empty range if the source has no records of its own.</returns>
+    private static async Task<PartitionTruncation> FindTailAsync(
+        PartitionReturn partition, FailbackRound round, int lane, CancellationToken cancellation)
+    {
+        var name = partition.Name;
+        var epoch = round.Source.GetLeaderEpoch(name);
+        var source = round.Source.CreateLink(name, lane, epoch);
+
+        // The marker of an open transaction would arrive later, and take the offset of a replayed record.
+        var end = await source.FindSettledEndAsync(round.Source.GetEndOffset(name), cancellation)
+            ?? throw new ClientException(
+                ErrorCode.ConcurrentTransactions, $"{name}: a transaction at the source has yet to end or time out.");
+        return new PartitionTruncation(epoch, await partition.FindCommonEndAsync(round, lane, end, cancellation), end);
+    }
+
+    private void ThrowIfDeclined(TopicPartition partition, PartitionTruncation tail)
+    {
+        if (_ordered.Count == 0)
+        {
+            return;
+        }
+
+        var ordered = _ordered.GetValueOrDefault(partition.Partition);
+        if (tail.LeaderEpoch <= ordered?.LeaderEpoch)
+        {
+            throw new ClientException(ErrorCode.UnknownLeaderEpoch, $"{partition}: the source has yet to truncate it.");
+        }
+
+        var reason = tail.SavedEndOffset == ordered?.SavedEndOffset
+            ? "They are compacted or only in tiered storage, or their leader runs an earlier version."
+            : "A producer still writes there. Stop it, and repeat the command.";
+        throw new MirrorRejectedException(
+            $"{partition}: the source has kept its records from offset {tail.Offset} on. {reason} "
+            + $"What was saved is in '{_copies.Name}'.");
+    }
+
+    /// <summary>The source keeps its records unless this cluster's can take their place.</summary>
+    private async Task CheckReplayPossibleAsync(
+        long[] commonEnds, FailbackRound round, int lane, CancellationToken cancellation)
+    {
+        var blockers = new FailbackBlockers(topic, round);
+        foreach (var (index, commonEnd) in commonEnds.Index())
+        {
+            var name = new TopicPartition(topic.Name, index);
+            var obstacle = blockers.CheckRetention(name, commonEnd);
+            if (obstacle is null && blockers.NeedsSurvey)
+            {
+                var log = round.OpenLocalLog(name, lane);
+                obstacle = blockers.CheckSurvey(name, await log.SurveyAsync(commonEnd, log.StableEnd, cancellation));
+            }
+
+            if (obstacle is not null)
+            {
+                throw new MirrorRejectedException(obstacle);
+            }
+        }
+    }
+
+    private async Task OrderTruncationsAsync(
+        FailbackRound round,
+        Dictionary<int, PartitionTruncation> truncations,
+        bool validateOnly,
+        CancellationToken cancellation)
+    {
+        try
+        {
+            await round.Source.Admin.TruncateForMirrorAsync(
+                round.Context.Name, round.Source.Topics[topic.Name], truncations, validateOnly, cancellation);
+        }
+        catch (ClientException e)
+            when (e.Code is ErrorCode.UnsupportedVersion or ErrorCode.InvalidRequest or ErrorCode.ResourceNotFound)
+        {
+            throw new MirrorRejectedException(
+                $"Only a source that runs a release of Milena after 0.4.0 can remove its extra records. {e.Message}");
+        }
+        catch (ClientException e)
+            when (e.Code is ErrorCode.ClusterAuthorizationFailed or ErrorCode.TopicAuthorizationFailed)
+        {
+            throw new MirrorRejectedException(
+                "At the source, the mirror's user needs Alter on the cluster, and Delete on the topic.");
+        }
+    }
+
+    /// <summary>Readers of the removed records may have stored offsets that other records will get.</summary>
+    private async Task PlanForkAsync(MirrorContext context, long[] commonEnds, CancellationToken cancellation)
+    {
+        var sourceForks = await ReadForksAsync(context.Source, cancellation);
+        var forks = sourceForks.Union(await ReadForksAsync(context.Own, cancellation));
+        if (topic.IsForced && forks.All.Length > sourceForks.All.Length)
+        {
+            // The cutover's own fork reaches the source before the first record does.
+            return;
+        }
+
+        var pending = forks.Union(TopicForks.Parse(_pendingForks)).Add(context.Time.GetUtcNow(), commonEnds).ToString();
+        await context.MarkAsync(topic, new Dictionary<string, string?> { [PendingForksMark] = pending }, cancellation);
+        _pendingForks = pending;
+    }
+
+    private async Task FinishAsync(MirrorContext context, long[] commonEnds, CancellationToken cancellation)
+    {
+        var note = await _copies.DescribeAsync(context, cancellation);
+        if (_pendingForks is not null)
+        {
+            var forks = (await ReadForksAsync(context.Source, cancellation)).Union(TopicForks.Parse(_pendingForks));
+            await context.Source.Admin.AlterConfigAsync(
+                ConfigResource.Topic(topic.Name), TopicForks.Setting, forks.ToString(), cancellation);
+            note += " A group had read them, so the topic has a new fork. Sinks write the records after it again.";
+        }
+
+        var marks = FailbackCheckpoints.ToMarks(commonEnds);
+        marks[PendingForksMark] = null;
+        await context.MarkAsync(topic, marks, cancellation);
+        await context.MoveAsync([topic], MirrorState.Returning, note, cancellation);
+    }
+
+    private async Task<TopicForks> ReadForksAsync(MilenaClient cluster, CancellationToken cancellation) =>
+        (await cluster.Admin.DescribeLogHistoriesAsync([topic.Name], cancellation))[topic.Name].Forks;
+}

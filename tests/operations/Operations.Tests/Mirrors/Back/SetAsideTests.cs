@@ -1,0 +1,217 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Mirrors;
+using Milena.Operations.Mirrors.Back;
+using Milena.Support;
+using Milena.Testing;
+using Milena.Wire;
+
+namespace Milena.Operations.Tests.Mirrors.Back;
+
+/// <summary>Tests failback to a source that has records of its own. Each mirror has its topic's name.</summary>
+[Collection(TwoClusters.Name)]
+public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
+{
+    private readonly string _name = $"aside-{Guid.NewGuid():N}";
+
+    private MilenaClient Target => clusters.Target.Client;
+
+    private MilenaClient Source => clusters.Source.Client;
+
+    private TopicPartition Partition => new(_name, 0);
+
+    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 2, nightly: 20)];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        if ((await Target.Admin.DescribeMirrorsAsync()).Any(mirror => mirror.Name == _name))
+        {
+            await Target.Admin.SwitchMirrorAsync(_name, [_name], now: true, Wait.Timeout);
+            await Target.Admin.StopMirrorAsync(_name);
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public Task After_a_failover_with_loss_each_committed_record_is_in_the_topic_or_set_aside(int seed) =>
+        VerifyFailoverWithLossAsync(clusters.Source, new Random(seed), replicas: 1);
+
+    [SkippableFact]
+    public async Task All_replicas_of_the_source_drop_the_records_that_are_set_aside()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It starts three nodes, and restarts each.");
+        await using var source = await MilenaTestBroker.StartAsync(new() { Nodes = 3 });
+        await VerifyFailoverWithLossAsync(source, new Random(1), replicas: 3);
+        for (var node = 1; node <= 3; node++)
+        {
+            await source.KillAsync(node);
+            await Backlogs.AssertSameAsync(Target, source.Client, _name);
+            await source.RestartAsync(node);
+            await Wait.WhenAsync(
+                source.NextChangeAsync,
+                async () =>
+                    (await source.Client.Admin.DescribeTopicAsync(_name)).Partitions[0].InSyncReplicas.Count == 3);
+        }
+    }
+
+    [Fact]
+    public async Task A_stray_record_is_set_aside_its_reader_goes_back_and_the_permission_ends()
+    {
+        await MirrorAndCutOverAsync();
+        await Backlogs.SendAsync(Target.Producer, _name, "ours");
+        await Target.Admin.ReturnMirrorTopicsAsync(_name, [_name]);
+        await clusters.Source.WhenLeaderHasAsync(_name, leader => leader.HighWatermark == 3);
+        await Backlogs.SendAsync(Source.Producer, _name, "stray");
+        var offsets = new Dictionary<TopicPartition, CommittedOffset> { [Partition] = new(4) };
+        (await Source.Admin.AlterGroupOffsetsAsync(_name, offsets)).ThrowIfFailed();
+
+        var saved = await SetAsideAsync();
+
+        Assert.StartsWith("stray ", Assert.Single(saved), StringComparison.Ordinal);
+        Assert.Equal(3, (await Source.Admin.ListGroupOffsetsAsync([_name]))[_name][Partition].Offset);
+        var settings = await Source.Admin.DescribeConfigsAsync([ConfigResource.Topic(_name)], [TopicForks.Setting]);
+        Assert.EndsWith(":3", settings.Values.Single().Value[TopicForks.Setting].Value, StringComparison.Ordinal);
+
+        await Backlogs.SendAsync(Source.Producer, _name, "later");
+        await Backlogs.SendAsync(Target.Producer, _name, "ours", count: 2);
+        await Assert.ThrowsAsync<MirrorRejectedException>(FinishFailbackAsync);
+        Assert.Equal(4, await Backlogs.GetEndOffsetAsync(Source, _name));
+    }
+
+    [Fact]
+    public async Task The_source_keeps_its_records_if_this_cluster_cannot_replace_them()
+    {
+        await MirrorAndCutOverAsync();
+        await Backlogs.SendAsync(Source.Producer, _name, "theirs");
+        await Backlogs.SendAsync(Target.Producer, _name, "ours", count: 3);
+        await Target.Admin.DeleteRecordsAsync(Partition, before: 4);
+
+        var error = await Assert.ThrowsAsync<MirrorRejectedException>(SetAsideAsync);
+
+        Assert.Contains("were deleted here", error.Message, StringComparison.Ordinal);
+        Assert.Equal(3, await Backlogs.GetEndOffsetAsync(Source, _name));
+    }
+
+    [Fact]
+    public async Task The_source_keeps_records_for_which_compaction_has_removed_earlier_ones()
+    {
+        await MirrorAndCutOverAsync();
+        await Source.Admin.AlterConfigsAsync(
+            ConfigResource.Topic(_name),
+            [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("segment.ms", "300000")]);
+        await clusters.Source.WhenLeaderHasAsync(_name, leader => leader.Log.Settings.SegmentMs == 300_000);
+        await Backlogs.SendAsync(Source.Producer, _name, "before");
+
+        // A timestamp beyond segment.ms rolls the segment, so that it can be compacted.
+        await Source.Producer.SendAsync(_name, "end"u8.ToArray(), [1], timestamp: DateTimeOffset.UtcNow.AddMinutes(10));
+        var log = clusters.Source.RunningNodes().Single().Replicas.Find(Partition)!.Log;
+        await Wait.UntilAsync(() => log.CompactedOffset == 3, expected: "compaction");
+
+        var error = await Assert.ThrowsAsync<MirrorRejectedException>(SetAsideAsync);
+
+        Assert.Contains("They are compacted", error.Message, StringComparison.Ordinal);
+        Assert.Equal(4, await Backlogs.GetEndOffsetAsync(Source, _name));
+    }
+
+    [Theory]
+    [InlineData(2, 3)]
+    [InlineData(3, 1)]
+    public async Task A_leader_truncates_only_if_its_whole_tail_is_saved(long savedEnd, long expectedEnd)
+    {
+        await Source.Admin.CreateTopicAsync(_name, 1);
+        for (var index = 0; index < 3; index++)
+        {
+            await Backlogs.SendAsync(Source.Producer, _name, "theirs");
+        }
+
+        var topic = await Source.Admin.DescribeTopicAsync(_name);
+        var epoch = topic.Partitions[0].LeaderEpoch;
+        var truncation = new PartitionTruncation(epoch, Offset: 1, savedEnd);
+        var request = new Protocol.AlterMirrorRequest
+        {
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
+            Action = (sbyte)MirrorAction.Truncate,
+            Topics =
+                [new() { Name = _name, TopicId = topic.Id, Values = [new() { Name = "0", Value = $"{truncation}" }] }],
+        };
+        using var client = new WireClient("127.0.0.1", int.Parse(clusters.Source.BootstrapServers.Split(':')[1]));
+
+        Assert.Equal(ErrorCode.None, Send());
+        await clusters.Source.WhenLeaderHasAsync(_name, leader => leader.Leadership.Epoch > epoch);
+
+        Assert.Equal(expectedEnd, await Backlogs.GetEndOffsetAsync(Source, _name));
+        Assert.Equal(ErrorCode.InvalidUpdateVersion, Send());
+
+        ErrorCode Send() =>
+            ((Protocol.AlterMirrorResponse)client.Ask(Protocol.ApiKey.AlterMirror, 0, request)!).ErrorCode;
+    }
+
+    [Fact]
+    public async Task The_failback_of_another_cluster_is_not_taken_for_this_one()
+    {
+        await MirrorAndCutOverAsync();
+        await Backlogs.SendAsync(Target.Producer, _name, "ours");
+        var writer = new SourceTail(2).PlainWriter;
+        using var builder = new RecordBatchBuilder { ProducerId = writer.Id, ProducerEpoch = 0, BaseSequence = 0 };
+        builder.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), "theirs"u8.ToArray(), [1]);
+        var link = await Backlogs.LinkAsync(Source, _name);
+        await (await link.ProduceAsync([builder.Build()], null, hasEpochs: true, CancellationToken.None))[0];
+
+        var error = await Assert.ThrowsAsync<MirrorRejectedException>(FinishFailbackAsync);
+
+        Assert.Contains("another writer", error.Message, StringComparison.Ordinal);
+    }
+
+    private static async Task<List<string>> ReadCommittedAsync(MilenaClient client, string topic)
+    {
+        var end = await Backlogs.GetEndOffsetAsync(client, topic);
+        var lines = await Backlogs.ReadAsync(client, topic, end, committed: true);
+
+        // Drop the offset and the timestamp.
+        return lines.ConvertAll(line => line.Split(' ', 3)[2]);
+    }
+
+    private async Task VerifyFailoverWithLossAsync(MilenaTestBroker sourceCluster, Random random, int replicas)
+    {
+        var source = sourceCluster.Client;
+        await source.Admin.CreateTopicAsync(_name, 2, replicas);
+        await Target.Admin.StartMirrorAsync(_name, TwoClusters.SettingsOf(sourceCluster, _name));
+        await Backlogs.WriteOverlappingAsync(source, _name, random, halfway: async () =>
+        {
+            await clusters.Target.WhenCopiedAsync(_name, await Backlogs.GetEndOffsetAsync(source, _name), 0);
+            await Target.Admin.SwitchMirrorAsync(_name, [_name], now: true, Wait.Timeout);
+        });
+        await Backlogs.WriteMixedAsync(Target, _name, rounds: 1);
+        var error = await Assert.ThrowsAsync<MirrorRejectedException>(FinishFailbackAsync);
+        Assert.Contains("--set-aside", error.Message, StringComparison.Ordinal);
+        var onlyAtSource = (await ReadCommittedAsync(source, _name)).Except(await ReadCommittedAsync(Target, _name));
+
+        var saved = await SetAsideAsync();
+        await FinishFailbackAsync();
+
+        Assert.Equal(onlyAtSource, saved);
+        await Backlogs.WriteFinalRecordAsync(source, _name);
+        await clusters.Target.WhenCopiedAsync(_name, await Backlogs.GetEndOffsetAsync(source, _name), 0);
+        await Backlogs.AssertSameAsync(Target, source, _name);
+    }
+
+    private async Task MirrorAndCutOverAsync()
+    {
+        await Source.Admin.CreateTopicAsync(_name, 1);
+        await Backlogs.SendAsync(Source.Producer, _name, "before", count: 2);
+        await clusters.StartAsync(_name, _name);
+        await clusters.SwitchAsync(_name, _name);
+    }
+
+    /// <returns>The records of the topic that the note names.</returns>
+    private async Task<List<string>> SetAsideAsync()
+    {
+        var topic = Assert.Single(await Target.Admin.SetAsideSourceRecordsAsync(_name, [_name], Wait.Timeout));
+        var savedTopic = topic.Note!.Split('\'').First(part => part.StartsWith(_name, StringComparison.Ordinal));
+        return await ReadCommittedAsync(Target, savedTopic);
+    }
+
+    private Task FinishFailbackAsync() => Target.Admin.HandBackMirrorTopicsAsync(_name, [_name], Wait.Timeout);
+}
