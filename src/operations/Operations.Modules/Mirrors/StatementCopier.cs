@@ -31,10 +31,7 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        var topics = context.Topics.ToDictionary(
-            topic => topic.Name,
-            topic => new MirroredSqlTopic(topic.State is MirrorState.Switched or MirrorState.Returning));
-        var notes = (await GetOrCreateMirror(context).CopyAsync(topics, cancellation))
+        var notes = (await GetOrCreateMirror(context).CopyAsync(DescribeTopics(context), cancellation))
             .Select(note => new MirrorNote(note.Subject, note.Text, note.NeedsUser));
         if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
         {
@@ -73,7 +70,26 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
 
         // Copy one last time, because statements that change a stream are not copied after its topic is cut over.
         await CopyAsync(context, cancellation);
+        if (!topics[0].IsForced)
+        {
+            await GetOrCreateMirror(context)
+                .CopyStatesAsync([.. topics.Select(topic => topic.Name)], DescribeTopics(context), cancellation);
+        }
     }
+
+    public async Task<IReadOnlyList<MirrorNote>> TakeOverAsync(MirrorContext context, CancellationToken cancellation)
+    {
+        var notes = await GetOrCreateMirror(context).ResumeAllAsync(DescribeTopics(context), cancellation);
+        return [.. notes.Select(note => new MirrorNote($"query {note.Subject}", note.Text, note.NeedsUser))];
+    }
+
+    private static Dictionary<string, MirroredSqlTopic> DescribeTopics(MirrorContext context) =>
+        context.Topics.ToDictionary(
+            topic => topic.Name,
+            topic => new MirroredSqlTopic(topic.State is MirrorState.Switched or MirrorState.Returning)
+            {
+                CommonEnds = context.CommonEnds(topic),
+            });
 
     private StatementMirror GetOrCreateMirror(MirrorContext context)
     {

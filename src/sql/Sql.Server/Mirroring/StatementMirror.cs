@@ -8,6 +8,7 @@ using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Running;
+using static Milena.Sql.Server.Mirroring.HandoverNotes;
 
 namespace Milena.Sql.Server.Mirroring;
 
@@ -19,7 +20,11 @@ public sealed record StatementNote(string Subject, string Text, bool NeedsUser =
 
 /// <summary>A topic that a mirror copies.</summary>
 /// <param name="IsWritable">Whether the topic has been cut over to this cluster.</param>
-public sealed record MirroredSqlTopic(bool IsWritable);
+public sealed record MirroredSqlTopic(bool IsWritable)
+{
+    /// <summary>By partition, where the records that both clusters share end; null while the topic follows.</summary>
+    public IReadOnlyList<long>? CommonEnds { get; init; }
+}
 
 /// <summary>Commits a paused query's offsets in this cluster. The mirror may hold some offsets back.</summary>
 /// <param name="group">The query's group in this cluster.</param>
@@ -98,9 +103,7 @@ public sealed class StatementMirror(
 
             var change = effect.Change switch
             {
-                // Clearing the start offsets makes the query behave like one taken over from ksqlDB: it continues from
-                // its group's offsets, or rebuilds its state.
-                AddQuery add => add with { IsPaused = true, Begins = null },
+                AddQuery add => add with { IsPaused = true },
                 RemoveSource remove => remove with { DeletesTopic = false, Topic = null },
                 var other => other,
             };
@@ -162,24 +165,57 @@ public sealed class StatementMirror(
         return running;
     }
 
-    private static StatementNote CreateEarlyStartNote(Plan query)
+    /// <summary>Copies the state of the queries that write to the topics of a planned cutover.</summary>
+    /// <remarks>Call it while those topics are read-only, so that no user can resume the queries meanwhile.</remarks>
+    /// <exception cref="SqlException">A query's state is not ready yet.</exception>
+    public async Task CopyStatesAsync(
+        IReadOnlyCollection<string> outputs,
+        IReadOnlyDictionary<string, MirroredSqlTopic> topics,
+        CancellationToken cancellation)
     {
-        var advice = query.IsPaused ? "" : " It cannot write until then: PAUSE it here.";
-        var text = "The query was started or changed here, so its offsets are no longer copied. After the cutover of "
-            + $"{query.Sink.Topic}, it repeats the results that the source has written since.{advice}";
-        return new StatementNote(query.Id, text, NeedsUser: !query.IsPaused);
+        var (sourceReplay, localReplay) = await CatchUpAsync(cancellation);
+        var copies =
+            from query in localReplay.Catalog.Queries
+            where IsAwaitingHandover(query) && outputs.Contains(query.Sink.Topic) && FindObstacle(query, topics) is null
+            where CopiedQueries.IsStateful(query) && !CopiedQueries.NeedsNewGroup(query)
+            join original in sourceReplay.Catalog.Queries on query.Id equals original.Id
+            where original.AlwaysRepartitions == query.AlwaysRepartitions
+            select new QueryStateCopy(source, own, query, _sourceOptions.GroupOf(original), options.GroupOf(query));
+        foreach (var copy in copies)
+        {
+            await copy.RunAsync(topics, cancellation);
+        }
     }
 
-    private static string DescribePendingHandover(string topic, bool runsAtSource, bool isCutOver)
+    /// <summary>Resumes the copied queries after a forced cutover. It needs no source.</summary>
+    /// <returns>A note for each query that was still paused.</returns>
+    public async Task<IReadOnlyList<StatementNote>> ResumeAllAsync(
+        IReadOnlyDictionary<string, MirroredSqlTopic> topics, CancellationToken cancellation)
     {
-        if (runsAtSource)
+        var localReplay = await OpenLocalReplayAsync(cancellation);
+        await localReplay.CatchUpAsync(own, TrackLocalStatement, cancellation);
+        var notes = new List<StatementNote>();
+        var copies = localReplay.Catalog.Queries.Where(IsAwaitingHandover)
+            .Where(query => topics.GetValueOrDefault(query.Sink.Topic) is { IsWritable: true });
+        foreach (var query in copies)
         {
-            var cutoverAdvice = isCutOver ? "" : $", and cut over {topic}";
-            return $"The query runs at the source. To move it, pause it there{cutoverAdvice}.";
+            if (FindObstacle(query, topics) is { } obstacle)
+            {
+                notes.Add(obstacle with { NeedsUser = true });
+            }
+            else if (CopiedQueries.NeedsNewGroup(query))
+            {
+                // Nothing tells whether its inputs still have all that it has counted.
+                notes.Add(CreateMissingStateNote(query, isCutOver: true));
+            }
+            else
+            {
+                await ResumeQueryAsync(query, cancellation);
+                notes.Add(new(query.Id, "It is resumed. SHOW QUERIES says whether it is current."));
+            }
         }
 
-        var condition = isCutOver ? "its last offsets have arrived" : $"{topic} is cut over";
-        return $"The query continues here when {condition}.";
+        return notes;
     }
 
     private bool IsAwaitingHandover(Plan query)
@@ -193,31 +229,42 @@ public sealed class StatementMirror(
         var sourceTopic = await StateTopics.FindAsync(source.Admin, _sourceOptions.CommandTopic, cancellation)
             ?? throw new SqlException(
                 $"The source has no topic {_sourceOptions.CommandTopic}. Is '{sourceServiceId}' the ksql.service.id of its servers?");
+        if (_sourceReplay?.TopicId != sourceTopic.Id)
+        {
+            _localReplay = null;
+        }
+
+        var localReplay = await OpenLocalReplayAsync(cancellation);
+        _sourceReplay ??= new(
+            _sourceOptions.CommandTopic,
+            sourceTopic.Id,
+            schemas,
+            _sourceOptions.Settings,
+            _functions.Value,
+            isSource: true);
+        await _sourceReplay.CatchUpAsync(source, TrackSourceStatement, cancellation);
+        await localReplay.CatchUpAsync(own, TrackLocalStatement, cancellation);
+        return (_sourceReplay, localReplay);
+    }
+
+    /// <summary>Restarts both replays on the first call, and after either command topic was recreated.</summary>
+    private async Task<StatementReplay> OpenLocalReplayAsync(CancellationToken cancellation)
+    {
         var localTopic = await StateTopics.FindAsync(own.Admin, options.CommandTopic, cancellation)
             ?? throw new SqlException(
                 $"This cluster has no topic {options.CommandTopic}: none of its nodes serves SQL.");
-
-        // Replay from the start on the first call, and whenever either command topic has been recreated.
-        if (_sourceReplay?.TopicId != sourceTopic.Id || _localReplay?.TopicId != localTopic.Id)
+        if (_localReplay?.TopicId != localTopic.Id)
         {
             _pending.Clear();
             _failures.Clear();
             _mirroredNames.Clear();
             _locallyOwnedNames.Clear();
-            _sourceReplay = new(
-                _sourceOptions.CommandTopic,
-                sourceTopic.Id,
-                schemas,
-                _sourceOptions.Settings,
-                _functions.Value,
-                isSource: true);
+            _sourceReplay = null;
             _localReplay = new(
                 options.CommandTopic, localTopic.Id, schemas, options.Settings, _functions.Value, isSource: false);
         }
 
-        await _sourceReplay!.CatchUpAsync(source, TrackSourceStatement, cancellation);
-        await _localReplay!.CatchUpAsync(own, TrackLocalStatement, cancellation);
-        return (_sourceReplay, _localReplay);
+        return _localReplay;
     }
 
     private void TrackSourceStatement(Replayed statement)
@@ -319,30 +366,16 @@ public sealed class StatementMirror(
         CancellationToken cancellation)
     {
         var id = query.Id;
-        var resume = $"RESUME `{query.Id.Replace("`", "``", StringComparison.Ordinal)}`;";
-        if (query.Sources.Append(query.Sink).FirstOrDefault(used => !topics.ContainsKey(used.Topic)) is { } unknown)
+        var resume = FormatResume(query);
+        if (FindObstacle(query, topics) is { } obstacle)
         {
-            return new(id, $"The query stays paused: the mirror has not got the topic {unknown.Topic}.");
+            return obstacle;
         }
 
         var isCutOver = topics[query.Sink.Topic].IsWritable;
-        if (query.Problem is { } problem)
+        if (CopiedQueries.IsStateful(query))
         {
-            return new(id, $"The query cannot run here. {problem}", NeedsUser: true);
-        }
-
-        if (query.View is not null)
-        {
-            return new(id, $"The query stays paused. {CopiedQueries.FormatViewAdvice(query)}", NeedsUser: isCutOver);
-        }
-
-        if (query.Topology.Stores.Count > 0 || query.Topology.InternalTopics.Count > 0)
-        {
-            return new(
-                id,
-                $"The query has state, which is not copied, and stays paused. After the cutover of {query.Sink.Topic}, {resume} computes "
-                    + "its results again from the records that its topics still have, and writes them again.",
-                NeedsUser: isCutOver);
+            return await HandOverStatefulQueryAsync(query, isCutOver, cancellation);
         }
 
         if (original is null)
@@ -387,15 +420,42 @@ public sealed class StatementMirror(
                 NeedsUser: true);
         }
 
-        var command = Command.Of(resume, new Dictionary<string, string>(), options.Settings);
-        await WriteCommandAsync(
-            $"resume/{id}/execute",
-            command,
-            new PauseOrResume(id, IsPaused: false),
-            $"resume:{query.Group}",
-            cancellation);
+        await ResumeQueryAsync(query, cancellation);
         return null;
     }
+
+    /// <summary>Resumes a query whose state the cutover has copied.</summary>
+    private async Task<StatementNote?> HandOverStatefulQueryAsync(
+        Plan query, bool isCutOver, CancellationToken cancellation)
+    {
+        if (CopiedQueries.NeedsNewGroup(query))
+        {
+            return CreateMissingStateNote(query, isCutOver);
+        }
+
+        if (!isCutOver)
+        {
+            return new(
+                query.Id,
+                $"The query has state. To move both, pause it at the source, and cut over {query.Sink.Topic}. That "
+                    + "needs Read and DescribeConfigs on its internal topics there. A failover rebuilds the state.");
+        }
+
+        if ((await own.Admin.ListGroupOffsetsAsync(options.GroupOf(query), cancellation)).Count == 0)
+        {
+            return CreateMissingStateNote(query, isCutOver);
+        }
+
+        await ResumeQueryAsync(query, cancellation);
+        return null;
+    }
+
+    private Task ResumeQueryAsync(Plan query, CancellationToken cancellation) => WriteCommandAsync(
+        $"resume/{query.Id}/execute",
+        Command.Of(FormatResume(query), new Dictionary<string, string>(), options.Settings),
+        new PauseOrResume(query.Id, IsPaused: false),
+        $"resume:{query.Group}",
+        cancellation);
 
     private async Task WriteCommandAsync(
         string key, Command command, Change change, string origin, CancellationToken cancellation) =>

@@ -157,6 +157,8 @@ internal sealed class StatementReplay(
             .Select(query => new Effect(NameOf(query), query.Sink.Topic, new EndQuery(query.Id), [])),
         PauseOrResume { IsPaused: false } resume => FindQueries(before, resume.Id)
             .Select(query => new Effect(NameOf(query), query.Sink.Topic, resume with { Id = query.Id }, [])),
+        RecoverQuery step => before.Queries.Where(step.AppliesTo)
+            .Select(query => new Effect(NameOf(query), query.Sink.Topic, step, [])),
         _ => [],
     };
 

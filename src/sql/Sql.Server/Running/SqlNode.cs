@@ -360,6 +360,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 return new Outcome(id, -1, Outcome.Success, Messages.DescribeNoChange(statement, before));
             }
 
+            if (statement is ResumeQuery resume)
+            {
+                await CopiedQueries.CheckResumeAsync(_client.Admin, resume, before, cancellation);
+            }
+
             if (statement is ResumeQuery { Id: { } queryId, Choice: { } choice })
             {
                 await RecoverQueryAsync(queryId, choice, cancellation);

@@ -81,7 +81,7 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
     }
 
     [Fact]
-    public async Task A_mirrored_view_is_readable_but_cannot_resume_without_its_state()
+    public async Task A_mirrored_view_is_readable_and_continues_with_its_copied_state()
     {
         await using var source = await SqlInTest.StartAsync(broker, "viewed_");
         await source.RunAsync("""
@@ -96,13 +96,17 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         var mirror = new StatementMirror(Client, Client, sql.Schemas, node.Options, "viewed_", CommitAsync);
 
         var note = Assert.Single(await mirror.CopyAsync(Topics(switched: true, "viewed", "MEAN"), default));
-        Assert.Contains("drop MEAN", note.Text, StringComparison.Ordinal);
+        Assert.Contains("state, which is not copied", note.Text, StringComparison.Ordinal);
         await WhenQueriesAsync(sql, $"{note.Subject} PAUSED");
         Assert.Equal(["[4.0]"], await sql.QueryAsync("SELECT * FROM mean;"));
-        await sql.AssertRejectedAsync($"RESUME {note.Subject};", 40001);
-        await sql.RunAsync("RESUME ALL;");
-        var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
-        Assert.Contains("cannot be kept current", failures[note.Subject].ErrorMessage, StringComparison.Ordinal);
+
+        // The second copy stands for a cutover that is tried again.
+        await mirror.CopyStatesAsync(["MEAN"], Topics(switched: false, "viewed", "MEAN"), default);
+        await mirror.CopyStatesAsync(["MEAN"], Topics(switched: false, "viewed", "MEAN"), default);
+        await Client.Admin.DeleteRecordsAsync(new("viewed", 0), before: 1);
+        Assert.Empty(await mirror.CopyAsync(Topics(switched: true, "viewed", "MEAN"), default));
+        await sql.RunAsync("INSERT INTO s VALUES (8);");
+        await sql.WhenRowsAsync("SELECT * FROM mean;", "[6.0]");
     }
 
     [Fact]

@@ -1,0 +1,133 @@
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Client.Sql;
+using Milena.Connect.Modules;
+using Milena.Operations.Tests.Mirrors.Failover.Applications;
+using Milena.Operations.Tests.Mirrors.Failover.Sites;
+using Milena.Sql.Modules;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Cli;
+
+/// <summary>Moves a filter, an aggregation and a view, which have read the numbers 1 and 2, to a second site.</summary>
+[Trait("Set", "Full")]
+public sealed class MirrorFailoverCommandTests : IAsyncLifetime
+{
+    private const string Mirror = "first";
+
+    private readonly MilenaSite _source = new([ConnectModule.Port, SqlModule.Port]);
+    private readonly MilenaSite _target = new([ConnectModule.Port, SqlModule.Port]);
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-failover-");
+
+    [Fact]
+    public async Task One_command_starts_the_queries_and_the_connectors_that_ran_and_can_be_repeated()
+    {
+        await CreateSinkAsync("busy", "RUNNING");
+        await CreateSinkAsync("idle", "STOPPED");
+        await StartMirrorAsync();
+        await _source.KillAsync();
+        Assert.Contains("Would cut over", await RunAsync("failover", "--dry-run"), StringComparison.Ordinal);
+        var early = await Assert.ThrowsAnyAsync<Exception>(() => ExecuteAsync(_target, "RESUME ALL;"));
+        Assert.Contains("Cut over its topic first", early.Message, StringComparison.Ordinal);
+
+        var output = await RunAsync("failover");
+
+        Assert.Contains("connector busy: It is started.", output, StringComparison.Ordinal);
+        Assert.Contains("connector idle: It did not run at the source", output, StringComparison.Ordinal);
+        await AssertQueriesContinueAsync();
+        var file = Path.Combine(_folder.FullName, "busy");
+        await Wait.UntilAsync(async () => File.Exists(file) && (await File.ReadAllTextAsync(file)).Contains('4'));
+        Assert.DoesNotMatch("connector|query", await RunAsync("failover"));
+        await _target.SendAsync(ConnectModule.Port, HttpMethod.Put, "connectors/idle/resume");
+    }
+
+    [Fact]
+    public async Task A_planned_cutover_keeps_totals_whose_records_are_gone()
+    {
+        await StartMirrorAsync();
+        await ExecuteAsync(_source, "PAUSE ALL;");
+
+        await RunAsync("switch", "numbers");
+        await _target.Admin.DeleteRecordsAsync(new("numbers", 0), before: 2);
+        await RunAsync("switch", "--all");
+
+        await AssertQueriesContinueAsync();
+    }
+
+    public async Task InitializeAsync()
+    {
+        await Task.WhenAll(_source.StartAsync(), _target.StartAsync());
+        await ExecuteAsync(_target, "SHOW STREAMS;");
+        await ExecuteAsync(_source, """
+            CREATE STREAM numbers (k INT, n INT) WITH (KAFKA_TOPIC='numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM big AS SELECT n FROM numbers WHERE n > 2;
+            CREATE TABLE sums AS SELECT k, SUM(n) AS n FROM numbers GROUP BY k;
+            CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n FROM numbers;
+            INSERT INTO numbers VALUES (0, 1);
+            INSERT INTO numbers VALUES (0, 2);
+            """);
+        await WhenResultIsAsync(_source, "SUMS", 3);
+        await WhenResultIsAsync(_source, "TOTAL", 3);
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _target.DisposeAsync();
+        await _source.DisposeAsync();
+        _folder.Delete(recursive: true);
+    }
+
+    private static async Task ExecuteAsync(Site site, string statements)
+    {
+        using var sql = new SqlClient($"{site.UrlOf(SqlModule.Port)}");
+        await sql.ExecuteAsync(statements);
+    }
+
+    private static async Task WhenResultIsAsync(Site site, string topic, int expected)
+    {
+        await using var client = site.Connect();
+        await using var consumer = client.CreateConsumer<byte[], string>(
+            [topic], group: null, new ConsumerOptions { ReadCommitted = true });
+        var results = consumer.Where(record => record.HasValue)
+            .Select(record => (int?)JsonNode.Parse(record.Value!)!["N"]);
+        Assert.Equal(expected, await results.FirstAsync(result => result >= expected, Wait.Token()));
+    }
+
+    private async Task AssertQueriesContinueAsync()
+    {
+        await ExecuteAsync(_target, "INSERT INTO numbers VALUES (0, 4);");
+        await WhenResultIsAsync(_target, "BIG", 4);
+        await WhenResultIsAsync(_target, "SUMS", 7);
+        await WhenResultIsAsync(_target, "TOTAL", 7);
+    }
+
+    private async Task StartMirrorAsync()
+    {
+        await RunAsync(
+            "start", "--from", _source.Address, "--topics", "numbers,BIG,SUMS,TOTAL", "--groups", "*",
+            "--sql", _source.SqlServiceId, "--connectors", $"{_source.UrlOf(ConnectModule.Port)}");
+        await _target.RunRoundAsync(Mirror);
+        await WhenResultIsAsync(_target, "numbers", 2);
+        await WhenResultIsAsync(_target, "SUMS", 3);
+        await _target.RunRoundAsync(Mirror);
+    }
+
+    private async Task CreateSinkAsync(string name, string state)
+    {
+        var settings = new JsonObject
+        {
+            ["connector.class"] = "FileStreamSink",
+            ["file"] = Path.Combine(_folder.FullName, name),
+            ["topics"] = "numbers",
+            ["value.converter"] = "org.apache.kafka.connect.storage.StringConverter",
+        };
+        var connector = new JsonObject { ["name"] = name, ["config"] = settings, ["initial_state"] = state };
+        await _source.SendAsync(ConnectModule.Port, HttpMethod.Post, "connectors", connector);
+        await Wait.UntilAsync(
+            () => _source.SendAsync(ConnectModule.Port, HttpMethod.Get, "connectors?expand=status"),
+            listed => (string?)listed?[name]?["status"]?["connector"]?["state"] == state);
+    }
+
+    private async Task<string> RunAsync(string command, params string[] arguments) =>
+        (await Run.OfAsync(["mirror", command, Mirror, .. arguments, "--server", _target.Address])).Succeeded();
+}
