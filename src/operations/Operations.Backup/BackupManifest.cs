@@ -14,7 +14,7 @@ namespace Milena.Operations.Backup;
 /// <param name="Cluster">The id of the source cluster; null if the cluster has none.</param>
 /// <param name="Time">When the newest run began.</param>
 /// <param name="Rules">The access rules (ACLs).</param>
-/// <param name="Users">The names of the SCRAM users. The cluster does not reveal their passwords.</param>
+/// <param name="Users">The names of the SCRAM users.</param>
 /// <param name="Missing">Messages that describe what the backup could not read.</param>
 /// <param name="Settings">The cluster-wide broker settings and the group settings; null in older backups.</param>
 public sealed record BackupManifest(
@@ -37,6 +37,9 @@ public sealed record BackupManifest(
     /// </summary>
     private const int FormatWithHashedFolders = 2;
 
+    /// <summary>The format of a backup with <see cref="EarlierTopics"/>, for the same reason.</summary>
+    private const int FormatWithGenerations = 3;
+
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
@@ -45,8 +48,17 @@ public sealed record BackupManifest(
         RespectRequiredConstructorParameters = true,
     };
 
+    /// <summary>The generations of topics that were created again, or lost records, after they were copied.</summary>
+    public IReadOnlyList<BackupTopic> EarlierTopics { get; init; } = [];
+
+    /// <summary>What the cluster stores in place of its users' passwords. Only Milena reveals it.</summary>
+    [JsonInclude]
+    internal IReadOnlyList<ScramKeys> UserKeys { get; init; } = [];
+
+    internal IEnumerable<BackupTopic> AllGenerations => Topics.Concat(EarlierTopics);
+
     /// <summary>The relative paths of all record files in the backup.</summary>
-    internal IEnumerable<string> Files => Topics.SelectMany(topic => topic.Files);
+    internal IEnumerable<string> Files => AllGenerations.SelectMany(topic => topic.Files);
 
     /// <summary>Reads and checks the manifest of a backup. The files that it lists are not checked.</summary>
     /// <returns>Null if the store has no manifest.</returns>
@@ -63,17 +75,18 @@ public sealed record BackupManifest(
         {
             using var file = JsonDocument.Parse(bytes);
             var format = file.RootElement.GetProperty("format").GetInt32();
-            if (format is not (FirstFormat or FormatWithHashedFolders))
+            if (format is < FirstFormat or > FormatWithGenerations)
             {
                 throw new BackupException(
-                    $"{path} has the format {format}, and this program reads up to {FormatWithHashedFolders}: use a newer one.");
+                    $"{path} has the format {format}, and this program reads up to {FormatWithGenerations}: "
+                        + "use a newer one.");
             }
 
             var text = file.RootElement.GetProperty("backup").GetRawText();
             var hasValidChecksum = file.RootElement.GetProperty("sha256").GetString() == ComputeSha256(text);
             var manifest = hasValidChecksum ? JsonSerializer.Deserialize<BackupManifest>(text, Json) : null;
             // Topic names are used in paths. Validate them to prevent path traversal.
-            if (manifest is null || !manifest.Topics.All(topic => TopicNames.IsValid(topic.Name)))
+            if (manifest is null || !manifest.AllGenerations.All(topic => TopicNames.IsValid(topic.Name)))
             {
                 throw new BackupException($"{path} is damaged: its checksum is wrong.");
             }
@@ -91,12 +104,23 @@ public sealed record BackupManifest(
     internal Task WriteAsync(IBackupStore store, CancellationToken cancellation)
     {
         var text = JsonSerializer.Serialize(this, Json);
-        var files = Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Files);
-        var format = files.Any(file => file.HasHashedFolder) ? FormatWithHashedFolders : FirstFormat;
+        var format = ChooseFormat();
         return store.ReplaceManifestAsync(
             Encoding.UTF8.GetBytes(
                 $$"""{"format":{{format}},"sha256":"{{ComputeSha256(text)}}","backup":{{text}}}{{"\n"}}"""),
             cancellation);
+    }
+
+    /// <summary>The oldest format that can hold the backup, so that older releases read it if they can.</summary>
+    private int ChooseFormat()
+    {
+        if (EarlierTopics.Count > 0)
+        {
+            return FormatWithGenerations;
+        }
+
+        var files = Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Files);
+        return files.Any(file => file.HasHashedFolder) ? FormatWithHashedFolders : FirstFormat;
     }
 
     private static string ComputeSha256(string text) =>
@@ -118,6 +142,9 @@ public sealed record BackupTopic(
     /// The settings that Milena's brokers return only by name, such as the log id and the note; null in older backups.
     /// </summary>
     public IReadOnlyDictionary<string, string>? HiddenSettings { get; init; }
+
+    /// <summary>Numbers the different logs that the backup has seen under this name.</summary>
+    public int Generation { get; init; } = 1;
 
     internal LogHistory History => LogHistory.Parse(
         Id,
@@ -153,6 +180,13 @@ public sealed record BackupPartition(
     /// </summary>
     public long? Start { get; init; }
 
+    /// <summary>
+    /// The offsets of the transactions that were open at the last run's moment, in order. A restore leaves their
+    /// records out. The files have them, because they are committed by the next run.
+    /// </summary>
+    [JsonInclude]
+    internal IReadOnlyList<OffsetSpan> Uncommitted { get; init; } = [];
+
     /// <summary>The offsets of both consumer groups and share groups.</summary>
     internal IEnumerable<GroupPlace> Places =>
         Groups.Select(group => new GroupPlace(group.Key, IsShare: false, group.Value.Offset, group.Value.Note))
@@ -181,6 +215,9 @@ public sealed record BackupFile(long First, long Records, long Bytes, string Sha
 /// <param name="Offset">The offset of the next record to read.</param>
 /// <param name="Note">The metadata that the group committed with the offset.</param>
 public sealed record BackupOffset(long Offset, string Note);
+
+/// <param name="End">The offset after the last one.</param>
+internal sealed record OffsetSpan(long Start, long End);
 
 /// <summary>The saved offset of a consumer group or share group in one partition.</summary>
 internal sealed record GroupPlace(string Id, bool IsShare, long Offset, string Note);

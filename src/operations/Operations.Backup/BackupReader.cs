@@ -30,11 +30,12 @@ internal sealed class BackupReader(IBackupStore store, Action<long> reportProgre
         });
     }
 
-    /// <summary>Reads the records of a partition, in order.</summary>
+    /// <summary>Reads the records that a partition had committed at the backup's moment, in order.</summary>
     public async IAsyncEnumerable<ConsumedRecord<byte[], byte[]>> ReadRecordsAsync(
         BackupTopic topic, int number, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var partition = topic.Partitions[number];
+        var uncommitted = new Queue<OffsetSpan>(partition.Uncommitted);
         foreach (var file in partition.Files)
         {
             var name = BackupPaths.PathOf(topic.Name, number, file);
@@ -49,12 +50,26 @@ internal sealed class BackupReader(IBackupStore store, Action<long> reportProgre
 
                 foreach (var record in LogFile.RecordsOf(batch, topic.Name, number))
                 {
-                    yield return record;
+                    if (!Covers(uncommitted, record.Offset))
+                    {
+                        yield return record;
+                    }
                 }
             }
 
             reportProgress(file.Bytes);
         }
+    }
+
+    /// <summary>Whether a span has the offset. It drops earlier spans, so offsets must come in order.</summary>
+    private static bool Covers(Queue<OffsetSpan> spans, long offset)
+    {
+        while (spans.TryPeek(out var passed) && passed.End <= offset)
+        {
+            spans.Dequeue();
+        }
+
+        return spans.TryPeek(out var next) && next.Start <= offset;
     }
 
     private async Task VerifyFileAsync(string name, BackupFile expected, CancellationToken cancellation)

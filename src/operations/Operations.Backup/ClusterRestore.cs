@@ -64,7 +64,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var records = await RestoreTopicsAsync(data, reader, groups, cancellation).ConfigureAwait(false);
         if (!options.TopicsOnly)
         {
-            await RestoreAclsAndQuotasAsync(manifest, notes, cancellation).ConfigureAwait(false);
+            await new ClusterAccess(_admin, notes).RestoreAccessAsync(manifest, cancellation).ConfigureAwait(false);
         }
 
         // A running service starts a job as soon as it reads it, so everything that jobs need comes first.
@@ -90,7 +90,16 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                     + "Look at the names that were asked for.");
         }
 
-        return topics;
+        if (options.Generation is not { } generation)
+        {
+            return topics;
+        }
+
+        return topics.ConvertAll(newest =>
+            manifest.AllGenerations.FirstOrDefault(topic => topic.Name == newest.Name && topic.Generation == generation)
+            ?? throw new BackupException(
+                $"{store.Name} has no generation {generation} of the topic '{newest.Name}'. "
+                    + $"Its newest is {newest.Generation}."));
     }
 
     private BackupReader CreateReader(List<BackupTopic> topics, int readsPerFile, Action<long, long>? progress)
@@ -136,24 +145,6 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         await groups.CommitAsync(cancellation).ConfigureAwait(false);
         await _settings.FinishTopicsAsync(plans, cancellation).ConfigureAwait(false);
         return total;
-    }
-
-    private async Task RestoreAclsAndQuotasAsync(
-        BackupManifest manifest, List<string> notes, CancellationToken cancellation)
-    {
-        if (manifest.Rules.Count > 0)
-        {
-            var rules = await _admin.CreateAclsAsync(manifest.Rules, cancellation).ConfigureAwait(false);
-            notes.AddRange(rules.Errors.Values.Select(error => error.Message).Distinct());
-        }
-
-        foreach (var quota in manifest.Quotas)
-        {
-            await _admin.AlterQuotasAsync(
-                quota.Entity,
-                quota.Limits.ToDictionary(limit => limit.Key, limit => (double?)limit.Value),
-                cancellation: cancellation).ConfigureAwait(false);
-        }
     }
 
     private static void NoteNewOffsets(List<TopicRestorePlan> plans, List<string> notes)

@@ -4,7 +4,7 @@ namespace Milena.Operations.Backup;
 /// <param name="IsWanted">Chooses topics by their names.</param>
 /// <param name="Settings">Settings for newly created topics. They override the settings in the backup.</param>
 /// <param name="Append">Whether topics may already have records. The records of the backup are appended.</param>
-/// <param name="TopicsOnly">Whether access rules, quotas and the settings of brokers and groups are left out.</param>
+/// <param name="TopicsOnly">Whether users, ACLs, quotas and the settings of brokers and groups are left out.</param>
 /// <param name="CheckOnly">Whether to only check the files and the cluster, and change nothing.</param>
 public sealed record RestoreOptions(
     Func<string, bool> IsWanted,
@@ -18,6 +18,9 @@ public sealed record RestoreOptions(
     /// versions.
     /// </summary>
     public bool IncludeDeleted { get; init; }
+
+    /// <summary>The <see cref="BackupTopic.Generation"/> of the topics; null for the newest of each.</summary>
+    public int? Generation { get; init; }
 }
 
 /// <param name="Notes">Messages about anything that could not be restored exactly.</param>

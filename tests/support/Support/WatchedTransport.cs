@@ -14,6 +14,9 @@ public sealed class WatchedTransport : ITransport
     /// <summary>The client does not have a response before this has completed.</summary>
     public Func<ApiKey, IRequestMessage, Task>? Responded { get; init; }
 
+    /// <summary>The APIs that the brokers seem not to serve, as if they were Kafka's or older.</summary>
+    public IReadOnlyCollection<ApiKey> HiddenApis { get; init; } = [];
+
     public bool RespondsInOrder => _transport.RespondsInOrder;
 
     public async Task<IBrokerConnection> ConnectAsync(
@@ -26,7 +29,9 @@ public sealed class WatchedTransport : ITransport
     {
         public bool IsClosed => connection.IsClosed;
 
-        public short VersionOf(ApiKey key) => connection.VersionOf(key);
+        public short VersionOf(ApiKey key) => owner.HiddenApis.Contains(key)
+            ? throw new NotSupportedException($"The broker does not serve {key}.")
+            : connection.VersionOf(key);
 
         public async Task<Answer<T>> AskAsync<T>(
             ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)

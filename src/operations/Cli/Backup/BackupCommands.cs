@@ -15,12 +15,12 @@ internal static class BackupCommands
         var topics = CreateTopicPatternOption();
         var command = new ClusterCommand(
             "backup",
-            "copy topics, groups, ACLs and quotas into a folder or an object store",
+            "copy topics, groups, users, ACLs and quotas into a folder or an object store",
             session => TranslateErrorsAsync(async () =>
         {
             using var store = target.Open(session);
             using var progress = new LateProgress(session, "Copying");
-            var result = await new ClusterBackup(session.Client, store)
+            var result = await new ClusterBackup(session.Client, store) { IncludesPasswords = !session.Has(topics) }
                 .RunAsync(TopicCommands.CreateNameMatcher(session.Get(topics)), progress.Report, session.Stopped)
                 .ConfigureAwait(false);
             progress.Dispose();
@@ -41,7 +41,7 @@ internal static class BackupCommands
                     $"The backup lacks up to {ErrorText.Count(result.SkippedOffsets, "record")} that the cluster has deleted during the run.",
                     ExitCodes.Failure);
             }
-        }), "The backup is of one moment: all records that were committed when the command began, and the groups' offsets of that time.") { topics };
+        }), "The backup is of one moment: the records that were committed then, and the groups' offsets.") { topics };
         target.AddTo(command);
         return command;
     }
@@ -59,6 +59,11 @@ internal static class BackupCommands
         {
             Description = "in topics with a key index, also records that the cluster had deleted; their keys get earlier versions"
         };
+        var generation = new Option<int?>("--generation")
+        {
+            HelpName = "N",
+            Description = "of topics that were created again, this one in place of the newest; the first is 1",
+        };
         var dryRun = Options.DryRun();
         var command = new ClusterCommand(
             "restore", "write a backup into a cluster", session => TranslateErrorsAsync(async () =>
@@ -72,6 +77,7 @@ internal static class BackupCommands
                     CheckOnly: session.Get(dryRun))
                 {
                     IncludeDeleted = session.Get(includeDeleted),
+                    Generation = session.Get(generation),
                 };
                 using var progress = new LateProgress(session, options.CheckOnly ? "Checking" : "Restoring");
                 var result = await new ClusterRestore(session.Client, store)
@@ -91,8 +97,12 @@ internal static class BackupCommands
                     ("notes", result.Notes));
                 PrintNotes(session, result.Notes);
             }),
-            "All files are checked before anything is changed. Records that are older than the retention.ms of their topic are deleted soon after: "
-                + "keep them with --set retention.ms=-1.") { topics, settings, append, includeDeleted, dryRun };
+            "All files are checked before anything is changed. After an interruption, run the same command again. "
+                + "Records that are older than the retention.ms of their topic are deleted soon after: "
+                + "keep them with --set retention.ms=-1.")
+        {
+            topics, settings, append, includeDeleted, generation, dryRun,
+        };
         source.AddTo(command);
         return command;
     }

@@ -31,7 +31,6 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
         await CommitAsync("done", 1, await GetEndOffsetAsync("orders", 1));
         var second = await RunAsync("backup", _folder, "--topics", "orders");
         Assert.Equal((0, $"Copied 1 new record of 1 topic to {_folder}.\n"), (second.ExitCode, second.Output));
-        Assert.Contains("Set them again after restoring: alice.", second.Errors);
 
         var restored = await Run.OfAsync(["restore", _folder, "--server", target.BootstrapServers]);
         var totalRecords = orderCount + 2 + await GetEndOffsetAsync("_schemas", 0);
@@ -69,6 +68,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
             ConfigSource.Default,
             (await target.Client.Admin.DescribeConfigsAsync(
                 ConfigResource.Topic("orders")))["message.timestamp.type"].Source);
+        Assert.Equal(await ReadPasswordHashesAsync(Client), await ReadPasswordHashesAsync(target.Client));
         Assert.Equal(await Client.Admin.DescribeAclsAsync(), await target.Client.Admin.DescribeAclsAsync());
         Assert.Equal(
             1e6, (await target.Client.Admin.DescribeQuotasAsync())[new QuotaEntity("alice")]["producer_byte_rate"]);
@@ -257,6 +257,12 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
             new QuotaEntity("alice"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1e6 });
         await Client.Admin.SetScramPasswordAsync("alice", "secret");
         return 5;
+    }
+
+    private static async Task<List<string>> ReadPasswordHashesAsync(MilenaClient client)
+    {
+        var keys = await client.Admin.DescribeScramKeysAsync(Wait.Token());
+        return [.. keys.Select(key => $"{key.User} {key.Mechanism} {Convert.ToHexString(key.StoredKey.Span)}")];
     }
 
     private async Task CommitAsync(string group, int partition, long offset) =>

@@ -79,7 +79,7 @@ public sealed class LiveBackupTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task A_recreated_topic_fails_the_backup_but_the_other_topics_are_copied()
+    public async Task A_recreated_topic_is_copied_anew_and_the_note_says_how_to_restore_the_old_one()
     {
         var first = NewName("anew");
         var second = $"{first}-beside";
@@ -89,12 +89,13 @@ public sealed class LiveBackupTests(MilenaFixture milena)
         await DeleteAsync(first, isReplaced: true);
         await Client.SendAsync(second, "key", "later");
         var run = await RunAsync("backup", _folder, "--topics", $"{first}*");
-        Assert.NotEqual(ExitCodes.Success, run.ExitCode);
-        Assert.Contains($"The topic '{first}' is not the one", run.Errors, StringComparison.Ordinal);
-        Assert.StartsWith(
-            "Copied 0 new records",
-            (await RunAsync("backup", _folder, "--topics", second)).Succeeded(),
-            StringComparison.Ordinal);
+        Assert.Equal(ExitCodes.Success, run.ExitCode);
+        Assert.StartsWith("Copied 2 new records", run.Output, StringComparison.Ordinal);
+        Assert.Contains($"--topics {first} --generation 1", run.Errors, StringComparison.Ordinal);
+
+        await DeleteAsync(first, isReplaced: false);
+        (await RunAsync("restore", _folder, "--topics", first, "--generation", "1")).Succeeded();
+        Assert.Equal("value\n", (await RunAsync("consume", first, "--from", "earliest", "--values-only")).Output);
     }
 
     [Fact]
