@@ -66,7 +66,7 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
             if (existing.Errors.TryGetValue(group, out var error) && error.Code != ErrorCode.GroupIdNotFound)
             {
                 // Skip the group: it may have offsets in this cluster, which must not be replaced.
-                notes.Add($"The group '{group}' does not go on where it was: {error.Message}");
+                ReportFailure(group, error);
                 continue;
             }
 
@@ -84,7 +84,7 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
         {
             if (existing.Errors.TryGetValue(group, out var error) && error.Code != ErrorCode.GroupIdNotFound)
             {
-                notes.Add($"The share group '{group}' does not go on where it was: {error.Message}");
+                ReportFailure(group, error);
                 continue;
             }
 
@@ -115,10 +115,21 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
         var results = await alter(newOffsets).ConfigureAwait(false);
         if (results.Errors.Count > 0)
         {
-            notes.Add($"The group '{group.Id}' does not go on where it was: {results.Errors.Values.First().Message}");
+            ReportFailure(group.Id, results.Errors.Values.First());
             return;
         }
 
         _restored.Add(group.Id);
+    }
+
+    /// <summary>A temporary error stops the restore while it can still be continued. Others are only noted.</summary>
+    private void ReportFailure(string group, ClientException error)
+    {
+        if (error.IsRetriable)
+        {
+            throw new BackupException($"{error.Message} The restore is unfinished.", error);
+        }
+
+        notes.Add($"The group '{group}' does not go on where it was: {error.Message}");
     }
 }

@@ -227,7 +227,7 @@ public sealed class ClusterRestoreTests(TwoClusters clusters) : BackupTest(clust
             await RestoreAsync(client);
             return true;
         }
-        catch (InvalidOperationException e) when (e == interruption)
+        catch (Exception e) when (e.Message.Contains(interruption.Message, StringComparison.Ordinal))
         {
             return false;
         }
