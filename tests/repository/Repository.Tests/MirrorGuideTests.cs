@@ -78,7 +78,7 @@ public sealed class MirrorGuideTests
         Wait.Until(
             () => Run(secondSite, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal),
             () => "an alert");
-        Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(secondSite, "--now"));
+        Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(secondSite, "mirror failover first"));
         Assert.Equal(Lines(51, 100) + "the first order here\nat the second site\n", Run(secondSite, """
             echo 'at the second site' | kafka-console-producer.sh --bootstrap-server milena:9092 --topic preorders
             kafka-console-consumer.sh --bootstrap-server milena:9092 --topic preorders --group billing --max-messages 102

@@ -41,7 +41,7 @@ internal sealed partial class MirrorOptions
     private KnownKeys KnownSettingKeys => field ??= new(
     [
         .. _optionsByKey.Keys, "access", "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers",
-        "client.id", "connect.own.url",
+        "source.standby", "client.id", "connect.own.url",
         .. ClientKeys.Security,
     ])
     {

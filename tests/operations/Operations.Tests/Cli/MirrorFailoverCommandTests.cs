@@ -22,6 +22,7 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
     [Fact]
     public async Task One_command_starts_the_queries_and_the_connectors_that_ran_and_can_be_repeated()
     {
+        await StartSitesAsync();
         await CreateSinkAsync("busy", "RUNNING");
         await CreateSinkAsync("idle", "STOPPED");
         await StartMirrorAsync();
@@ -41,9 +42,11 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
         await _target.SendAsync(ConnectModule.Port, HttpMethod.Put, "connectors/idle/resume");
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task A_planned_cutover_keeps_totals_whose_records_are_gone()
     {
+        Skip.IfNot(TestProfile.IsNightly, "The tests of the SQL server copy a state without two nodes.");
+        await StartSitesAsync();
         await StartMirrorAsync();
         await ExecuteAsync(_source, "PAUSE ALL;");
 
@@ -54,21 +57,7 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
         await AssertQueriesContinueAsync();
     }
 
-    public async Task InitializeAsync()
-    {
-        await Task.WhenAll(_source.StartAsync(), _target.StartAsync());
-        await ExecuteAsync(_target, "SHOW STREAMS;");
-        await ExecuteAsync(_source, """
-            CREATE STREAM numbers (k INT, n INT) WITH (KAFKA_TOPIC='numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
-            CREATE STREAM big AS SELECT n FROM numbers WHERE n > 2;
-            CREATE TABLE sums AS SELECT k, SUM(n) AS n FROM numbers GROUP BY k;
-            CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n FROM numbers;
-            INSERT INTO numbers VALUES (0, 1);
-            INSERT INTO numbers VALUES (0, 2);
-            """);
-        await WhenResultIsAsync(_source, "SUMS", 3);
-        await WhenResultIsAsync(_source, "TOTAL", 3);
-    }
+    public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
@@ -99,6 +88,22 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
         await WhenResultIsAsync(_target, "BIG", 4);
         await WhenResultIsAsync(_target, "SUMS", 7);
         await WhenResultIsAsync(_target, "TOTAL", 7);
+    }
+
+    private async Task StartSitesAsync()
+    {
+        await Task.WhenAll(_source.StartAsync(), _target.StartAsync());
+        await ExecuteAsync(_target, "SHOW STREAMS;");
+        await ExecuteAsync(_source, """
+            CREATE STREAM numbers (k INT, n INT) WITH (KAFKA_TOPIC='numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM big AS SELECT n FROM numbers WHERE n > 2;
+            CREATE TABLE sums AS SELECT k, SUM(n) AS n FROM numbers GROUP BY k;
+            CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n FROM numbers;
+            INSERT INTO numbers VALUES (0, 1);
+            INSERT INTO numbers VALUES (0, 2);
+            """);
+        await WhenResultIsAsync(_source, "SUMS", 3);
+        await WhenResultIsAsync(_source, "TOTAL", 3);
     }
 
     private async Task StartMirrorAsync()
