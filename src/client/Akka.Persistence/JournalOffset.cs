@@ -1,25 +1,37 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Persistence.Query;
+using Milena.Model;
 
 namespace Milena.Akka.Persistence;
 
 /// <summary>
-/// Where a query by tag or of all events continues: for each partition, the offset of the next record to read.
+/// Where a query by tag or of all events continues: for each partition, the offset of the next record to read. It
+/// also names the log, so that a query notices if the topic has used these offsets again.
 /// </summary>
 /// <remarks>Store <see cref="ToString"/>, and give the result of <see cref="Parse"/> to the next query.</remarks>
 public sealed class JournalOffset : Offset
 {
-    internal JournalOffset(ImmutableArray<long> next) => Next = next;
+    private const char LogSeparator = '@';
+
+    internal JournalOffset(ImmutableArray<long> next, LogVersion? log)
+    {
+        Next = next;
+        Log = log;
+    }
 
     internal ImmutableArray<long> Next { get; }
+
+    /// <summary>Null in an offset of release 0.4.0.</summary>
+    internal LogVersion? Log { get; }
 
     /// <summary>Reads what <see cref="ToString"/> has returned.</summary>
     /// <exception cref="FormatException">The text is something else.</exception>
     public static JournalOffset Parse(string text)
     {
+        var sections = text.Split(LogSeparator, 2);
         List<long> offsets = [];
-        foreach (var part in text.Split(','))
+        foreach (var part in sections[0].Split(','))
         {
             if (!long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
             {
@@ -30,7 +42,8 @@ public sealed class JournalOffset : Offset
             offsets.Add(offset);
         }
 
-        return new JournalOffset([.. offsets]);
+        LogVersion? log = sections is [_, var version] ? LogVersion.Parse(version) : null;
+        return new JournalOffset([.. offsets], log);
     }
 
     /// <summary>
@@ -57,6 +70,10 @@ public sealed class JournalOffset : Offset
     /// <inheritdoc/>
     public override int GetHashCode() => Next.Aggregate(0, HashCode.Combine);
 
-    /// <summary>The offsets with commas between them, such as <c>12,0,7</c>.</summary>
-    public override string ToString() => string.Join(',', Next);
+    /// <summary>The offsets with commas between them, and then the log version: <c>12,0,7@VERSION</c>.</summary>
+    public override string ToString()
+    {
+        var offsets = string.Join(',', Next);
+        return Log is { } log ? $"{offsets}{LogSeparator}{log}" : offsets;
+    }
 }

@@ -23,12 +23,21 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 
     /// <inheritdoc/>
     public override Task<long> ReadHighestSequenceNrAsync(
-        string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
-        _store.Writer.RecoverAsync(
-            _store.Incarnations.GetOrCreate(_caller.Value?.Actor, persistenceId),
-            fromSequenceNr,
-            _caller.Value?.DeletedTo,
-            cancellationToken);
+        string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    {
+        var actor = GetCallingActor(persistenceId);
+        var deletedTo = _caller.Value?.DeletedTo;
+
+        // The events must come from the same session as the snapshot.
+        var hasLoadedSnapshot = deletedTo is not null;
+        return hasLoadedSnapshot ? RecoverAsync(_store.GetSession(actor)) : _store.BeginReadingAsync(RecoverAsync);
+
+        Task<long> RecoverAsync(Session session)
+        {
+            actor.Session = session;
+            return session.Writer.RecoverAsync(actor, fromSequenceNr, deletedTo, cancellationToken);
+        }
+    }
 
     /// <inheritdoc/>
     public override async Task ReplayMessagesAsync(
@@ -41,7 +50,7 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
         }
 
         var replayed = 0L;
-        var events = _store.Reader.ReadAsync(
+        var events = _store.GetSession(GetCallingActor(persistenceId)).Reader.ReadAsync(
             persistenceId,
             fromSequenceNr,
             toSequenceNr,
@@ -92,9 +101,10 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 
         async Task WriteGroupAsync(IGrouping<string, (int Index, AtomicWrite Item)> group)
         {
-            var actor = _store.Incarnations.GetOrCreate(_caller.Value?.Actor, group.Key);
+            var actor = GetCallingActor(group.Key);
+            var writer = _store.GetSession(actor).Writer;
             var groupWrites = group.Select(write => write.Item).ToList();
-            var results = await _store.Writer.WriteAsync(actor, groupWrites, cancellationToken).ConfigureAwait(false);
+            var results = await writer.WriteAsync(actor, groupWrites, cancellationToken).ConfigureAwait(false);
             foreach (var (write, rejection) in group.Zip(results))
             {
                 rejections[write.Index] = rejection;
@@ -104,9 +114,14 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 
     /// <inheritdoc/>
     protected override Task DeleteMessagesToAsync(
-        string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
-        _store.Writer.DeleteAsync(
-            _store.Incarnations.GetOrCreate(_caller.Value?.Actor, persistenceId), toSequenceNr, cancellationToken);
+        string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
+    {
+        var actor = GetCallingActor(persistenceId);
+        return _store.GetSession(actor).Writer.DeleteAsync(actor, toSequenceNr, cancellationToken);
+    }
+
+    private Incarnation GetCallingActor(string persistenceId) =>
+        _store.Incarnations.GetOrCreate(_caller.Value?.Actor, persistenceId);
 
     private Caller BeginReplay(ReplayMessages replay)
     {

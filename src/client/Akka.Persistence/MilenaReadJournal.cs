@@ -99,7 +99,7 @@ public sealed class MilenaReadJournal :
     private Source<string, NotUsed> CreatePersistenceIdSource(bool isLive) =>
         CreateSource(
             cancellation =>
-                TopicScan.ReadAsync(_store.Topics, offset: null, isLive, stored => stored.IsFirst, cancellation))
+                TopicScan.ReadAsync(_store, offset: null, isLive, stored => stored.IsFirst, cancellation))
             .Select(found => found.Event.PersistenceId);
 
     private async IAsyncEnumerable<EventEnvelope> ReadByIdAsync(
@@ -109,7 +109,8 @@ public sealed class MilenaReadJournal :
         TimeSpan? refreshInterval,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var events = _store.Reader.ReadAsync(persistenceId, from, to, refreshInterval, deletedTo: null, cancellation);
+        var session = await _store.OpenForQueryAsync(cancellation).ConfigureAwait(false);
+        var events = session.Reader.ReadAsync(persistenceId, from, to, refreshInterval, deletedTo: null, cancellation);
         await foreach (var stored in events.ConfigureAwait(false))
         {
             var before = new Sequence(stored.SequenceNr - 1);
@@ -129,7 +130,7 @@ public sealed class MilenaReadJournal :
         [EnumeratorCancellation] CancellationToken cancellation)
     {
         await foreach (var (stored, before, after) in TopicScan.ReadAsync(
-            _store.Topics, offset, isLive, matches, cancellation).ConfigureAwait(false))
+            _store, offset, isLive, matches, cancellation).ConfigureAwait(false))
         {
             foreach (var envelope in await CreateEnvelopesAsync(stored, before, after, cancellation)
                 .ConfigureAwait(false))

@@ -30,24 +30,30 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
 
     /// <inheritdoc/>
     protected override Task<SelectedSnapshot?> LoadAsync(
-        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _store.Snapshots.LoadAsync(
-            _store.Incarnations.GetOrCreate(Sender, persistenceId),
-            entry => Matches(criteria, entry),
-            cancellationToken);
+        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
+    {
+        var actor = _store.Incarnations.GetOrCreate(Sender, persistenceId);
+        return _store.BeginReadingAsync(session =>
+        {
+            actor.Session = session;
+            return session.Snapshots.LoadAsync(actor, entry => Matches(criteria, entry), cancellationToken);
+        });
+    }
 
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
+        var actor = _store.Incarnations.GetOrCreate(Sender, metadata.PersistenceId);
+
         // Another incarnation can store an event with the rejected sequence number. A recovery from this snapshot
         // would then skip that event.
-        if (_store.Incarnations.GetOrCreate(Sender, metadata.PersistenceId).WasRejected(metadata.SequenceNr))
+        if (actor.WasRejected(metadata.SequenceNr))
         {
             return Task.FromException(new InvalidOperationException(
                 $"Event {metadata.SequenceNr} of '{metadata.PersistenceId}' was rejected. A snapshot can be saved after the next stored event."));
         }
 
-        return _store.Snapshots.SaveAsync(metadata, snapshot, cancellationToken);
+        return _store.GetSession(actor).Snapshots.SaveAsync(actor, metadata, snapshot, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -58,7 +64,7 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
             return Task.CompletedTask;
         }
 
-        return _store.Snapshots.DeleteAsync(metadata.PersistenceId, MatchesMetadata, cancellationToken);
+        return DeleteMatchingAsync(metadata.PersistenceId, MatchesMetadata, cancellationToken);
 
         bool MatchesMetadata(Snapshots.Entry entry)
         {
@@ -71,7 +77,14 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
     /// <inheritdoc/>
     protected override Task DeleteAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _store.Snapshots.DeleteAsync(persistenceId, entry => Matches(criteria, entry), cancellationToken);
+        DeleteMatchingAsync(persistenceId, entry => Matches(criteria, entry), cancellationToken);
+
+    private Task DeleteMatchingAsync(
+        string persistenceId, Func<Snapshots.Entry, bool> matches, CancellationToken cancellation)
+    {
+        var actor = _store.Incarnations.GetOrCreate(Sender, persistenceId);
+        return _store.GetSession(actor).Snapshots.DeleteAsync(persistenceId, matches, cancellation);
+    }
 
     private static bool Matches(SnapshotSelectionCriteria criteria, Snapshots.Entry entry)
     {

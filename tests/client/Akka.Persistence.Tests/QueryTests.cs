@@ -121,7 +121,7 @@ public sealed class QueryTests(MilenaFixture milena)
             seen.Where(each => each.PersistenceId == id).Select(each => each.SequenceNr)));
         Assert.All(seen.Zip(seen.Skip(1)), pair => Assert.True(pair.First.Offset.CompareTo(pair.Second.Offset) < 0));
         // The offset lists one position per partition. Check that the events span more than one partition.
-        Assert.True(seen[^1].Offset.ToString().Split(',').Count(next => next != "0") > 1);
+        Assert.True(seen[^1].Offset.ToString().Split('@')[0].Split(',').Count(next => next != "0") > 1);
         Assert.Equal(["all", "odd"], seen[0].Tags);
         Assert.InRange(
             new DateTime(seen[0].Timestamp, DateTimeKind.Utc), DateTime.UtcNow.AddDays(-1), DateTime.UtcNow.AddDays(1));

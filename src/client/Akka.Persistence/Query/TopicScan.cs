@@ -21,12 +21,14 @@ internal static class TopicScan
     /// <param name="isLive">False to end after the events that exist.</param>
     /// <returns>The events that match, each with the offsets before and after it.</returns>
     public static async IAsyncEnumerable<(StoredEvent Event, JournalOffset Before, JournalOffset After)> ReadAsync(
-        Topics topics,
+        Store store,
         Offset? offset,
         bool isLive,
         Func<StoredEvent, bool> matches,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
+        var session = await store.OpenForQueryAsync(cancellation).ConfigureAwait(false);
+        var topics = session.Topics;
         var count = await topics.OpenAsync(cancellation).ConfigureAwait(false);
         TopicPartition[] partitions =
             [.. Enumerable.Range(0, count).Select(index => new TopicPartition(topics.Events, index))];
@@ -34,6 +36,8 @@ internal static class TopicScan
         await using var disposal = ((IAsyncDisposable)consumer).ConfigureAwait(false);
         var nextOffsets =
             await ResolveStartOffsetsAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
+        var position = new ScanPosition(topics.Keys, topics.Events, nextOffsets, (offset as JournalOffset)?.Log);
+        await position.CheckLogAsync(cancellation).ConfigureAwait(false);
         var endOffsets = await consumer.EndOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
         if (partitions.Any(partition => nextOffsets[partition.Partition] > endOffsets[partition]))
         {
@@ -53,12 +57,17 @@ internal static class TopicScan
                     continue;
                 }
 
+                if (position.MayFollowFork(record))
+                {
+                    await position.CheckLogAsync(cancellation).ConfigureAwait(false);
+                }
+
                 var stored = new StoredEvent(record);
-                var before = matches(stored) ? new JournalOffset([.. nextOffsets]) : null;
-                nextOffsets[record.Partition] = record.Offset + 1;
+                var before = matches(stored) ? position.ToOffset() : null;
+                position.AdvancePast(record);
                 if (before is not null)
                 {
-                    yield return (stored, before, new JournalOffset([.. nextOffsets]));
+                    yield return (stored, before, position.ToOffset());
                 }
             }
 

@@ -4,6 +4,20 @@ using Milena.Model;
 
 namespace Milena.Akka.Persistence.Storage;
 
+/// <summary>Up to which event an actor has called <c>DeleteMessages</c>.</summary>
+/// <param name="DiscardedTo">
+/// Up to here, the actor has deleted events without keeping a snapshot of them. The later ones are replayed again if
+/// their snapshot is lost. Null in a mark of release 0.4.0.
+/// </param>
+/// <param name="Version">The key version of the stored mark.</param>
+internal sealed record DeletionMark(long SequenceNr, long? DiscardedTo, long Version)
+{
+    public bool ReliesOnSnapshot => DiscardedTo < SequenceNr;
+
+    public bool IsCoveredBy(IEnumerable<Snapshots.Entry> snapshots) =>
+        snapshots.Any(snapshot => snapshot.SequenceNr >= SequenceNr);
+}
+
 /// <summary>
 /// Stores the deletion mark of each persistence id: the sequence number up to which its events count as deleted.
 /// The mark is stored as text in the state topic, under the key <c>deleted/ID</c>.
@@ -13,8 +27,23 @@ internal sealed class Deletions(Topics topics)
     public async Task<long> ReadAsync(string persistenceId, CancellationToken cancellation) =>
         (await ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false)).SequenceNr;
 
+    public async Task<DeletionMark> ReadMarkAsync(string persistenceId, CancellationToken cancellation)
+    {
+        var page = await topics.Keys.ReadLatestAsync<string, string>(
+            topics.State, GetMarkKey(persistenceId), cancellation: cancellation)
+            .ConfigureAwait(false);
+        if (page.Records is not [var last])
+        {
+            return new DeletionMark(0, DiscardedTo: 0, KeyVersion.None);
+        }
+
+        var sequenceNr = long.Parse(last.Value ?? "0", CultureInfo.InvariantCulture);
+        return new DeletionMark(sequenceNr, last.Headers.GetNumber(Headers.DiscardedTo), page.Version);
+    }
+
     /// <summary>Moves the mark forward, never back.</summary>
-    public async Task AdvanceAsync(string persistenceId, long sequenceNr, CancellationToken cancellation)
+    public async Task AdvanceAsync(
+        string persistenceId, long sequenceNr, Snapshots.Entry[] snapshots, CancellationToken cancellation)
     {
         while (true)
         {
@@ -24,33 +53,64 @@ internal sealed class Deletions(Topics topics)
                 return;
             }
 
-            try
+            var advanced = mark with { SequenceNr = sequenceNr };
+            if (!advanced.IsCoveredBy(snapshots))
             {
-                var text = sequenceNr.ToString(CultureInfo.InvariantCulture);
-                await topics.Keys.AppendAsync(topics.State, GetMarkKey(persistenceId), mark.Version, text, cancellation)
-                    .ConfigureAwait(false);
-                return;
+                advanced = advanced with { DiscardedTo = sequenceNr };
             }
-            catch (VersionConflictException)
+
+            if (await TryWriteAsync(persistenceId, advanced, cancellation).ConfigureAwait(false))
             {
-                // Another actor system has advanced the mark, but possibly not far enough. Read it again.
+                return;
             }
         }
     }
 
-    private static string GetMarkKey(string persistenceId) => $"deleted/{persistenceId}";
-
-    private async Task<(long SequenceNr, long Version)> ReadMarkAsync(
-        string persistenceId, CancellationToken cancellation)
+    /// <summary>Call it before snapshots are deleted on purpose, so that they do not count as lost.</summary>
+    /// <returns>False if another actor system has changed the mark meanwhile.</returns>
+    public async Task<bool> TryDiscardUncoveredAsync(
+        string persistenceId, Snapshots.Entry[] remaining, CancellationToken cancellation)
     {
-        var page = await topics.Keys.ReadLatestAsync<string, string>(
-            topics.State, GetMarkKey(persistenceId), cancellation: cancellation)
-            .ConfigureAwait(false);
-        if (page.Records is not [var last])
+        var mark = await ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false);
+        if (!mark.ReliesOnSnapshot || mark.IsCoveredBy(remaining))
         {
-            return (0, KeyVersion.None);
+            return true;
         }
 
-        return (long.Parse(last.Value ?? "0", CultureInfo.InvariantCulture), page.Version);
+        return await TryWriteAsync(persistenceId, mark with { DiscardedTo = mark.SequenceNr }, cancellation)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Moves the mark back before the events whose snapshot is lost.</summary>
+    /// <returns>False if another actor system has changed the mark meanwhile.</returns>
+    public Task<bool> TryRevealUncoveredAsync(
+        string persistenceId, DeletionMark mark, Snapshots.Entry[] remaining, CancellationToken cancellation)
+    {
+        var revealed = mark with { SequenceNr = mark.DiscardedTo ?? 0 };
+        if (revealed == mark || mark.IsCoveredBy(remaining))
+        {
+            return Task.FromResult(true);
+        }
+
+        return TryWriteAsync(persistenceId, revealed, cancellation);
+    }
+
+    private static string GetMarkKey(string persistenceId) => $"deleted/{persistenceId}";
+
+    private async Task<bool> TryWriteAsync(string persistenceId, DeletionMark mark, CancellationToken cancellation)
+    {
+        var text = mark.SequenceNr.ToString(CultureInfo.InvariantCulture);
+        KeyRecord<string>[] records = [new(text, [Headers.Of(Headers.DiscardedTo, mark.DiscardedTo ?? 0)])];
+        try
+        {
+            await topics.Keys.AppendRecordsAsync(
+                topics.State, GetMarkKey(persistenceId), mark.Version, records, cancellation: cancellation)
+                .ConfigureAwait(false);
+            return true;
+        }
+        catch (VersionConflictException)
+        {
+            return false;
+        }
     }
 }

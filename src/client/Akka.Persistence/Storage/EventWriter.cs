@@ -9,7 +9,7 @@ namespace Milena.Akka.Persistence.Storage;
 /// Writes events with optimistic concurrency: an append succeeds only if the actor has seen the last stored event.
 /// If two incarnations (instances) of a persistent actor run at once, only one of them can write.
 /// </summary>
-internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions deletions)
+internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions deletions, Snapshots snapshots)
 {
     private const int MaxCachedHeads = 100_000;
 
@@ -59,7 +59,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
             // incarnation has written.
             var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
             var last = Math.Min(head.SequenceNr, actor.StoredTo ?? long.MaxValue);
-            await deletions.AdvanceAsync(actor.PersistenceId, Math.Min(toSequenceNr, last), cancellation)
+            await snapshots.HideEventsAsync(actor.PersistenceId, Math.Min(toSequenceNr, last), cancellation)
                 .ConfigureAwait(false);
         });
 

@@ -19,6 +19,9 @@ internal static class Headers
     /// <summary>The name of a type that was added to the options.</summary>
     public const string TypeName = "akka.type";
 
+    /// <summary>On a deletion mark: its <see cref="DeletionMark.DiscardedTo"/>.</summary>
+    public const string DiscardedTo = "akka.discarded.to";
+
     public const string SerializerId = "akka.serializer.id";
     public const string SerializerManifest = "akka.serializer.manifest";
 

@@ -11,6 +11,9 @@ internal sealed class Incarnation(string persistenceId)
 {
     public string PersistenceId => persistenceId;
 
+    /// <summary>The session from which the actor has recovered; null before its recovery.</summary>
+    public Session? Session { get; set; }
+
     /// <summary>
     /// The deletion mark, read before the actor's snapshot was loaded. Cleared when the replay begins.
     /// </summary>

@@ -20,11 +20,24 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
     private const int PartBytes = 512 << 10;
 
     private readonly KeyQueue _queue = new();
+    private readonly SnapshotCheck _check = new(topics);
 
     private KeyClient Keys => topics.Keys;
 
-    public Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellation) =>
-        _queue.RunAsync(metadata.PersistenceId, () => WriteSnapshotAsync(metadata, snapshot, cancellation));
+    public Task SaveAsync(Incarnation actor, SnapshotMetadata metadata, object snapshot, CancellationToken cancellation)
+    {
+        Guid? eventLog = actor.StoredTo > 0 ? topics.EventLog.LogId : null;
+        return _queue.RunAsync(
+            metadata.PersistenceId, () => WriteSnapshotAsync(metadata, eventLog, snapshot, cancellation));
+    }
+
+    /// <summary>Advances the deletion mark after the pending saves, because it notes whether one covers it.</summary>
+    public Task HideEventsAsync(string persistenceId, long toSequenceNr, CancellationToken cancellation) =>
+        _queue.RunAsync(persistenceId, async () =>
+        {
+            var (entries, _) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
+            await deletions.AdvanceAsync(persistenceId, toSequenceNr, entries, cancellation).ConfigureAwait(false);
+        });
 
     public Task DeleteAsync(string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation) =>
         _queue.RunAsync(persistenceId, () => DeleteMatchingAsync(persistenceId, matches, cancellation));
@@ -34,7 +47,8 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation) =>
         _queue.RunAsync(actor.PersistenceId, () => ReadLatestMatchingAsync(actor, matches, cancellation));
 
-    private async Task WriteSnapshotAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellation)
+    private async Task WriteSnapshotAsync(
+        SnapshotMetadata metadata, Guid? eventLog, object snapshot, CancellationToken cancellation)
     {
         await topics.OpenAsync(metadata.PersistenceId, cancellation).ConfigureAwait(false);
         await payloads.PrepareAsync(snapshot, topics.State, cancellation).ConfigureAwait(false);
@@ -45,7 +59,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         {
             // Each attempt writes new parts. A version conflict can be the response to a retried append whose first
             // try succeeded. The old parts were then listed, and another actor system may have deleted them since.
-            var entry = await WritePartsAsync(metadata, record, cancellation).ConfigureAwait(false);
+            var entry = await WritePartsAsync(metadata, eventLog, record, cancellation).ConfigureAwait(false);
             attempts.Add(entry);
             isListed = await TryUpdateListAsync(
                 metadata.PersistenceId, entries => InsertEntry(entries, entry), cancellation).ConfigureAwait(false);
@@ -70,12 +84,21 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
     {
         var persistenceId = actor.PersistenceId;
         await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
-        // Read the deletion mark first: a later mark may rely on a snapshot that this load does not see.
-        actor.DeletedTo = await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false);
         Entry? incomplete = null;
         while (true)
         {
+            // Read the deletion mark first: a later mark may rely on a snapshot that this load does not see.
+            var mark = await deletions.ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false);
             var (entries, _) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
+            var lost = await FindLostAsync(persistenceId, entries, incomplete, cancellation).ConfigureAwait(false);
+            var isMarkUncovered = topics.HasForked && mark.ReliesOnSnapshot && !mark.IsCoveredBy(entries);
+            if (lost is not null || isMarkUncovered)
+            {
+                await RepairAsync(persistenceId, mark, entries, lost, cancellation).ConfigureAwait(false);
+                continue;
+            }
+
+            actor.DeletedTo = mark.SequenceNr;
             if (entries.LastOrDefault(matches) is not { } entry)
             {
                 return null;
@@ -100,6 +123,44 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         }
     }
 
+    /// <summary>Finds a snapshot that a fork has made unusable, and that the events can replace.</summary>
+    /// <param name="incomplete">A snapshot that lacks a part; null if none is known.</param>
+    private async Task<Entry?> FindLostAsync(
+        string persistenceId, Entry[] entries, Entry? incomplete, CancellationToken cancellation)
+    {
+        if (entries is [.., var newest]
+            && await _check.IsAheadOfEventsAsync(persistenceId, newest, cancellation).ConfigureAwait(false))
+        {
+            return newest;
+        }
+
+        if (incomplete is null || !topics.HasForked || !entries.Contains(incomplete))
+        {
+            return null;
+        }
+
+        var canRebuild = await _check.CanRebuildAsync(persistenceId, incomplete, cancellation).ConfigureAwait(false);
+        return canRebuild ? incomplete : null;
+    }
+
+    /// <summary>
+    /// Reveals the events of a lost snapshot, and then deletes it, before new events reuse its sequence number. The
+    /// caller reads the outcome, because another actor system may have been first.
+    /// </summary>
+    /// <param name="lost">Null if the snapshot is not even listed.</param>
+    private async Task RepairAsync(
+        string persistenceId, DeletionMark mark, Entry[] entries, Entry? lost, CancellationToken cancellation)
+    {
+        var isRevealed = await deletions.TryRevealUncoveredAsync(persistenceId, mark, RemoveLost(entries), cancellation)
+            .ConfigureAwait(false);
+        if (isRevealed)
+        {
+            await TryUpdateListAsync(persistenceId, RemoveLost, cancellation).ConfigureAwait(false);
+        }
+
+        Entry[] RemoveLost(Entry[] listed) => [.. listed.Where(entry => entry != lost)];
+    }
+
     private static string GetListKey(string persistenceId) => $"snapshots/{persistenceId}";
 
     private static string GetPartKey(Entry entry, int part) => $"part/{entry.Id:N}/{part}";
@@ -115,10 +176,10 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
     }
 
     private async Task<Entry> WritePartsAsync(
-        SnapshotMetadata metadata, KeyRecord<byte[]> record, CancellationToken cancellation)
+        SnapshotMetadata metadata, Guid? eventLog, KeyRecord<byte[]> record, CancellationToken cancellation)
     {
         var parts = record.Value!.Chunk(PartBytes).DefaultIfEmpty([]).ToList();
-        var entry = new Entry(metadata.SequenceNr, metadata.Timestamp.Ticks, Guid.NewGuid(), parts.Count);
+        var entry = new Entry(metadata.SequenceNr, metadata.Timestamp.Ticks, Guid.NewGuid(), parts.Count, eventLog);
         foreach (var (index, part) in parts.Index())
         {
             KeyRecord<byte[]>[] records = [record with { Value = part }];
@@ -139,6 +200,13 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         if (after.SequenceEqual(before))
         {
             return true;
+        }
+
+        var removesNewest = before is [.., var newest] && after.All(entry => entry.SequenceNr < newest.SequenceNr);
+        if (removesNewest
+            && !await deletions.TryDiscardUncoveredAsync(persistenceId, after, cancellation).ConfigureAwait(false))
+        {
+            return false;
         }
 
         try
@@ -201,5 +269,6 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
 
     /// <summary>One snapshot in the list. It is stored as JSON, so its property names must not change.</summary>
     /// <param name="Ticks">Its timestamp, as <see cref="DateTime.Ticks"/> in UTC.</param>
-    public sealed record Entry(long SequenceNr, long Ticks, Guid Id, int Parts);
+    /// <param name="EventLog">The log id of its events; null if it has none here, or is from release 0.4.0.</param>
+    public sealed record Entry(long SequenceNr, long Ticks, Guid Id, int Parts, Guid? EventLog = null);
 }

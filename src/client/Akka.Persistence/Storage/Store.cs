@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Milena.Client;
 using Milena.Client.Akka;
 
 namespace Milena.Akka.Persistence.Storage;
@@ -17,29 +18,22 @@ internal sealed class PersistenceSetup(Action<PersistenceOptions> configure) : S
 /// </summary>
 internal sealed class Store
 {
+    private readonly Lock _lock = new();
+    private readonly MilenaClient _client;
+    private Session _session;
+
     private Store(ExtendedActorSystem system, string path)
     {
         var setup = system.Settings.Setup.Get<PersistenceSetup>();
         Options = PersistenceSection.Read(system.Settings.Config, path, setup.HasValue ? setup.Value.Configure : null);
-        Topics = new Topics(system.GetMilenaClient(), Options);
+        _client = system.GetMilenaClient();
         Payloads = new Payloads(system, Options);
-        var deletions = new Deletions(Topics);
-        Reader = new EventReader(Topics, deletions);
-        Writer = new EventWriter(Topics, Payloads, deletions);
-        Snapshots = new Snapshots(Topics, Payloads, deletions, Options.MaxSnapshots);
+        _session = CreateSession(createsTopics: true);
     }
 
     public PersistenceOptions Options { get; }
 
-    public Topics Topics { get; }
-
     public Payloads Payloads { get; }
-
-    public EventReader Reader { get; }
-
-    public EventWriter Writer { get; }
-
-    public Snapshots Snapshots { get; }
 
     public Incarnations Incarnations { get; } = new();
 
@@ -49,6 +43,46 @@ internal sealed class Store
     public static Store GetOrCreate(ActorSystem system, string path) =>
         system.WithExtension<Stores, StoresProvider>().ByPath
             .GetOrAdd(path, static (section, owner) => new Store(owner, section), (ExtendedActorSystem)system);
+
+    /// <summary>The session from which the actor has recovered, or else the current one.</summary>
+    public Session GetSession(Incarnation actor) => actor.Session ?? GetCurrentSession();
+
+    /// <summary>Runs the first call of a recovery or query, and repeats it if the session proves outdated.</summary>
+    public async Task<T> BeginReadingAsync<T>(Func<Session, Task<T>> read)
+    {
+        try
+        {
+            return await read(GetCurrentSession()).ConfigureAwait(false);
+        }
+        catch (LogChangedException)
+        {
+            return await read(GetCurrentSession()).ConfigureAwait(false);
+        }
+    }
+
+    public Task<Session> OpenForQueryAsync(CancellationToken cancellation) => BeginReadingAsync(async session =>
+    {
+        await session.Topics.OpenAsync(cancellation).ConfigureAwait(false);
+        await session.Topics.ProbeAsync(session.Topics.Events, cancellation).ConfigureAwait(false);
+        return session;
+    });
+
+    private Session GetCurrentSession()
+    {
+        lock (_lock)
+        {
+            if (_session.Topics.MayBeOutdated)
+            {
+                // A restore may have brought back only one of the topics so far.
+                _session = CreateSession(createsTopics: false);
+            }
+
+            return _session;
+        }
+    }
+
+    private Session CreateSession(bool createsTopics) =>
+        new(new Topics(_client, Options, createsTopics), Payloads, Options.MaxSnapshots);
 
     private sealed class Stores : IExtension
     {

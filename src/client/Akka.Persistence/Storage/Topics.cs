@@ -8,7 +8,7 @@ namespace Milena.Akka.Persistence.Storage;
 /// <summary>
 /// The events topic and the compacted state topic. Creates them if they are missing, and validates their settings.
 /// </summary>
-internal sealed class Topics(MilenaClient client, PersistenceOptions options)
+internal sealed class Topics(MilenaClient client, PersistenceOptions options, bool createsTopics)
 {
     /// <summary>
     /// Leaves room in a key for the longest prefix in <see cref="State"/>, which is <c>snapshots/</c>.
@@ -30,11 +30,22 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
     };
 
     private readonly Lock _lock = new();
-    private Task<int[]>? _opening;
+    private Task<int>? _opening;
+    private volatile bool _wasMirrored;
 
     public MilenaClient Client => client;
 
-    public KeyClient Keys { get; } = new(client.Cluster, pinsTopics: true);
+    /// <summary>Once the topics are open, its calls fail if one of their logs has changed.</summary>
+    public KeyClient Keys { get; private set; } = client.Keys;
+
+    /// <summary>The history of <see cref="Events"/> when the topics were opened.</summary>
+    public LogHistory EventLog { get; private set; } = new(Guid.Empty, Guid.Empty, TopicForks.None);
+
+    /// <summary>Whether a restore or a forced cutover may have cut the partitions at different times.</summary>
+    public bool HasForked { get; private set; }
+
+    /// <summary>Whether a log has changed since it was opened. A mirrored log can fork unnoticed.</summary>
+    public bool MayBeOutdated => Keys.Pins.IsOutdated || _wasMirrored;
 
     public string Events { get; } = options.Topic;
 
@@ -43,26 +54,23 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
     /// <summary>Must complete before the topics are used. After a failure, the next call tries again.</summary>
     /// <returns>The number of partitions of <see cref="Events"/>.</returns>
     /// <exception cref="ClientException">
-    /// A topic cannot be created, or has a setting with which it would lose data.
+    /// A topic cannot be created, is being restored, or has a setting with which it would lose data.
     /// </exception>
     public async ValueTask<int> OpenAsync(CancellationToken cancellation)
     {
-        Task<int[]> opening;
+        Task<int> opening;
         lock (_lock)
         {
             if (_opening is null or { IsCompleted: true, IsCompletedSuccessfully: false })
             {
                 // Other callers share this task, so the first caller's token must not end it.
-                _opening = Task.WhenAll(
-                    EnsureTopicAsync(Events, EventTopicSettings, CancellationToken.None),
-                    EnsureTopicAsync(State, StateTopicSettings, CancellationToken.None));
+                _opening = OpenBothAsync(CancellationToken.None);
             }
 
             opening = _opening;
         }
 
-        var partitionCounts = await opening.WaitAsync(cancellation).ConfigureAwait(false);
-        return partitionCounts[0];
+        return await opening.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Must complete before the keys of a persistence id are used.</summary>
@@ -78,11 +86,35 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
                 "The persistence id has half of a surrogate pair, which UTF-8 cannot hold.", nameof(persistenceId)),
         };
 
+    /// <summary>An empty read, which fails if the client cannot find the topic or its log has changed.</summary>
+    public Task ProbeAsync(string topic, CancellationToken cancellation) =>
+        Keys.ReadPageAsync<string, byte[]>(topic, topic, maxRecords: 0, cancellation: cancellation);
+
+    private async Task<int> OpenBothAsync(CancellationToken cancellation)
+    {
+        var partitionCounts = await Task.WhenAll(
+            EnsureTopicAsync(Events, EventTopicSettings, cancellation),
+            EnsureTopicAsync(State, StateTopicSettings, cancellation)).ConfigureAwait(false);
+
+        // Read the roles before the histories, so that a cutover in between is not missed.
+        var roles = await client.Admin.DescribeStandbyAsync([Events, State], brokerId: null, cancellation)
+            .ConfigureAwait(false);
+        EventLog = await ReadHistoryAsync(Events).ConfigureAwait(false);
+        var stateLog = await ReadHistoryAsync(State).ConfigureAwait(false);
+        HasForked = !EventLog.Forks.All.IsEmpty || !stateLog.Forks.All.IsEmpty;
+        Keys = Keys.Pin(Events, EventLog.Version).Pin(State, stateLog.Version);
+        _wasMirrored = roles.Values.Any(standby => standby.Role == SiteRole.Mirrored);
+        return partitionCounts[0];
+
+        Task<LogHistory> ReadHistoryAsync(string topic) =>
+            StateTopics.RetryWhileTopicUnknownAsync(() => Keys.ReadHistoryAsync(topic, cancellation), cancellation);
+    }
+
     private async Task<int> EnsureTopicAsync(
         string topic, Dictionary<string, string> required, CancellationToken cancellation)
     {
         var admin = client.Admin;
-        if (await StateTopics.FindAsync(admin, topic, cancellation).ConfigureAwait(false) is null)
+        if (createsTopics && await StateTopics.FindAsync(admin, topic, cancellation).ConfigureAwait(false) is null)
         {
             var settings = new Dictionary<string, string>(required) { [KeyIndexes.ConditionalOnlySetting] = "true" };
             await StateTopics.CreateAsync(
@@ -115,10 +147,8 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
                 $"Akka.Persistence needs {string.Join(", ", missingSettings)} on the topic '{topic}'.");
         }
 
-        // This empty read checks that the client can find the topic. It fails until the broker that the client
-        // queries has learned of a new topic.
-        await Keys.ReadPageAsync<string, byte[]>(topic, topic, maxRecords: 0, cancellation: cancellation)
-            .ConfigureAwait(false);
+        // The probe fails until the broker that the client queries has learned of a new topic.
+        await ProbeAsync(topic, cancellation).ConfigureAwait(false);
         return (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false))
             .Partitions.Count;
     }

@@ -8,16 +8,22 @@ namespace Milena.Client;
 /// <summary>
 /// Sends the requests of <see cref="KeyClient"/> to the leader of a key's partition, and retries them.
 /// </summary>
-/// <param name="pinsTopics"><inheritdoc cref="KeyClient(ClusterLink, bool)" path="/param[@name='pinsTopics']"/></param>
-internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
+internal sealed class KeyCalls(ClusterLink cluster)
 {
-    private readonly ConcurrentDictionary<string, Guid>? _pinnedTopicIds = pinsTopics ? new() : null;
     private readonly ConcurrentDictionary<int, KeyAppendSender> _senders = new();
+
+    public LogPinCheck Logs { get; } = new(new AdminClient(cluster));
 
     /// <param name="batch">The record batch. It contains an append id, which makes retries idempotent.</param>
     public Task<long> AppendAsync(
-        string topic, byte[] key, long expectedVersion, byte[] batch, bool isIdNew, CancellationToken cancellation) =>
-            SendToLeaderWithRetriesAsync(
+        LogPins pins,
+        string topic,
+        byte[] key,
+        long expectedVersion,
+        byte[] batch,
+        bool isIdNew,
+        CancellationToken cancellation) => SendToLeaderWithRetriesAsync(
+            pins,
             topic,
             key,
             async (topicId, partition, token) =>
@@ -44,7 +50,11 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
 
     /// <param name="request">The request. This method sets its topic id and partition.</param>
     public Task<Answer<ReadKeyResponse>> ReadAsync(
-        string topic, ReadKeyRequest request, CancellationToken cancellation) => SendToLeaderWithRetriesAsync(
+        LogPins pins,
+        string topic,
+        ReadKeyRequest request,
+        CancellationToken cancellation) => SendToLeaderWithRetriesAsync(
+        pins,
         topic,
         request.Key,
         async (topicId, partition, token) =>
@@ -66,6 +76,7 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
         cancellation);
 
     private async Task<T> SendToLeaderWithRetriesAsync<T>(
+        LogPins pins,
         string topic,
         ReadOnlyMemory<byte> key,
         Func<Guid, PartitionView, CancellationToken, Task<(ErrorCode, string?, T)>> send,
@@ -79,22 +90,21 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
             cancellation.ThrowIfCancellationRequested();
             var view = await cluster.GetExistingTopicAsync(topic, cancellation).ConfigureAwait(false);
             var partition = view.Partitions[Murmur2Hash.PartitionOf(key.Span, view.Partitions.Length)];
-            ClientException problem;
+            var problem = partition.Leader < 0
+                ? CreateError(topic, ErrorCode.LeaderNotAvailable, message: null)
+                : await Logs.FindErrorAsync(pins, view, partition, cancellation).ConfigureAwait(false);
             try
             {
-                var (error, message) = ValidateTarget(topic, view.Id, partition);
-                if (error == ErrorCode.None)
+                if (problem is null)
                 {
-                    (error, message, var result) = await send(view.Id, partition, cancellation).ConfigureAwait(false);
+                    var (error, message, result) = await send(view.Id, partition, cancellation).ConfigureAwait(false);
                     if (error == ErrorCode.None)
                     {
-                        _pinnedTopicIds?.TryAdd(topic, view.Id);
                         return result;
                     }
-                }
 
-                problem = new ClientException(
-                    error, message ?? $"The request for a key of the topic '{topic}' failed: {error}.");
+                    problem = CreateError(topic, error, message);
+                }
             }
             catch (Exception e) when (Errors.IsLostConnection(e))
             {
@@ -138,21 +148,8 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
         }
     }
 
-    private (ErrorCode Error, string? Message) ValidateTarget(string topic, Guid topicId, PartitionView partition)
-    {
-        if (_pinnedTopicIds is not null && _pinnedTopicIds.TryGetValue(topic, out var pinnedId) && pinnedId != topicId)
-        {
-            return (ErrorCode.InvalidTopicException,
-                $"The topic '{topic}' was deleted and created again. Restart the application.");
-        }
-
-        if (partition.Leader < 0)
-        {
-            return (ErrorCode.LeaderNotAvailable, null);
-        }
-
-        return (ErrorCode.None, null);
-    }
+    private static ClientException CreateError(string topic, ErrorCode error, string? message) =>
+        new(error, message ?? $"The request for a key of the topic '{topic}' failed: {error}.");
 
     private async Task TryRefreshMetadataAsync(CancellationToken cancellation)
     {

@@ -23,15 +23,37 @@ public sealed class KeyClient
     private readonly ClusterLink _cluster;
     private readonly KeyCalls _calls;
 
-    /// <param name="pinsTopics">
-    /// Whether calls fail after a topic in use was recreated. Otherwise a version from the old topic could match one in
-    /// the new topic by chance.
-    /// </param>
-    internal KeyClient(ClusterLink cluster, bool pinsTopics = false)
+    internal KeyClient(ClusterLink cluster)
+        : this(cluster, new KeyCalls(cluster), LogPins.None)
+    {
+    }
+
+    private KeyClient(ClusterLink cluster, KeyCalls calls, LogPins pins)
     {
         _cluster = cluster;
-        _calls = new KeyCalls(cluster, pinsTopics);
+        _calls = calls;
+        Pins = pins;
     }
+
+    internal LogPins Pins { get; }
+
+    /// <summary>
+    /// Reads the text, of at most 64 characters, that names the log to which the topic's key versions belong. It
+    /// changes when versions may be used again: at a restore, at a forced cutover, and when the topic is created again.
+    /// </summary>
+    public async Task<string> GetLogVersionAsync(string topic, CancellationToken cancellation = default)
+    {
+        var history = await ReadHistoryAsync(topic, cancellation).ConfigureAwait(false);
+        return history.Version.ToString();
+    }
+
+    /// <summary>
+    /// Returns a client whose calls for the topic throw <see cref="LogChangedException"/> once its log has changed. So
+    /// a key version that the application holds never matches by chance. This method sends no request.
+    /// </summary>
+    /// <param name="logVersion">What <see cref="GetLogVersionAsync"/> returned before the keys were read.</param>
+    /// <exception cref="FormatException">The text is something else.</exception>
+    public KeyClient WithLogVersion(string topic, string logVersion) => Pin(topic, LogVersion.Parse(logVersion));
 
     /// <summary>Appends one record if the key has the expected version.</summary>
     /// <inheritdoc cref="AppendRecordsAsync"/>
@@ -91,7 +113,8 @@ public sealed class KeyClient
 
         var batch = BuildBatch(topic, key, records, keys, values, id);
         return await _calls.AppendAsync(
-            topic, keyBytes, expectedVersion, batch, isIdNew: appendId is null, cancellation).ConfigureAwait(false);
+            Pins, topic, keyBytes, expectedVersion, batch, isIdNew: appendId is null, cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -154,6 +177,11 @@ public sealed class KeyClient
         CancellationToken cancellation = default) =>
         FetchPageAsync(topic, key, Latest, maxRecords: 1, values, keys, cancellation);
 
+    internal KeyClient Pin(string topic, LogVersion version) => new(_cluster, _calls, Pins.With(topic, version));
+
+    internal Task<LogHistory> ReadHistoryAsync(string topic, CancellationToken cancellation) =>
+        _calls.Logs.ReadHistoryAsync(new TopicPartition(topic, 0), cancellation);
+
     private ISerde<T> GetDefaultSerde<T>() => Serdes.For<T>(_cluster.Options.DefaultSerdes);
 
     private async Task<KeyPage<TKey, TValue>> FetchPageAsync<TKey, TValue>(
@@ -176,7 +204,7 @@ public sealed class KeyClient
             MaxRecords = maxRecords,
             MaxBytes = PageBytes,
         };
-        using var response = await _calls.ReadAsync(topic, request, cancellation).ConfigureAwait(false);
+        using var response = await _calls.ReadAsync(Pins, topic, request, cancellation).ConfigureAwait(false);
         var found = response.Message;
         var partition = new TopicPartition(topic, request.PartitionIndex);
         var records = new List<ConsumedRecord<TKey, TValue>>(found.Records.Count);

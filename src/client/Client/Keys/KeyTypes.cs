@@ -34,3 +34,11 @@ public sealed class VersionConflictException(string topic, long expectedVersion,
         return $"The key has version {actualVersion} in the topic '{topic}', and the append expected " + expectation;
     }
 }
+
+/// <summary>
+/// A topic no longer has the log version that was given to <see cref="KeyClient.WithLogVersion"/>, so nothing was read
+/// or appended. Discard the key versions and the state that came from the topic, and read them again.
+/// </summary>
+public sealed class LogChangedException(string topic) : ClientException(
+    ErrorCode.InvalidTopicException,
+    $"The topic '{topic}' was restored, cut over by force, or deleted and created again. Read its keys again.");

@@ -35,6 +35,34 @@ public sealed class EventStoreExampleTests(NodeFixture node)
         Assert.Equal(2, version);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_version_matches_only_in_the_log_that_it_came_from(bool continuesLog)
+    {
+        var client = node.Broker.Client;
+        var settings = new Dictionary<string, string> { [KeyIndexes.Setting] = "true" };
+        await client.Admin.CreateTopicAsync("carts", configs: settings);
+
+        var log = await client.Keys.GetLogVersionAsync("carts");
+        var carts = client.Keys.WithLogVersion("carts", log);
+        var version = await carts.AppendAsync("carts", "alice", KeyVersion.None, "tea");
+
+        if (continuesLog)
+        {
+            settings["milena.log.id"] = Uuid.ToText((await client.Admin.DescribeTopicAsync("carts")).Id);
+        }
+
+        await client.Admin.DeleteTopicAsync("carts");
+        await client.Admin.CreateTopicAsync("carts", configs: settings);
+        Assert.Equal(version, await client.Keys.AppendAsync("carts", "alice", KeyVersion.None, "tea"));
+
+        var error = await Record.ExceptionAsync(() => carts.AppendAsync("carts", "alice", version, "milk"));
+
+        await client.Admin.DeleteTopicAsync("carts");
+        Assert.Equal(continuesLog ? null : typeof(LogChangedException), error?.GetType());
+    }
+
     [Fact]
     public async Task No_increment_of_a_counter_is_lost()
     {
