@@ -79,6 +79,7 @@ public static class Inbox
     /// </param>
     /// <param name="record">
     /// The record. It is identified by its header <c>outbox.id</c>, or else by topic, partition, offset and timestamp.
+    /// If key and value are byte arrays, they are compared too.
     /// </param>
     /// <param name="group">Each group handles a record once.</param>
     /// <param name="handle">
@@ -136,8 +137,10 @@ public static class Inbox
                 return next();
             }
 
-            return InboxTransaction.RunAsync(
-                scope.GetRequiredService<TContext>(), context.Records, group, next, stopping);
+            var database = scope.GetRequiredService<TContext>();
+            return context.SerializedRecords is { } serialized
+                ? InboxTransaction.RunAsync(database, serialized, group, next, stopping)
+                : InboxTransaction.RunAsync(database, context.Records, group, next, stopping);
         }
     }
 }

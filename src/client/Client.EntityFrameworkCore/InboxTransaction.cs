@@ -1,6 +1,4 @@
 using System.Runtime.ExceptionServices;
-using System.Security.Cryptography;
-using System.Text;
 using Microsoft.EntityFrameworkCore;
 
 namespace Milena.Client.EntityFrameworkCore;
@@ -25,8 +23,7 @@ internal static class InboxTransaction
                 "The inbox needs a context without a transaction and without unsaved changes: it begins the transaction for the handler's changes.");
         }
 
-        var nowMs = context.NowMs();
-        var rows = records.Select(record => CreateInboxRow(record, group, nowMs)).ToList();
+        var identities = records.Select(record => InboxIdentity.Create(record, group)).ToList();
 
         // A retrying execution strategy allows transactions only inside ExecuteAsync. Hide failures from the strategy,
         // because it would rerun the handler with the entities and scoped services of the failed attempt.
@@ -35,7 +32,8 @@ internal static class InboxTransaction
         {
             try
             {
-                return await HandleInTransactionAsync(context, rows, handle, cancellation).ConfigureAwait(false);
+                return await HandleInTransactionAsync(context, identities, group, handle, cancellation)
+                    .ConfigureAwait(false);
             }
             catch (Exception e)
             {
@@ -48,16 +46,31 @@ internal static class InboxTransaction
         return isHandled;
     }
 
-    private static InboxRecord CreateInboxRow<TKey, TValue>(
-        ConsumedRecord<TKey, TValue> record, string group, long nowMs)
+    /// <returns>For each record that the group has not handled, the rows to insert.</returns>
+    private static async Task<List<InboxRecord[]>> FindMissingRowsAsync(
+        DbContext context, List<InboxIdentity> records, string group, CancellationToken cancellation)
     {
-        // Include the timestamp, because a topic that is deleted and recreated reuses its offsets.
-        var identity = OutboxHeaders.FindRecordId(record.Topic, record.Headers)
-            ?? FormattableString.Invariant(
-                $"{record.Topic} {record.Partition} {record.Offset} {record.Timestamp.ToUnixTimeMilliseconds()}");
-        return new InboxRecord
+        var table = context.Table<InboxRecord>().AsNoTracking();
+        var ids = records.SelectMany(record => record.RowIds).Distinct().ToList();
+        var stored = await table.Where(row => ids.Contains(row.Id))
+            .ToDictionaryAsync(row => row.Id, cancellation)
+            .ConfigureAwait(false);
+        var nowMs = context.NowMs();
+        var missing = new List<InboxRecord[]>();
+        foreach (var record in records)
         {
-            Id = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes($"{group}\0{identity}")).AsSpan(0, 16)),
+            if (!await IsHandledAsync(table, record, stored, cancellation).ConfigureAwait(false))
+            {
+                var missingIds = record.RowIds.Where(id => !stored.ContainsKey(id));
+                missing.Add([.. missingIds.Select(id => CreateRow(id, record))]);
+            }
+        }
+
+        return missing;
+
+        InboxRecord CreateRow(Guid id, InboxIdentity record) => new()
+        {
+            Id = id,
             Group = group.Truncate(Inbox.MaxGroupCharacters),
             Topic = record.Topic,
             Partition = record.Partition,
@@ -66,18 +79,45 @@ internal static class InboxTransaction
         };
     }
 
-    private static async Task<bool> HandleInTransactionAsync(
-        DbContext context, List<InboxRecord> rows, Func<Task> handle, CancellationToken cancellation)
+    private static async Task<bool> IsHandledAsync(
+        IQueryable<InboxRecord> table,
+        InboxIdentity record,
+        Dictionary<Guid, InboxRecord> stored,
+        CancellationToken cancellation)
     {
-        var table = context.Table<InboxRecord>();
-        var ids = rows.Select(row => row.Id).Distinct().ToList();
-        var storedCount = await CountStoredRowsAsync().ConfigureAwait(false);
-        if (storedCount == ids.Count)
+        if (stored.ContainsKey(record.ContentId ?? record.Id))
+        {
+            return true;
+        }
+
+        if (!stored.TryGetValue(record.Id, out var position))
         {
             return false;
         }
 
-        if (storedCount > 0 || ids.Count < rows.Count)
+        // The position is known and the content is not. Either its row was written alone, as by release 0.4.0, or
+        // together with the row for another content.
+        var hasOtherContent = await table
+            .Where(row => row.HandledAtMs == position.HandledAtMs && row.Group == position.Group)
+            .Where(row => row.Topic == position.Topic && row.Partition == position.Partition)
+            .AnyAsync(row => row.Offset == position.Offset && row.Id != position.Id, cancellation)
+            .ConfigureAwait(false);
+        return !hasOtherContent;
+    }
+
+    private static async Task<bool> HandleInTransactionAsync(
+        DbContext context, List<InboxIdentity> records, string group, Func<Task> handle, CancellationToken cancellation)
+    {
+        var missing = await FindMissingRowsAsync(context, records, group, cancellation).ConfigureAwait(false);
+        if (missing.Count == 0)
+        {
+            return false;
+        }
+
+        var table = context.Table<InboxRecord>();
+        var rows = missing.SelectMany(rowsOfRecord => rowsOfRecord).ToList();
+        var ids = rows.Select(row => row.Id).Distinct().ToList();
+        if (missing.Count < records.Count || ids.Count < rows.Count)
         {
             throw new InvalidOperationException(
                 "The batch has new records and repeated ones. The inbox takes them one by one.");
@@ -94,7 +134,7 @@ internal static class InboxTransaction
         catch (DbUpdateException)
         {
             await transaction.RollbackAsync(cancellation).ConfigureAwait(false);
-            if (await CountStoredRowsAsync().ConfigureAwait(false) == ids.Count)
+            if (await FindMissingRowsAsync(context, records, group, cancellation).ConfigureAwait(false) is [])
             {
                 return false;
             }
@@ -109,7 +149,7 @@ internal static class InboxTransaction
         await handle().ConfigureAwait(false);
         // An error that the handler has caught may have ended the transaction. PostgreSQL would then respond to the
         // commit with a silent rollback.
-        if (await CountStoredRowsAsync().ConfigureAwait(false) < ids.Count)
+        if (await table.CountAsync(row => ids.Contains(row.Id), cancellation).ConfigureAwait(false) < ids.Count)
         {
             throw new InvalidOperationException("The inbox's transaction was rolled back while the handler worked.");
         }
@@ -117,7 +157,5 @@ internal static class InboxTransaction
         await context.SaveChangesAsync(cancellation).ConfigureAwait(false);
         await transaction.CommitAsync(cancellation).ConfigureAwait(false);
         return true;
-
-        Task<int> CountStoredRowsAsync() => table.CountAsync(row => ids.Contains(row.Id), cancellation);
     }
 }

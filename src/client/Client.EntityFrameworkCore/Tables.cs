@@ -57,8 +57,8 @@ public class OutboxLease
 }
 
 /// <summary>
-/// A row of the table <c>MilenaInbox</c>: a record that a group has handled. Deleting the row lets the group handle it
-/// again.
+/// A row of the table <c>MilenaInbox</c>: a record that a group has handled. A record has one or two rows, and
+/// deleting them lets the group handle it again.
 /// </summary>
 public class InboxRecord
 {

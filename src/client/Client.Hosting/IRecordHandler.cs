@@ -50,4 +50,8 @@ public interface IConsumerMiddleware
 /// The attempt number of the first record, starting at 1. A rebalance resets the count, except for the attempts that
 /// moved the record to a retry topic.
 /// </param>
-public sealed record HandlerContext(string Group, IReadOnlyList<ConsumedRecord<object, object>> Records, int Attempt);
+public sealed record HandlerContext(string Group, IReadOnlyList<ConsumedRecord<object, object>> Records, int Attempt)
+{
+    /// <summary>The same records before deserialization; null unless a hosted consumer has made the context.</summary>
+    internal IReadOnlyList<ConsumedRecord<byte[], byte[]>>? SerializedRecords { get; init; }
+}

@@ -76,7 +76,7 @@ internal sealed partial class Worker<TKey, TValue>(
             if (unreadable is null)
             {
                 var attempt = records[0].RetryTopicCount + records[0].FailedAttempts + 1;
-                await InvokeHandlerAsync(batch, attempt, stopping).ConfigureAwait(false);
+                await InvokeHandlerAsync(records, batch, attempt, stopping).ConfigureAwait(false);
             }
             else if (records.Count > 1)
             {
@@ -123,7 +123,7 @@ internal sealed partial class Worker<TKey, TValue>(
     }
 
     private async Task InvokeHandlerAsync(
-        List<ConsumedRecord<TKey, TValue>> batch, int attempt, CancellationToken stopping)
+        List<PendingRecord> records, List<ConsumedRecord<TKey, TValue>> batch, int attempt, CancellationToken stopping)
     {
         var first = batch[0];
         var startedAt = time.GetTimestamp();
@@ -155,7 +155,10 @@ internal sealed partial class Worker<TKey, TValue>(
             HandlerContext? context = null;
             foreach (var middleware in scope.GetServices<IConsumerMiddleware>().Reverse())
             {
-                context ??= new HandlerContext(_group, [.. batch.Select(ToUntypedRecord)], attempt);
+                context ??= new HandlerContext(_group, [.. batch.Select(ToUntypedRecord)], attempt)
+                {
+                    SerializedRecords = records.ConvertAll(record => record.Original),
+                };
                 var handlerContext = context;
                 var inner = next;
                 next = () => middleware.InvokeAsync(handlerContext, inner, token);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
 using System.Text;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
@@ -261,6 +262,47 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
                 throw new InvalidOperationException("The handler fails.");
             }
         }
+    }
+
+    [SkippableFact]
+    public async Task Another_record_with_a_reused_offset_and_timestamp_is_handled_once()
+    {
+        var time = DateTimeOffset.UtcNow;
+        foreach (var second in new[] { "lost", "new", "new" })
+        {
+            await Observer.Admin.CreateTopicAsync(Name, partitions: 1);
+            await Observer.SendAsync(Name, "alice", "shared", timestamp: time);
+            await Observer.SendAsync(Name, "alice", second, timestamp: time);
+            using var host = await StartInstanceAsync(
+                hasRelay: false,
+                more: services => services.AddMilenaInbox<SalesDb>(group: Name)
+                    .AddMilenaConsumer<string, string>(Name, Name, SellInScopeAsync, new HostedConsumerOptions
+                    {
+                        Consumer = new ConsumerOptions { AutoCommitInterval = TimeSpan.FromMilliseconds(50) },
+                    }));
+            await WhenAsync(async _ => (await GetCommittedOffsetsAsync(Name)).Contains(2), "both are handled");
+            await host.StopAsync();
+            await Observer.Admin.DeleteGroupsAsync([Name]);
+            await Observer.Admin.DeleteTopicAsync(Name);
+        }
+
+        Assert.Equal(["shared", "lost", "new"], await ListSoldItemsAsync());
+
+        static async Task SellInScopeAsync(
+            ConsumedRecord<string, string> record, IServiceProvider scope, CancellationToken stopping) =>
+            await scope.GetRequiredService<SalesDb>().AddAsync(new Sale { Item = record.Value! }, stopping);
+    }
+
+    [SkippableFact]
+    public async Task A_row_of_release_0_4_is_still_written_and_suffices()
+    {
+        var oldId = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes($"{Name}\0{Name} 0 1 0")).AsSpan(0, 16));
+        var record = new ConsumedRecord<byte[], byte[]>(Name, 0, 1, DateTimeOffset.UnixEpoch, [1], [2], []);
+        await using var database = Open();
+        Assert.True(await database.HandleOnceAsync(record, Name, () => Task.CompletedTask));
+        Assert.Equal(1, await database.Set<InboxRecord>().Where(row => row.Id != oldId).ExecuteDeleteAsync());
+
+        Assert.False(await database.HandleOnceAsync(record, Name, () => Task.CompletedTask));
     }
 
     [SkippableFact]
