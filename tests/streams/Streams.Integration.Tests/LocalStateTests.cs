@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Milena.Client;
+using Milena.Model;
 using Milena.Streams.Disk;
 using Milena.Support;
 
@@ -79,8 +80,19 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
         await RunAsync(WithLocalState, ("tea", "green"));
         await Client.Admin.DeleteTopicAsync(Changelog);
         await Client.Admin.CreateTopicAsync(Changelog, 1);
+        // A reset of the offsets accepts the loss of the state.
+        await Client.Admin.AlterGroupOffsetsAsync(_id, new Dictionary<TopicPartition, long> { [new(_id, 0)] = 1 });
         await RunAsync(new StreamsOptions(), ("milk", "cold"), ("water", "still"));
         Assert.Equal(["milk", "water"], (await RunAsync(WithLocalState)).Table.Keys.Order());
+    }
+
+    [Fact]
+    public async Task Local_state_is_discarded_if_the_changelog_has_forked()
+    {
+        await RunAsync(WithLocalState, ("tea", "green"));
+        await Client.Admin.AlterConfigAsync(ConfigResource.Topic(Changelog), "milena.forks", "1700000000:1");
+        Assert.Equal(0, (await RunAsync(WithLocalState)).Start);
+        Assert.Equal(1, (await RunAsync(WithLocalState)).Start);
     }
 
     [Fact]

@@ -26,6 +26,7 @@ internal sealed partial class BatchCompleter(
     ILogger logger)
 {
     private readonly ConcurrentDictionary<string, bool> _failedTopics = new();
+    private readonly ConcurrentDictionary<TopicPartition, long> _acknowledgedEndOffsets = new();
     private ClientException? _postFailure;
     private volatile bool _isOutageLogged;
     private volatile bool _isClosed;
@@ -41,6 +42,12 @@ internal sealed partial class BatchCompleter(
 
     /// <summary>Whether a posted record for the topic has ever failed.</summary>
     public bool HasFailedToPost(string topic) => _failedTopics.ContainsKey(topic);
+
+    /// <summary>
+    /// The offset behind the partition's records that were acknowledged since the last call; 0 if there are none.
+    /// </summary>
+    public long TakeAcknowledgedEndOffset(TopicPartition partition) =>
+        _acknowledgedEndOffsets.TryRemove(partition, out var endOffset) ? endOffset : 0;
 
     /// <summary>
     /// Call it when a record could not be added to a batch. Fails its transaction, which would be incomplete.
@@ -138,6 +145,15 @@ internal sealed partial class BatchCompleter(
     private void AcknowledgeBatch(PartitionQueue queue, ProducerBatch batch, long baseOffset)
     {
         _isOutageLogged = false;
+        if (baseOffset >= 0)
+        {
+            _acknowledgedEndOffsets.AddOrUpdate(
+                queue.Partition,
+                static (_, end) => end,
+                static (_, known, end) => Math.Max(known, end),
+                baseOffset + batch.RecordCount);
+        }
+
         queue.RemoveCompleted(batch, isWritten: true);
         memory.Return(batch.ReservedBytes);
         ClientTelemetry.RecordSent(

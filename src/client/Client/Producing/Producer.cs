@@ -157,6 +157,10 @@ public sealed partial class Producer : IAsyncDisposable
     /// <inheritdoc cref="BatchCompleter.HasFailedToPost"/>
     internal bool HasFailedToPost(string topic) => _sender.Completer.HasFailedToPost(topic);
 
+    /// <inheritdoc cref="BatchCompleter.TakeAcknowledgedEndOffset"/>
+    internal long TakeAcknowledgedEndOffset(TopicPartition partition) =>
+        _sender.Completer.TakeAcknowledgedEndOffset(partition);
+
     /// <summary>
     /// Like <see cref="FlushAsync"/>, but does not throw for failed records. The caller detects failures through its
     /// transaction or with <see cref="HasFailedToPost"/>.

@@ -96,6 +96,8 @@ internal static class QueryOptions
         },
         // A failed query reports its error and restarts by itself.
         OnFailure = _ => FailureResponse.Stop,
+        // The server checks the state of queries, because it can also rebuild them.
+        ChecksState = false,
         Logs = logs,
     };
 

@@ -83,7 +83,8 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         var source = Topology.Add(
             new SourceDefinition<TKey, TValue>(sourceName, [topic], pattern: null, keys, values, timestamps)
             {
-                OffsetReset = offsetReset
+                OffsetReset = offsetReset,
+                IsTable = true,
             });
         return AddTable(ResolveName(name, "KTABLE-SOURCE-"), source, storeName, store, keys, values, [source.Name]);
     }

@@ -29,7 +29,7 @@ internal static class TaskTimes
     /// <summary>
     /// By default, brokers accept 4096 bytes of metadata, and reject the whole offset if there is more.
     /// </summary>
-    private const int MaxLength = 4000;
+    public const int MaxLength = 4000;
 
     /// <param name="partitionTimeMs">The highest timestamp of the partition whose offset is being committed.</param>
     public static string Write(TaskContext context, long partitionTimeMs)
@@ -121,7 +121,7 @@ internal static class TaskTimes
         watermark?.Observe(writer, timeMs);
     }
 
-    private static IEnumerable<(string Name, long TimeMs)> ParseEntries(string text)
+    public static IEnumerable<(string Name, long TimeMs)> ParseEntries(string text)
     {
         foreach (var part in text.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
@@ -138,6 +138,6 @@ internal static class TaskTimes
         }
     }
 
-    private static string FormatEntry(string name, long time) =>
+    public static string FormatEntry(string name, long time) =>
         string.Create(CultureInfo.InvariantCulture, $"{name}={time}");
 }

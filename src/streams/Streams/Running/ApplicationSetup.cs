@@ -63,6 +63,12 @@ internal sealed class ApplicationSetup(
 
     public IEnumerable<Subtopology> GlobalSubtopologies => _subtopologies.Where(subtopology => subtopology.IsGlobal);
 
+    public IEnumerable<string> ChangelogTopics => topology.Stores.Values
+        .Where(store => store is { IsLogged: true, IsGlobal: false })
+        .Select(store => Names.GetChangelogTopic(store.Name));
+
+    public IEnumerable<string> RepartitionTopics => topology.InternalTopics.Keys.Select(Names.ResolveTopic);
+
     /// <summary>
     /// A thread's producer options. With an instance id, the transactional id is the same after a restart, so that open
     /// transactions are aborted without waiting for their timeout.

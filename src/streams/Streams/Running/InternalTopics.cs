@@ -13,9 +13,6 @@ namespace Milena.Streams;
 /// </remarks>
 internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposable
 {
-    private const string ResetAdvice =
-        "Stop all instances of the application, delete its topics and offsets, and start it again.";
-
     private static readonly TimeSpan MissingTopicPollInterval = TimeSpan.FromSeconds(1);
 
     private readonly SemaphoreSlim _mutex = new(1, 1);
@@ -25,6 +22,11 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
     /// <summary>The internal topics that are known to have existed.</summary>
     private readonly HashSet<string> _knownInternalTopics = [];
+
+    /// <summary>The source and repartition topics that are known to have existed.</summary>
+    public IEnumerable<string> SourceTopics => _knownPartitionCounts.Keys;
+
+    private string ResetAdvice => StateAdvice.DescribeRebuild(setup);
 
     /// <summary>
     /// Called before a thread starts. The first call waits until all source topics exist; later calls continue with
@@ -159,10 +161,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     /// <summary>The partition counts of the internal topics that exist.</summary>
     private async Task<Dictionary<string, int>> CountInternalPartitionsAsync(CancellationToken cancellation)
     {
-        var changelogs = setup.Topology.Stores.Values
-            .Where(store => store is { IsLogged: true, IsGlobal: false })
-            .Select(store => setup.Names.GetChangelogTopic(store.Name));
-        var names = setup.Topology.InternalTopics.Keys.Select(setup.Names.ResolveTopic).Concat(changelogs).ToList();
+        var names = setup.RepartitionTopics.Concat(setup.ChangelogTopics).ToList();
         var described = await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: cancellation);
         return described.Values.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions.Count);
     }

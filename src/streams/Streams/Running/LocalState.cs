@@ -63,11 +63,10 @@ internal sealed partial class LocalState(ApplicationSetup setup)
             return;
         }
 
-        var topics = await setup.Client.Admin.DescribeTopicsAsync(
-            [.. stores.Keys.Select(partition => partition.Topic)], cancellation: cancellation);
+        var histories = await setup.Client.Admin.DescribeLogHistoriesAtLeadersAsync(stores.Keys, cancellation);
         foreach (var (partition, store) in stores)
         {
-            var topicId = topics[partition.Topic].Id;
+            var topicId = ChangelogIdentity.Compute(histories[partition]);
             task.TopicIds[partition] = topicId;
             // Do not load state that is older than the standby copy that the task may already have.
             var minOffset = Math.Max(starts[partition], task.Positions.GetValueOrDefault(partition));

@@ -39,6 +39,9 @@ internal sealed class RunningTask
     /// <summary>Null without <see cref="StreamsOptions.Tables"/>.</summary>
     public MissedTombstones? Tombstones { get; init; }
 
+    /// <summary>Null if the application does not check its state.</summary>
+    public TaskMarks? Marks { get; init; }
+
     /// <summary>The partitions that are currently paused in the consumer.</summary>
     public HashSet<TopicPartition> PausedPartitions { get; } = [];
 
@@ -83,11 +86,22 @@ internal sealed class RunningTask
     }
 
     /// <summary>
-    /// The positions that have changed since the last commit. With a watermark, the metadata counts too, because
-    /// windows can close without a new record.
+    /// The positions that have changed since the last commit. With a watermark or marks, the metadata counts too,
+    /// because windows can close and stores can change without a new record.
     /// </summary>
     public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> GetUncommittedOffsets() =>
-        _isOpen ? Task.Positions.Where(position => !IsCommitted(position.Key, position.Value)) : [];
+        _isOpen ? GetOffsets().Where(position => !IsCommitted(position.Key, position.Value)) : [];
+
+    /// <summary>All positions, as they would be committed now.</summary>
+    public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> GetOffsets()
+    {
+        if (Marks is not { } marks || !_isOpen)
+        {
+            return Task.Positions;
+        }
+
+        return Task.Positions.Select(position => KeyValuePair.Create(position.Key, marks.AddTo(position.Value)));
+    }
 
     public void MarkCommitted(IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {
@@ -161,6 +175,7 @@ internal sealed class RunningTask
             return false;
         }
 
-        return Task.GetQueue(partition).Watermark is null || lastCommit.Metadata == position.Metadata;
+        var ignoresMetadata = Marks is null && Task.GetQueue(partition).Watermark is null;
+        return ignoresMetadata || lastCommit.Metadata == position.Metadata;
     }
 }

@@ -23,6 +23,9 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     private readonly HashSet<TopicPartition> _partitionsToUnassign = [];
     private volatile bool _mustPlan;
 
+    /// <summary>The <see cref="ChangelogIdentity"/> of each changelog from which the copies are made.</summary>
+    private HashSet<Guid> _changelogIds = [];
+
     /// <summary>
     /// Whether other members have more tasks than this instance, perhaps because it had no copies of them.
     /// </summary>
@@ -124,6 +127,11 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         await _mutex.WaitAsync(cancellation);
         try
         {
+            if (tasks.Any(_copies.ContainsKey))
+            {
+                await DropOutdatedCopiesAsync(cancellation);
+            }
+
             var copies = new Dictionary<TaskId, ThreadTask>();
             foreach (var task in tasks.Where(_copies.ContainsKey))
             {
@@ -140,11 +148,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
 
     public void Dispose()
     {
-        foreach (var copy in _copies.Keys.ToList())
-        {
-            RemoveCopy(copy).Task.CloseStores();
-        }
-
+        DropAllCopies();
         _mutex.Dispose();
     }
 
@@ -241,6 +245,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         await _mutex.WaitAsync(stopping);
         try
         {
+            await DropOutdatedCopiesAsync(stopping);
             foreach (var obsolete in _copies.Keys.Except(planned).ToList())
             {
                 RemoveCopy(obsolete).Task.CloseStores();
@@ -266,6 +271,28 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
 
         setup.Changed.Notify();
         HasPlanned(setup.Logger, setup.ApplicationId, string.Join(", ", planned));
+    }
+
+    /// <summary>Drops the copies if a changelog has forked or is a new topic: they may hold lost changes.</summary>
+    private async Task DropOutdatedCopiesAsync(CancellationToken cancellation)
+    {
+        var histories = await ApplicationLogs.ReadHistoriesAsync(setup, setup.ChangelogTopics, cancellation);
+        var current = histories.Values.Select(ChangelogIdentity.Compute).ToHashSet();
+        if (!current.IsSupersetOf(_changelogIds))
+        {
+            Planned = [];
+            DropAllCopies();
+        }
+
+        _changelogIds = current;
+    }
+
+    private void DropAllCopies()
+    {
+        foreach (var copy in _copies.Keys.ToList())
+        {
+            RemoveCopy(copy).Task.CloseStores();
+        }
     }
 
     private ThreadTask RemoveCopy(TaskId task)

@@ -56,8 +56,9 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
             }
 
             await ReplayChangelogsAsync(consumer, stores, cancellation);
-            foreach (var store in stores.Values)
+            foreach (var (partition, store) in stores)
             {
+                task.Positions[partition] = ends[partition];
                 store.EndRestore();
             }
         }

@@ -91,8 +91,9 @@ internal sealed class StreamThread(
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         await using var producer = setup.Client.CreateProducer(setup.GetProducerOptions(number));
         var clients = CreateClients(producer);
+        var stateCheck = new StateCheck(setup, topics);
         var tasks = new TaskManager(
-            setup, clients, factory, standbys, restorer, () => _wakeSignal.TrySetResult(), ending.Token);
+            setup, clients, factory, standbys, restorer, stateCheck, () => _wakeSignal.TrySetResult(), ending.Token);
         var executor = new TaskExecutor(setup, clients, tasks, Processed, Committed, changed);
         _consumer = clients.Consumer;
         _tasks = tasks;
@@ -102,6 +103,7 @@ internal sealed class StreamThread(
         {
             await _member.RemoveAsync(stopping);
             await clients.Commits.BeginAsync(stopping);
+            await stateCheck.EnsureCheckedAsync(stopping);
             SubscribeToSources(CreateRebalanceCallbacks(tasks, ending.Token));
             await RunProcessingLoopAsync(tasks, executor, reading.Token, stopping);
         }

@@ -196,6 +196,9 @@ public sealed record StreamsOptions
     /// </summary>
     internal ILookup<string, string>? Tables { get; init; }
 
+    /// <summary>Whether <see cref="StateCheck"/> runs. False for a host that checks state itself.</summary>
+    internal bool ChecksState { get; init; } = true;
+
     /// <summary>The other applications that windows and joins wait for; null for none.</summary>
     internal Upstream? Upstream { get; init; }
 

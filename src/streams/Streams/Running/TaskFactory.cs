@@ -29,7 +29,7 @@ internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<st
 /// <summary>A task, and the output that connects it to the thread that runs it.</summary>
 internal sealed record ThreadTask(StreamTask Task, ThreadOutput Output)
 {
-    /// <summary>The changelog offset up to which each store is restored. Stores without an entry are empty.</summary>
+    /// <summary>The changelog offset up to which each store has all changes. Stores without one are empty.</summary>
     public Dictionary<Model.TopicPartition, long> Positions { get; } = [];
 
     /// <summary>

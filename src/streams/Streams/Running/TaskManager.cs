@@ -17,6 +17,7 @@ internal sealed partial class TaskManager(
     TaskFactory factory,
     StandbyTasks standbys,
     StateRestorer restorer,
+    StateCheck stateCheck,
     Action wake,
     CancellationToken ending)
 {
@@ -40,6 +41,7 @@ internal sealed partial class TaskManager(
 
     public async Task AssignAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
+        await stateCheck.EnsureCheckedAsync(ending);
         var newTaskIds = partitions.Select(setup.GetTaskId).Distinct().Where(id => !_tasks.ContainsKey(id)).ToList();
         var promoted = await standbys.TakeCopiesAsync(newTaskIds, ending);
         foreach (var taskPartitions in partitions.GroupBy(setup.GetTaskId))
@@ -83,6 +85,11 @@ internal sealed partial class TaskManager(
     /// </param>
     public async Task RevokeAsync(IReadOnlyCollection<TopicPartition> partitions, bool areLost)
     {
+        if (areLost)
+        {
+            stateCheck.Invalidate();
+        }
+
         try
         {
             var revoked = partitions.Select(setup.GetTaskId)
@@ -120,6 +127,7 @@ internal sealed partial class TaskManager(
         return new RunningTask(
             task, new EmptyPartitions(setup.Options.MaxTaskIdle, setup.Options.Time), restorer, wake, ending)
         {
+            Marks = stateCheck.CheckedForkId is { } forkId ? new TaskMarks(setup, task, forkId) : null,
             Tombstones = setup.Options.Tables is null ? null : new MissedTombstones(setup, task.Task),
         };
     }

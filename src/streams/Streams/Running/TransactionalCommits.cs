@@ -95,7 +95,7 @@ internal sealed class TransactionalCommits(
         if (positions.Count == 0)
         {
             // Output of scheduled actions also needs the group's membership check, so send one unchanged offset.
-            positions = all.SelectMany(running => running.Task.Positions).Take(1).ToDictionary();
+            positions = all.SelectMany(running => running.GetOffsets()).Take(1).ToDictionary();
         }
 
         if (_options.Tables is not null)

@@ -4,7 +4,7 @@ using Milena.Platform;
 namespace Milena.Streams;
 
 /// <summary>The changelog position that a saved store corresponds to.</summary>
-/// <param name="TopicId">The changelog's topic id. A recreated topic with the same name has other records.</param>
+/// <param name="TopicId">The <see cref="ChangelogIdentity"/>. A recreated or forked topic has other records.</param>
 /// <param name="Offset">The store contains all changes below this offset.</param>
 /// <param name="At">A time at which this offset was the changelog's end offset.</param>
 internal sealed record StoreCheckpoint(Guid TopicId, long Offset, DateTimeOffset At);

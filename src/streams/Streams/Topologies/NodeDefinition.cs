@@ -108,6 +108,9 @@ internal abstract class SourceDefinition(string name, IReadOnlyList<string> topi
     /// <summary>Whether it fills a global table. Other sources may then read the same topic.</summary>
     public bool IsGlobal { get; init; }
 
+    /// <summary>Whether it fills a table, whose final state is the same if records are read again.</summary>
+    public bool IsTable { get; init; }
+
     /// <summary>Whether the source reads a topic, given the topic's full name in the cluster.</summary>
     public bool Reads(string topic, TopicNames names) =>
         pattern is null ? topics.Any(item => names.ResolveTopic(item) == topic) : names.Matches(pattern, topic);

@@ -55,7 +55,7 @@ internal sealed record TimedTopic(int Number, string Name, SinkDefinition? Sink,
 
     public bool IsFedBy(TimedTopic other) => Feeds.Any(source => source.Topics.Contains(other.Name));
 
-    private static HashSet<NodeDefinition> FindReachable(
+    public static HashSet<NodeDefinition> FindReachable(
         IEnumerable<NodeDefinition> roots, Func<NodeDefinition, IEnumerable<NodeDefinition>> getNeighbours)
     {
         var reached = new HashSet<NodeDefinition>();
