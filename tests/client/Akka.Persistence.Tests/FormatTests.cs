@@ -34,12 +34,15 @@ public sealed class FormatTests(MilenaFixture milena)
                 "{} akka.sequence.nr=2 akka.type=Closed akka.writer akka.tag=late milena.append.id",
             ],
             await ReadAsync(app.Topic, "door"));
-        Assert.Equal(["1 milena.append.id"], await ReadAsync($"{app.Topic}-state", "deleted/door"));
+        Assert.Equal(
+            ["1 akka.discarded.to=0 milena.append.id"], await ReadAsync($"{app.Topic}-state", "deleted/door"));
         var list = Assert.Single(await ReadAsync($"{app.Topic}-state", "snapshots/door"));
         // Extract the random value of "id" from the JSON below.
         var id = list.Split('"')[7];
+        var log = (await Client.Admin.DescribeTopicAsync(app.Topic)).Id;
         Assert.Equal(
-            $$"""[{"sequenceNr":2,"ticks":{{saved.Timestamp.Ticks}},"id":"{{id}}","parts":1}] milena.append.id""",
+            $$"""[{"sequenceNr":2,"ticks":{{saved.Timestamp.Ticks}},"id":"{{id}}","parts":1,"eventLog":"{{log}}"}]"""
+                + " milena.append.id",
             list);
         Assert.Equal(
             ["""{"amount":7} akka.type=Booked milena.append.id"""],
