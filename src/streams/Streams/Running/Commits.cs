@@ -101,6 +101,9 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
         return false;
     }
 
+    /// <summary>Call it when there is nothing to commit, because the last commit may have put its purge off.</summary>
+    protected void ResumePurging() => processed.PurgeIfDue();
+
     protected void OnCommitted(
         IReadOnlyCollection<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {

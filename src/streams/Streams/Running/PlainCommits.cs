@@ -96,6 +96,7 @@ internal sealed partial class PlainCommits(
             .ToDictionary();
         if (positions.Count == 0)
         {
+            ResumePurging();
             return;
         }
 

@@ -42,6 +42,12 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
             }
         }
 
+        PurgeIfDue();
+    }
+
+    /// <summary>Deletes what earlier commits have released, at most once per purge interval.</summary>
+    public void PurgeIfDue()
+    {
         var hasRecordsToDelete = _processedOffsets.Count > 0 || _firstNeededChangelogTimes.Count > 0;
         if (!hasRecordsToDelete || !_purge.IsCompleted)
         {

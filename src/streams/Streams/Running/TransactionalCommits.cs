@@ -89,6 +89,7 @@ internal sealed class TransactionalCommits(
         var positions = all.SelectMany(running => running.GetUncommittedOffsets()).ToDictionary();
         if (positions.Count == 0 && !_output.HasWritten)
         {
+            ResumePurging();
             return;
         }
 
