@@ -29,7 +29,7 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         Log = new RegistryLog(options, (logs ?? NullLoggerFactory.Instance).CreateLogger("Milena.SchemaRegistry"));
         Keys = new KeyLog(Log, options);
         Compatibility = new Compatibility(Reader);
-        Registration = new Registration(Reader, Compatibility, next => RegistryMirror.NewId(next, options));
+        Registration = new Registration(Reader, Compatibility, ChooseNewId);
     }
 
     internal RegistryLog Log { get; }
@@ -302,5 +302,18 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         {
             throw new RegistryException(error.ErrorCode, error.Message, e);
         }
+    }
+
+    /// <returns>A negative number if all ids are used.</returns>
+    private int ChooseNewId(RegistryState state, string context)
+    {
+        var id = RegistryMirror.NewId(state.NextId(context), Log.Options);
+        var lostIds = state.LostIds.Count(context, Log.Forks);
+        for (var skipped = 0; skipped < lostIds && id > 0; skipped++)
+        {
+            id = RegistryMirror.NewId(id + 1, Log.Options);
+        }
+
+        return id;
     }
 }

@@ -96,6 +96,9 @@ internal static class RegistryErrors
     public static RejectedException SourceUnavailable(string reason) =>
         new(50003, $"The schema is not here, and the registry of a mirror's source, which may have it, cannot be asked. {reason}");
 
+    public static RejectedException KeySourceUnavailable(string reason) =>
+        new(50003, $"The key is not here, and a mirror's source, which may have it, cannot be asked. {reason}");
+
     public static RejectedException InvalidRules(string reason) => new(42210, reason);
 
     public static RejectedException ContextNotEmpty(string context) =>

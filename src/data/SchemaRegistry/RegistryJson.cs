@@ -15,6 +15,7 @@ namespace Milena.SchemaRegistry;
 [JsonSerializable(typeof(UsedIds))]
 [JsonSerializable(typeof(Kek))]
 [JsonSerializable(typeof(Dek))]
+[JsonSerializable(typeof(IReadOnlyList<Dek>))]
 [JsonSerializable(typeof(SchemaKeyJson))]
 [JsonSerializable(typeof(SubjectKeyJson))]
 [JsonSerializable(typeof(NoopKeyJson))]

@@ -111,7 +111,7 @@ public sealed class RegistryServer : IAsyncDisposable
         new SchemaEndpoints(log, registry.Reader, cache).Map(routes);
         new SettingEndpoints(log).Map(routes);
         new CompatibilityEndpoints(log, registry.Compatibility).Map(routes);
-        new KeyEndpoints(registry.Keys, log.Logger).Map(routes);
+        new KeyEndpoints(registry.Keys, log.Options, log.Logger).Map(routes);
         new ServerEndpoints(log).Map(routes);
     }
 }

@@ -23,4 +23,10 @@ internal static partial class ChangeLog
     [LoggerMessage(
         Level = LogLevel.Information, Message = "Changed data keys of {Subject} under the key {Kek}: {Action}")]
     public static partial void DekChanged(ILogger log, string subject, string kek, KeyAction action);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "A data key of {Subject} was deleted permanently within a minute of its soft deletion. "
+            + "Writers may still have it, and what they write with it cannot be read")]
+    public static partial void DekDeletedEarly(ILogger log, string subject);
 }

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Milena.Http;
 using Milena.SchemaRegistry.Keys;
+using Milena.SchemaRegistry.Mirroring;
 using Milena.SchemaRegistry.Rules;
 using Milena.Security;
 
@@ -9,11 +10,14 @@ namespace Milena.SchemaRegistry.Api;
 
 /// <summary>Paths below <c>/dek-registry</c>. The registry sees data keys only in encrypted form.</summary>
 /// <remarks>A DEK is a data encryption key. A KEK is the key encryption key that wraps it.</remarks>
-internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
+internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger logger)
 {
     private const string KeksRoute = "/dek-registry/v1/keks";
     private const string KekRoute = KeksRoute + "/{name}";
     private const string DeksRoute = KekRoute + "/deks/{subject}";
+
+    /// <summary>How long serializers keep a key by default.</summary>
+    private const long KeyMaxAgeMs = TimeSpan.MillisecondsPerMinute;
 
     private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -51,7 +55,7 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     /// Returns the subject whose ACLs apply. Per-owner keys are stored as <c>subject@owner</c>, so this removes the
     /// owner.
     /// </summary>
-    private static string GetAclSubject(string subject) => SubjectName.WithoutContext(subject).Split('@', 2)[0];
+    private static string GetAclSubject(string subject) => Dek.RemoveOwner(SubjectName.WithoutContext(subject));
 
     private static DekPath AuthorizeDekPath(HttpContext context, Operation operation)
     {
@@ -82,6 +86,11 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     private async Task GetKekAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
+        if (!state.Keks.ContainsKey(GetKekName(context)))
+        {
+            state = await FetchFromSourcesAsync(context, subject: null) ?? state;
+        }
+
         var kek = KeyChanges.FindKek(state, GetKekName(context), context.GetQueryFlag("deleted"));
         await context.WriteJsonAsync(kek, RegistryJson.Relaxed.Kek);
     }
@@ -90,6 +99,12 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     {
         context.Require(Operation.Alter, subject: null);
         var request = await context.ReadRequestAsync(RegistryJson.Relaxed.Kek);
+        if (!context.GetQueryFlag("force"))
+        {
+            // A data key needs its KEK, so this guards those too.
+            await log.RequireNotLostAsync(context.RequestAborted);
+        }
+
         var kek = await log.WriteAsync(state => decide(state, request), context.RequestAborted);
         await context.WriteJsonAsync(kek, RegistryJson.Relaxed.Kek);
     }
@@ -104,17 +119,34 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     }
 
     private static IEnumerable<string> GetVisibleSubjects(HttpContext context, KeyState state, string kek) =>
-        state.GetDeks(kek)
-            .Where(dek => context.GetQueryFlag("deleted") || dek.Deleted != true)
-            .Select(dek => dek.Subject!)
-            .Distinct()
-            .Where(subject => context.MaySee(GetAclSubject(subject)));
+        GetVisibleDeks(context, state, kek).Select(dek => dek.Subject!).Distinct();
+
+    private static IEnumerable<Dek> GetVisibleDeks(HttpContext context, KeyState state, string kek)
+    {
+        var withDeleted = context.GetQueryFlag("deleted");
+        return state.GetDeks(kek)
+            .Where(dek => withDeleted || dek.Deleted != true)
+            .GroupBy(dek => GetAclSubject(dek.Subject!))
+            .Where(deks => context.MaySee(deks.Key))
+            .SelectMany(deks => deks);
+    }
 
     private async Task ListSubjectsAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
         // This rejects an unknown KEK.
         KeyChanges.FindKek(state, GetKekName(context), context.GetQueryFlag("deleted"));
+        if (context.GetQueryFlag("expand"))
+        {
+            var deks = GetVisibleDeks(context, state, GetKekName(context))
+                .OrderBy(dek => dek.Subject, StringComparer.Ordinal)
+                .ThenBy(dek => dek.Algorithm, StringComparer.Ordinal)
+                .ThenBy(dek => dek.Version)
+                .Select(dek => dek.ToApiForm());
+            await context.WriteJsonAsync(context.SelectPage(deks), RegistryJson.Relaxed.IReadOnlyListDek);
+            return;
+        }
+
         await context.WriteJsonAsync(
             context.SelectPage(GetVisibleSubjects(context, state, GetKekName(context)).Order(StringComparer.Ordinal)),
             RegistryJson.Relaxed.IReadOnlyListString);
@@ -166,15 +198,45 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     {
         // The default is version 1, because encrypted data that names no key version was encrypted with that one.
         var path = AuthorizeDekPath(context, Operation.Describe);
+        path = path with { Version = path.Version ?? 1 };
         var state = await log.ReadAsync(context.RequestAborted);
-        var deks = KeyChanges.FindDeks(
-            state, path with { Version = path.Version ?? 1 }, context.GetQueryFlag("deleted"));
+        if (!state.Keks.ContainsKey(path.Kek) || KeyChanges.FindDeks(state, path, withDeleted: true) is [])
+        {
+            state = await FetchFromSourcesAsync(context, path.Subject) ?? state;
+        }
+
+        var deks = KeyChanges.FindDeks(state, path, context.GetQueryFlag("deleted"));
         if (deks is not [var dek])
         {
             throw KeyChanges.NotFound(path.Subject);
         }
 
-        await context.WriteJsonAsync(dek, RegistryJson.Relaxed.Dek);
+        await context.WriteJsonAsync(dek.ToApiForm(), RegistryJson.Relaxed.Dek);
+    }
+
+    /// <summary>A mirrored record may arrive before its key, and readers take "not found" for a deletion.</summary>
+    /// <param name="subject">Null for the KEK alone.</param>
+    /// <returns>The new state; null if no mirror copies the key.</returns>
+    private async Task<KeyState?> FetchFromSourcesAsync(HttpContext context, string? subject)
+    {
+        var mirrors = options.Mirrors().Where(mirror => mirror.FollowsKeys(Dek.RemoveOwner(subject ?? ""))).ToList();
+        if (mirrors.Count == 0)
+        {
+            return null;
+        }
+
+        var failure = await MirroredReads.FetchFromSourcesAsync(
+            mirrors,
+            (mirror, timeout) => mirror.Keys.FetchAsync(GetKekName(context), subject, timeout),
+            context.RequestAborted);
+
+        // Only readers ask for deleted keys too. Writers of this cluster's own topics must work without the source.
+        if (failure is not null && context.GetQueryFlag("deleted"))
+        {
+            throw RegistryErrors.KeySourceUnavailable(failure);
+        }
+
+        return await log.ReadAsync(context.RequestAborted);
     }
 
     private async Task ChangeDeksAsync(HttpContext context, KeyAction action)
@@ -182,16 +244,24 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
         var path = AuthorizeDekPath(context, Operation.Delete);
         // WriteAsync may run the callback more than once. The flag tells later runs that they are retries.
         var isRepeated = false;
+        var mayBeCached = false;
         await log.WriteAsync(
             state =>
             {
-                var decision = KeyChanges.ChangeDeks(state, path, action, isRepeated);
+                var decision = KeyChanges.ChangeDeks(state, path, action, isRepeated, NowMs);
+                mayBeCached |= KeyChanges.FindDeks(state, path, withDeleted: true)
+                    .Any(dek => NowMs - dek.DeletedAtMs < KeyMaxAgeMs);
                 isRepeated = true;
                 return decision;
             },
             context.RequestAborted,
             needsWrittenState: true);
         ChangeLog.DekChanged(logger, path.Subject, path.Kek, action);
+        if (action == KeyAction.DeleteForGood && mayBeCached)
+        {
+            ChangeLog.DekDeletedEarly(logger, path.Subject);
+        }
+
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 }

@@ -28,7 +28,7 @@ internal static class KeyChanges
     private const int MaxMaterialLength = 16 << 10;
 
     /// <summary>The default comes first.</summary>
-    private static readonly string[] Algorithms = ["AES256_GCM", "AES128_GCM", "AES256_SIV"];
+    public static IReadOnlyList<string> Algorithms { get; } = ["AES256_GCM", "AES128_GCM", "AES256_SIV"];
 
     public static RejectedException NotFound(string name) => new(40470, $"No key is registered for '{name}'.");
 
@@ -120,7 +120,7 @@ internal static class KeyChanges
     public static WriteDecision<Dek> CreateDek(KeyState state, Dek request, long nowMs)
     {
         FindKek(state, request.KekName!, withDeleted: request.Deleted == true);
-        var dek = request with
+        var dek = request.ToApiForm() with
         {
             Version = request.Version ?? 1,
             Algorithm = ParseAlgorithm(request.Algorithm),
@@ -176,7 +176,8 @@ internal static class KeyChanges
     /// Whether this is a retry, so an earlier attempt may already have written some or all of the records.
     /// </param>
     /// <returns>The number of versions.</returns>
-    public static WriteDecision<int> ChangeDeks(KeyState state, DekPath path, KeyAction action, bool isRepeated)
+    public static WriteDecision<int> ChangeDeks(
+        KeyState state, DekPath path, KeyAction action, bool isRepeated, long nowMs)
     {
         var deks = FindDeks(state, path, withDeleted: true);
         if (deks.Count == 0 && !isRepeated)
@@ -191,9 +192,10 @@ internal static class KeyChanges
 
         if (action != KeyAction.DeleteForGood)
         {
-            return new(
-                deks.Count,
-                [.. deks.Select(dek => KeyState.RecordOf(dek with { Deleted = action == KeyAction.Delete }))]);
+            var changed = deks.Select(dek => action == KeyAction.Delete
+                ? dek with { Deleted = true, DeletedAtMs = dek.DeletedAtMs ?? nowMs }
+                : dek with { Deleted = false, DeletedAtMs = null });
+            return new(deks.Count, [.. changed.Select(KeyState.RecordOf)]);
         }
 
         if (!deks.All(dek => dek.Deleted == true))

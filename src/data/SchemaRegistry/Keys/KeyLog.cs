@@ -26,13 +26,42 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
     private readonly Lock _lock = new();
     private RegistryLog? _log;
     private bool _isDisposed;
+    private Task _marking = Task.CompletedTask;
+
+    private string Topic => $"{options.Topic}_keys";
 
     /// <summary>Never responds from memory, because another registry may have deleted a key.</summary>
     public async Task<KeyState> ReadAsync(CancellationToken cancellation)
     {
         var log = await GetOrOpenLogAsync(cancellation);
         var state = await log.ReadAsync(cancellation, neverFromMemory: true);
+        if (NeedsMark(state))
+        {
+            QueueMark();
+        }
+
         return state.Keys;
+    }
+
+    /// <summary>Writers would otherwise make new keys under the versions with which records are encrypted.</summary>
+    /// <exception cref="Http.RejectedException">There were data keys, and their topic is missing or empty.</exception>
+    public async Task RequireNotLostAsync(CancellationToken cancellation)
+    {
+        // The mark is written after the first key, so it is read first.
+        var schemaState = await schemas.ReadAsync(cancellation);
+        if (!schemaState.HasDataKeys)
+        {
+            return;
+        }
+
+        var log = await GetOrOpenLogAsync(cancellation);
+        var keyState = await log.ReadAsync(cancellation, neverFromMemory: true);
+        if (keyState.NextOffset == 0)
+        {
+            throw RegistryErrors.NotPermitted(
+                $"The topic {Topic} has lost its encryption keys, and new keys would take their versions. Restore it. "
+                    + "To go on without it, register the KEK with POST /dek-registry/v1/keks?force=true.");
+        }
     }
 
     /// <inheritdoc cref="RegistryLog.WriteAsync"/>
@@ -40,7 +69,13 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
         Func<KeyState, WriteDecision<T>> decide, CancellationToken cancellation, bool needsWrittenState = false)
     {
         var log = await GetOrOpenLogAsync(cancellation);
-        return await log.WriteAsync(state => decide(state.Keys), cancellation, needsWrittenState);
+        var result = await log.WriteAsync(state => decide(state.Keys), cancellation, needsWrittenState);
+        if (NeedsMark(log.State))
+        {
+            await schemas.WriteAsync(state => new WriteDecision<bool>(true, DecideMark(state)), cancellation);
+        }
+
+        return result;
     }
 
     public ValueTask DisposeAsync()
@@ -53,6 +88,29 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
         return _log?.DisposeAsync() ?? ValueTask.CompletedTask;
     }
 
+    /// <summary>Notes in the topic of the schemas that there are data keys.</summary>
+    private static IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> DecideMark(RegistryState state)
+    {
+        var marked = state with { HasDataKeys = true };
+        return state.HasDataKeys ? [] : [new(RecordKey.UsedIds, marked.SerializeValue(RecordKey.UsedIds))];
+    }
+
+    private bool NeedsMark(RegistryState keyState) => !keyState.Keys.Deks.IsEmpty && !schemas.State.HasDataKeys;
+
+    /// <summary>
+    /// Marks the keys of earlier releases. A read must not depend on a write, so the next read repeats a failed one.
+    /// </summary>
+    private void QueueMark()
+    {
+        lock (_lock)
+        {
+            if (_marking.IsCompleted)
+            {
+                _marking = schemas.QueueWrite(DecideMark);
+            }
+        }
+    }
+
     private async Task<RegistryLog> GetOrOpenLogAsync(CancellationToken cancellation)
     {
         var client = await schemas.GetClientAsync(cancellation);
@@ -62,7 +120,7 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
             if (_log is null)
             {
                 _log = new RegistryLog(
-                    options with { Topic = $"{options.Topic}_keys", TopicSettings = Settings }, schemas.Logger);
+                    options with { Topic = Topic, TopicSettings = Settings }, schemas.Logger);
                 _log.Open(client, createTopic: false);
             }
 

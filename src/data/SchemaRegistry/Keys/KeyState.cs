@@ -32,9 +32,21 @@ internal sealed record Dek(
     long? Ts,
     bool? Deleted)
 {
+    /// <summary>The source and KEK from which a mirror has the key. Only that source may replace it.</summary>
+    public string? CopiedFrom { get; init; }
+
+    /// <summary>When it was deleted softly, in milliseconds since 1970.</summary>
+    public long? DeletedAtMs { get; init; }
+
     /// <summary>Only the subject may contain a slash, so the text is unambiguous.</summary>
     [JsonIgnore]
     public RecordKey Key => new(RecordKey.Dek, $"{Algorithm}/{Version}/{KekName}/{Subject}");
+
+    /// <summary>The subject of the schemas. The key of one owner's data is kept under <c>subject@owner</c>.</summary>
+    public static string RemoveOwner(string subject) => subject.Split('@', 2)[0];
+
+    /// <summary>The key without the members that only the topic has.</summary>
+    public Dek ToApiForm() => this with { CopiedFrom = null, DeletedAtMs = null };
 }
 
 /// <summary>The keys at one offset of their topic. Immutable.</summary>
@@ -62,6 +74,9 @@ internal sealed record KeyState
 
     public IEnumerable<Dek> GetDeks(string kek) => Deks.Where(dek => dek.Key.Kek == kek).SelectMany(dek => dek.Value);
 
+    public Dek? FindDek(RecordKey key) =>
+        Deks.GetValueOrDefault(ParseKekAndSubject(key))?.Find(candidate => candidate.Key == key);
+
     /// <inheritdoc cref="RegistryState.SerializeValue"/>
     public byte[]? SerializeValue(RecordKey key)
     {
@@ -71,7 +86,7 @@ internal sealed record KeyState
             return kek is null ? null : ToRecord(kek).Value;
         }
 
-        var dek = Deks.GetValueOrDefault(ParseKekAndSubject(key))?.Find(candidate => candidate.Key == key);
+        var dek = FindDek(key);
         return dek is null ? null : RecordOf(dek).Value;
     }
 

@@ -46,7 +46,8 @@ internal static partial class MirroredReads
     {
         if (log.Options.Mirrors() is { Count: > 0 } mirrors && IsNewSchema(await log.ReadAsync(cancellation)))
         {
-            var failure = await FetchFromSourcesAsync(mirrors, path: null, cancellation);
+            var failure = await FetchFromSourcesAsync(
+                mirrors, (mirror, timeout) => mirror.FetchAsync(path: null, timeout), cancellation);
             if (failure is not null)
             {
                 RegistersAlone(log.Logger, failure);
@@ -78,7 +79,8 @@ internal static partial class MirroredReads
             return state;
         }
 
-        var failure = await FetchFromSourcesAsync(mirrors, path, cancellation);
+        var failure = await FetchFromSourcesAsync(
+            mirrors, (mirror, timeout) => mirror.FetchAsync(path, timeout), cancellation);
         state = log.State;
         if (!hasSchema(state) && failure is not null)
         {
@@ -89,14 +91,16 @@ internal static partial class MirroredReads
     }
 
     /// <returns>Why a source could not be asked; null if all have responded.</returns>
-    private static async Task<string?> FetchFromSourcesAsync(
-        IReadOnlyList<RegistryMirror> mirrors, string? path, CancellationToken cancellation)
+    public static async Task<string?> FetchFromSourcesAsync(
+        IReadOnlyList<RegistryMirror> mirrors,
+        Func<RegistryMirror, CancellationToken, Task> fetch,
+        CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(Timeout);
         try
         {
-            await Task.WhenAll(mirrors.Select(mirror => mirror.FetchAsync(path, timeout.Token)));
+            await Task.WhenAll(mirrors.Select(mirror => fetch(mirror, timeout.Token)));
             return null;
         }
         catch (Exception e)

@@ -1,9 +1,9 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Http;
 using Milena.SchemaRegistry.Api;
-using Milena.SchemaRegistry.Keys;
 using Milena.SchemaRegistry.Rules;
 
 namespace Milena.SchemaRegistry.Mirroring;
@@ -29,8 +29,9 @@ public sealed class RegistryMirror
     /// </summary>
     private const int IdGap = 10_000;
 
+    private static readonly string[] EncryptionRuleTypes = ["ENCRYPT", "ENCRYPT_PAYLOAD", "ENCRYPT_BY_OWNER"];
+
     private readonly RegistryLog _log;
-    private readonly KeyLog _keys;
     private readonly SchemaReader _reader;
     private readonly RemoteRegistry _source;
     private readonly SharedCall<bool> _sharedFetch;
@@ -44,9 +45,9 @@ public sealed class RegistryMirror
     public RegistryMirror(LocalRegistry registry, HttpClient source)
     {
         _log = registry.Log;
-        _keys = registry.Keys;
         _reader = registry.Reader;
         _source = new RemoteRegistry(source);
+        Keys = new KeyMirror(registry.Keys, new RemoteKeys(_source), source.BaseAddress?.Authority ?? "");
         _sharedFetch = new(async () =>
         {
             var (versions, _) = await _source.ReadAsync(CancellationToken.None);
@@ -55,7 +56,15 @@ public sealed class RegistryMirror
         });
     }
 
-    /// <summary>Copies new versions and changed settings. Must not be called concurrently.</summary>
+    internal KeyMirror Keys { get; }
+
+    /// <summary>
+    /// Whether records of a subject are arriving from the source, so that its keys are needed. The empty name stands
+    /// for any subject.
+    /// </summary>
+    internal Func<string, bool> FollowsKeys { get; init; } = _ => true;
+
+    /// <summary>Copies new versions, changed settings and keys. Must not be called concurrently.</summary>
     /// <param name="follows">
     /// Whether the source is authoritative for a subject, so that its settings and deletions are copied too. New
     /// versions are copied for every subject.
@@ -89,7 +98,7 @@ public sealed class RegistryMirror
         }
 
         notes.AddRange(await CopySettingsFromSourceAsync(versions, aliases, follows, cancellation));
-        notes.AddRange(await FindMissingKeysAsync(versions, follows, cancellation));
+        notes.AddRange(await CopyKeysAsync(versions, follows, returns, cancellation));
         notes.AddRange(FindPotentialIdConflicts(versions));
         return notes;
     }
@@ -123,6 +132,28 @@ public sealed class RegistryMirror
         var distanceToSlot = (slot.Value - (lowest % IdGap) + IdGap) % IdGap;
         var id = lowest + distanceToSlot;
         return id <= int.MaxValue ? (int)id : -1;
+    }
+
+    /// <summary>Finds the source's versions whose ids mean other schemas here. Changes nothing.</summary>
+    internal async Task<IEnumerable<SchemaNote>> FindIdConflictsAsync(CancellationToken cancellation)
+    {
+        var state = await _log.ReadAsync(cancellation);
+        if (state.ById.IsEmpty)
+        {
+            return [];
+        }
+
+        var (versions, _) = await _source.ReadAsync(cancellation);
+        var dryRun = new VersionCopy(versions, version =>
+        {
+            var decision = DecideVersionCopy(state, version, followsSource: _ => false);
+            state = decision.Records.Aggregate(state, (before, next) => before.ApplyRecord(next.Key, next.Value));
+            return Task.FromResult(decision.Result);
+        });
+        await dryRun.RunAsync(_ => true);
+        return dryRun.Refused.Where(refused => _log.State.ById.ContainsKey(GetContextId(refused.Version)))
+            .Select(refused => new SchemaNote(
+                refused.Version.Subject, $"It has the id {refused.Version.Id}. {refused.Reason}", IsConflict: true));
     }
 
     /// <summary>Copies the versions that the source has now.</summary>
@@ -387,27 +418,30 @@ public sealed class RegistryMirror
         }
     }
 
-    /// <summary>
-    /// Reports subjects whose encryption keys exist only at the source. Without those keys, consumers here cannot
-    /// decrypt the records, and a producer would create a different key with the same version.
-    /// </summary>
-    private async Task<IEnumerable<SchemaNote>> FindMissingKeysAsync(
-        IReadOnlyList<SchemaVersion> versions, Func<string, bool> followsSource, CancellationToken cancellation)
+    /// <summary>Asks for keys only if a schema encrypts, because a source may refuse routes that it lacks.</summary>
+    private async Task<List<SchemaNote>> CopyKeysAsync(
+        IReadOnlyList<SchemaVersion> sourceVersions,
+        Func<string, bool> follows,
+        Func<string, bool>? returns,
+        CancellationToken cancellation)
     {
-        if (!versions.Any(
-            version =>
-                SchemaEndpoints.HasRule(version, "ENCRYPT") || SchemaEndpoints.HasRule(version, "ENCRYPT_PAYLOAD")))
+        var returningVersions = _log.State.Subjects.Where(subject => returns?.Invoke(subject.Key) == true)
+            .SelectMany(subject => subject.Value.Values);
+        var versions = sourceVersions.Concat(returningVersions);
+        if (!versions.Any(version => EncryptionRuleTypes.Any(type => SchemaEndpoints.HasRule(version, type))))
         {
             return [];
         }
 
-        const string MissingKeysNote = "Its records are encrypted with keys that this registry lacks. A mirror copies no keys: copy them over HTTP.";
-        var localKeys = await _keys.ReadAsync(cancellation);
-        var sourceKeys = await _source.ListKeysAsync(cancellation);
-        var missingKeys = sourceKeys.Where(key => !localKeys.Deks.ContainsKey(key));
-        // The key of one owner's data is kept under subject@owner.
-        var subjects = missingKeys.Select(key => key.Subject.Split('@', 2)[0]).Distinct();
-        return subjects.Where(followsSource)
-            .Select(subject => new SchemaNote(subject, MissingKeysNote, IsConflict: true));
+        // Thousands of owners share a subject.
+        var followed = new ConcurrentDictionary<string, bool>();
+        var notes = await Keys.CopyFromSourceAsync(
+            subject => followed.GetOrAdd(subject, _ => follows(subject) && FollowsKeys(subject)), cancellation);
+        if (returns is not null)
+        {
+            notes.AddRange(await Keys.CopyToSourceAsync(returns, cancellation));
+        }
+
+        return notes;
     }
 }

@@ -65,21 +65,6 @@ internal sealed class RemoteRegistry(HttpClient http)
         return settings;
     }
 
-    /// <summary>Lists the subjects that have data keys, each with the name of its key encryption key (KEK).</summary>
-    public async Task<List<(string Kek, string Subject)>> ListKeysAsync(CancellationToken cancellation)
-    {
-        const string Keks = "dek-registry/v1/keks";
-        var keys = new List<(string, string)>();
-        var kekNames = await ReadPagesAsync($"{Keks}?deleted=false", cancellation) ?? [];
-        foreach (var kek in kekNames.Select(name => (string)name!))
-        {
-            var subjects = await ReadPagesAsync($"{Keks}/{UrlEncode(kek)}/deks?deleted=false", cancellation) ?? [];
-            keys.AddRange(subjects.Select(subject => (kek, (string)subject!)));
-        }
-
-        return keys;
-    }
-
     /// <summary>Registers a schema with its id and version. The subject is in the import mode meanwhile.</summary>
     public async Task ImportAsync(SchemaVersion version, CancellationToken cancellation)
     {
@@ -209,12 +194,13 @@ internal sealed class RemoteRegistry(HttpClient http)
         return all is [] ? await ReadPagesAsync(path, cancellation) : all;
     }
 
-    private async Task<List<JsonNode>?> ReadPagesAsync(string path, CancellationToken cancellation)
+    public async Task<List<JsonNode>?> ReadPagesAsync(
+        string path, CancellationToken cancellation, int pageSize = PageSize)
     {
         var all = new List<JsonNode>();
         while (true)
         {
-            if (await FindAsync($"{path}&offset={all.Count}&limit={PageSize}", cancellation) is not JsonArray page)
+            if (await FindAsync($"{path}&offset={all.Count}&limit={pageSize}", cancellation) is not JsonArray page)
             {
                 return null;
             }
@@ -231,7 +217,7 @@ internal sealed class RemoteRegistry(HttpClient http)
         }
     }
 
-    private async Task<JsonNode?> SendAsync(
+    public async Task<JsonNode?> SendAsync(
         HttpMethod method, string path, JsonNode? body, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage(method, path);
@@ -300,7 +286,7 @@ internal sealed class RemoteRegistry(HttpClient http)
             Deleted: false);
     }
 
-    private static Task RequestInParallelAsync(
+    public static Task RequestInParallelAsync(
         IEnumerable<string> names,
         Func<string, CancellationToken, ValueTask> request,
         CancellationToken cancellation) =>

@@ -9,8 +9,9 @@ namespace Milena.SchemaRegistry.Rules;
 /// <summary>
 /// Finds schemas under their subjects, and adds new versions. Decides only; <see cref="RegistryLog"/> writes.
 /// </summary>
-/// <param name="newId">Maps the next sequential id to the id to assign; null to assign ids sequentially.</param>
-internal sealed class Registration(SchemaReader reader, Compatibility compatibility, Func<int, int>? newId = null)
+/// <param name="newId">Returns the id for a new schema in a context; null to assign ids sequentially.</param>
+internal sealed class Registration(
+    SchemaReader reader, Compatibility compatibility, Func<RegistryState, string, int>? newId = null)
 {
     private const int MaxCachedSchemaChars = 64 << 10;
 
@@ -433,8 +434,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
                 return existingId;
             }
 
-            var nextId = state.NextId(context);
-            return newId?.Invoke(nextId) ?? nextId;
+            return newId?.Invoke(state, context) ?? state.NextId(context);
         }
 
         if (state.ById.GetValueOrDefault(new ContextId(context, requestedId.Value)) is [var other, ..]

@@ -69,6 +69,9 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// </summary>
     public RegistryState State => _source.State;
 
+    /// <summary>The topic's forks at the beginning of the last write round.</summary>
+    public TopicForks Forks { get; private set; } = TopicForks.None;
+
     /// <summary>Starts reading the topic. Reads and writes that were requested earlier wait for this call.</summary>
     /// <param name="createTopic">
     /// Whether a missing topic is created now. Otherwise the first write creates it, in this registry or in another
@@ -203,6 +206,15 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
+    /// <summary>Queues a change without waiting for it.</summary>
+    /// <returns>A task that completes with the change's round.</returns>
+    public Task QueueWrite(Func<RegistryState, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>>> decide)
+    {
+        var change = new PendingChange(decide);
+        _changes.Writer.TryWrite(change);
+        return change.Done;
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
@@ -290,6 +302,11 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         try
         {
             var reader = await GetOrReplaceReaderAsync(cancellation);
+            if (reader is not null)
+            {
+                Forks = await SchemasTopic.ReadForksForWriteAsync(_client!, _options.Topic, cancellation);
+            }
+
             var state = reader is null ? State : await CatchUpAndRestoreAsync(reader, cancellation);
             var records = _group.Decide(state, reader?.MaxGroupBytes);
             if (reader is null)
@@ -526,7 +543,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// Queues an empty change to trigger a write round, which rewrites the <see cref="TopicReplay.UnsettledKeys"/>
     /// keys. The registry that lost the write race normally does that, but it may have stopped.
     /// </summary>
-    private void RequestUnsettledKeyRewrite() => _changes.Writer.TryWrite(new PendingChange(_ => []));
+    private void RequestUnsettledKeyRewrite() => _ = QueueWrite(_ => []);
 
     /// <param name="Reader">Null while there is no topic.</param>
     /// <param name="Lost">The contents of a deleted topic, until they are written back to the current one.</param>

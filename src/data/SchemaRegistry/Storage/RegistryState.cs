@@ -37,6 +37,11 @@ internal sealed record RegistryState
     /// <summary>The highest schema id ever used, by context.</summary>
     public ImmutableDictionary<string, int> HighestIds { get; init; } = ImmutableDictionary<string, int>.Empty;
 
+    public LostIds LostIds { get; init; } = new();
+
+    /// <inheritdoc cref="UsedIds.HasDataKeys"/>
+    public bool HasDataKeys { get; init; }
+
     /// <summary>
     /// Keyed by subject, by context (<c>:.context:</c>), or by the empty string for the default context.
     /// </summary>
@@ -136,7 +141,7 @@ internal sealed record RegistryState
             ToBytes(version),
         RecordKey.Config when Configs.TryGetValue(key.Subject ?? "", out var config) => ToBytes(config),
         RecordKey.Mode when Modes.TryGetValue(key.Subject ?? "", out var mode) => ToBytes(mode),
-        RecordKey.Noop => ToBytes(new UsedIds(HighestIds)),
+        RecordKey.Noop => ToBytes(new UsedIds(HighestIds) { HasDataKeys = HasDataKeys }),
         RecordKey.Kek or RecordKey.Dek => Keys.SerializeValue(key),
         _ => null,
     };
@@ -216,8 +221,11 @@ internal sealed record RegistryState
             throw new JsonException($"The id {version.Id} belongs to another schema.");
         }
 
+        // A deleted version is a later record than the one that gave its id.
+        var assignsId = !version.Deleted && version.Id > HighestIds.GetValueOrDefault(context);
         return this with
         {
+            LostIds = assignsId ? LostIds.AddAssignment(context, NextOffset) : LostIds,
             Subjects = Subjects.SetItem(version.Subject, VersionsOf(version.Subject).SetItem(version.Version, version)),
             ById = ById.SetItem(id, ById.GetValueOrDefault(id, []).Add(version)),
             Ids = Ids.SetItem(SchemaFingerprint.Of(version), version.Id),
@@ -264,7 +272,7 @@ internal sealed record RegistryState
             highestIds = highestIds.SetItem(context, Math.Max(id, HighestIds.GetValueOrDefault(context)));
         }
 
-        return this with { HighestIds = highestIds };
+        return this with { HighestIds = highestIds, HasDataKeys = HasDataKeys || used.HasDataKeys };
     }
 }
 

@@ -87,4 +87,9 @@ internal sealed record SubjectMode(string? Subject, [property: JsonRequired] str
 internal sealed record DeletedSubject([property: JsonRequired] string Subject, int Version);
 
 /// <summary>The highest id ever used in each context. Stored so that ids of deleted schemas are not reused.</summary>
-internal sealed record UsedIds([property: JsonRequired] IReadOnlyDictionary<string, int> HighestIds);
+internal sealed record UsedIds([property: JsonRequired] IReadOnlyDictionary<string, int> HighestIds)
+{
+    /// <summary>Whether a data key was ever stored. An empty topic of keys has then been lost.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasDataKeys { get; init; }
+}

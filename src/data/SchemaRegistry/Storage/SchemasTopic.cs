@@ -30,6 +30,23 @@ internal static class SchemasTopic
         await StateTopics.RequireCompactedAsync(client.Admin, topic, isReplaced, cancellation);
     }
 
+    /// <summary>Reads the forks that a change must take into account.</summary>
+    /// <exception cref="ClientException">A restore of the topic is unfinished.</exception>
+    public static async Task<TopicForks> ReadForksForWriteAsync(
+        MilenaClient client, string topic, CancellationToken cancellation)
+    {
+        // A restore adds its fork before it ends, so the history is read last.
+        var standby = await client.Admin.DescribeStandbyAsync([topic], brokerId: null, cancellation);
+        if (standby.TryGetValue(topic, out var site) && site.Role == SiteRole.Restoring)
+        {
+            throw new ClientException(ErrorCode.PolicyViolation, site.Explain(topic)!);
+        }
+
+        var history = await StateTopics.RetryWhileTopicUnknownAsync(
+            async () => (await client.Admin.DescribeLogHistoriesAsync([topic], cancellation))[topic], cancellation);
+        return history.Forks;
+    }
+
     /// <summary>Creates the topic, unless another registry has done so meanwhile.</summary>
     /// <exception cref="ClientException">The cluster refuses.</exception>
     public static Task CreateAsync(MilenaClient client, RegistryOptions options, CancellationToken cancellation) =>

@@ -48,13 +48,20 @@ internal sealed class TopicReplay(Guid topicId)
     /// <returns>Why the record was left out, where that is worth a line in the log; null otherwise.</returns>
     public string? Apply(ConsumedRecord<byte[], byte[]> record)
     {
+        MoveTo(record.Offset);
         var problem = record.Key is null ? "it has no key" : Apply(record.Key, record.Value, record);
-        MoveTo(record.Offset + 1);
+        State = State with { NextOffset = Math.Max(record.Offset + 1, State.NextOffset) };
         return problem;
     }
 
-    /// <summary>Advances the state to an offset, past any gap that compaction has left.</summary>
-    public void MoveTo(long offset) => State = State with { NextOffset = Math.Max(offset, State.NextOffset) };
+    /// <summary>Advances the state to an offset, past any gap that compaction or a loss has left.</summary>
+    public void MoveTo(long offset)
+    {
+        if (offset > State.NextOffset)
+        {
+            State = State with { NextOffset = offset, LostIds = State.LostIds.AddGap(offset - State.NextOffset) };
+        }
+    }
 
     private string? Apply(byte[] keyBytes, byte[]? value, ConsumedRecord<byte[], byte[]> record)
     {

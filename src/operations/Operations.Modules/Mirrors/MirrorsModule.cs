@@ -30,12 +30,15 @@ public sealed class MirrorsModule : NodeModule
     /// </summary>
     internal static IEnumerable<IMirrorCopier> CreateCopiers(NodeContext node) =>
     [
-        new SchemaCopier((SourceRegistries)node.Get<Lazy<IRegistryMirrors>>().Value),
+        new SchemaCopier(GetSourceRegistries(node)),
         new ConnectorCopier(() => OpenWorker(node)),
         new StatementCopier(
             node.Configuration.FindSettings<SqlSettings>()?.Values ?? new Dictionary<string, string>(),
             node.Get<SchemasService>().Open),
     ];
+
+    internal static SourceRegistries GetSourceRegistries(NodeContext node) =>
+        (SourceRegistries)node.Get<Lazy<IRegistryMirrors>>().Value;
 
     /// <returns>
     /// A client of this node's Connect worker, with the rights of mirrors. Null while there is no worker.

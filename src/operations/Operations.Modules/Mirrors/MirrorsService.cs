@@ -89,6 +89,15 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
         try
         {
             var (clusterId, topics) = await MirrorLink.CheckAsync(settings);
+
+            // A running mirror must be able to get new credentials in spite of a conflict.
+            var isRunning = broker.Metadata.Current.Mirrors.ByName.Values.Any(
+                mirror => mirror.SourceClusterId == clusterId && mirror.Settings.SchemasUrl is not null);
+            if (!isRunning)
+            {
+                await MirrorsModule.GetSourceRegistries(node).RequireFreeIdsAsync(settings, [.. topics]);
+            }
+
             return new MirrorSource(clusterId, topics);
         }
         catch (MirrorRejectedException e)

@@ -49,7 +49,8 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
         var mirrorNotes = notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict)).ToList();
         if (returning.Count > 0)
         {
-            mirrorNotes.Add(new MirrorNote("way back", "New schemas go back. Deletions, settings and keys do not."));
+            mirrorNotes.Add(
+                new MirrorNote("way back", "New schemas and keys go back. Deletions and settings do not."));
         }
 
         return mirrorNotes;
@@ -104,7 +105,7 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     /// The topic in <c>TOPIC-key</c>, <c>TOPIC-value</c> and <c>TOPIC-RECORD</c>; null for a subject that any topic may
     /// use.
     /// </summary>
-    private static string? FindTopicOfSubject(string subject, HashSet<string> mirrored)
+    public static string? FindTopicOfSubject(string subject, HashSet<string> mirrored)
     {
         // Strip the schema context from a subject of the form ":.context:name".
         var hasContext = subject.StartsWith(":.", StringComparison.Ordinal);

@@ -1,5 +1,8 @@
+using System.Text.Json;
+using Milena.Client;
 using Milena.Data.Modules;
 using Milena.Metadata.Image;
+using Milena.Operations.Mirrors;
 using Milena.Operations.Mirrors.Services;
 using Milena.SchemaRegistry.Mirroring;
 using Milena.Wire;
@@ -12,6 +15,9 @@ namespace Milena.Operations.Modules.Mirrors;
 /// </summary>
 internal sealed class SourceRegistries(MetadataStore metadata, SchemasService schemas) : IRegistryMirrors
 {
+    /// <summary>Leaves time for the other checks within the request that starts a mirror.</summary>
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(10);
+
     private readonly Lock _gate = new();
     private readonly Dictionary<string, (MirrorSettings Settings, HttpClient Http, RegistryMirror Mirror)> _registries =
         [];
@@ -42,12 +48,54 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
         }
     }
 
+    /// <summary>Checks that readers here would get the right schemas for the topics of a new mirror.</summary>
+    /// <exception cref="MirrorRejectedException">An id of their schemas means another schema here.</exception>
+    public async Task RequireFreeIdsAsync(MirrorSettings settings, HashSet<string> topics)
+    {
+        if (settings.SchemasUrl is not { } url)
+        {
+            return;
+        }
+
+        using var http = SourceService.Open(settings, url);
+        using var timeout = new CancellationTokenSource(CheckTimeout);
+        IEnumerable<SchemaNote> conflicts;
+        try
+        {
+            conflicts = await new RegistryMirror(schemas.Open(), http).FindIdConflictsAsync(timeout.Token);
+        }
+        catch (Exception e) when (
+            e is HttpRequestException or JsonException or OperationCanceledException or TimeoutException
+                or ClientException)
+        {
+            // A mirror may start without its registry. Its rounds report this failure, and then any conflict.
+            return;
+        }
+
+        var conflict = conflicts.FirstOrDefault(
+            note => SchemaCopier.FindTopicOfSubject(note.Subject, topics) is { } topic && topics.Contains(topic));
+        if (conflict is not null)
+        {
+            throw new MirrorRejectedException(
+                $"The source's subject {conflict.Subject} is in conflict with this registry. {conflict.Text} "
+                    + "Or leave its topic out with --exclude-topics.");
+        }
+    }
+
     public void Dispose()
     {
         lock (_gate)
         {
             _registries.Values.ToList().ForEach(open => open.Http.Dispose());
         }
+    }
+
+    /// <summary>Whether the mirror copies a topic whose records may have schemas of the subject.</summary>
+    private bool IsArriving(string mirror, string subject)
+    {
+        var topics = metadata.Current.Mirrors.TopicsOf(mirror).ToList();
+        var name = SchemaCopier.FindTopicOfSubject(subject, [.. topics.Select(topic => topic.Name)]);
+        return topics.Exists(topic => topic.State < MirrorState.Switched && (name is null || topic.Name == name));
     }
 
     private void SyncWithMetadata()
@@ -71,7 +119,8 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
         {
             var local = schemas.Open();
             var http = SourceService.Open(mirror.Settings, mirror.Settings.SchemasUrl!);
-            _registries[mirror.Name] = (mirror.Settings, http, new RegistryMirror(local, http));
+            var copy = new RegistryMirror(local, http) { FollowsKeys = subject => IsArriving(mirror.Name, subject) };
+            _registries[mirror.Name] = (mirror.Settings, http, copy);
         }
 
         _all = [.. _registries.Values.Select(entry => entry.Mirror)];

@@ -62,7 +62,7 @@ internal sealed class DamagedRecords : ICheck
 
     private static string DescribeEffectOnTopic(string topic) => topic switch
     {
-        "_schemas" => " The records are schemas: import the lost ones with their ids before any other is registered, or the ids are used again.",
+        "_schemas" => " The records are schemas: import the lost ones with their ids, or their records cannot be read.",
         "__consumer_offsets" =>
             " The records are committed offsets: without them, groups go back to an earlier commit or reset.",
         "__transaction_state" =>

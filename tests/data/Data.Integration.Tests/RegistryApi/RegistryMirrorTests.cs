@@ -171,28 +171,6 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         Assert.Equal("BACKWARD", (string?)(await _target.GetAsync("/config")).Json["compatibilityLevel"]);
     }
 
-    [Fact]
-    public async Task A_subject_is_in_conflict_until_the_target_has_its_encryption_keys()
-    {
-        var body = Body("\"string\"");
-        body["ruleSet"] = JsonNode.Parse(
-            """{"domainRules":[{"name":"r","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT","tags":["PII"]}]}""");
-        Assert.Equal(200, (await _source.PostAsync("/subjects/a-value/versions", body)).Status);
-        await AddKeyAsync(_source);
-        Assert.Equal([("a-value", true)], (await CopyAsync()).Select(note => (note.Subject, note.IsConflict)));
-        await AddKeyAsync(_target);
-        Assert.Empty(await CopyAsync());
-
-        static async Task AddKeyAsync(RegistryInTest registry)
-        {
-            await registry.PostAsync(
-                "/dek-registry/v1/keks",
-                new JsonObject { ["name"] = "k", ["kmsType"] = "local-kms", ["kmsKeyId"] = "k" });
-            await registry.PostAsync(
-                "/dek-registry/v1/keks/k/deks/a-value", new JsonObject { ["encryptedKeyMaterial"] = "AAAA" });
-        }
-    }
-
     public async Task InitializeAsync()
     {
         _source = await StartAsync(milena.Broker);

@@ -1,0 +1,197 @@
+using System.Net;
+using Milena.SchemaRegistry.Keys;
+using KeyRecord = System.Collections.Generic.KeyValuePair<Milena.SchemaRegistry.Storage.RecordKey, byte[]?>;
+
+namespace Milena.SchemaRegistry.Mirroring;
+
+/// <summary>Copies encryption keys from a mirror's source, and back to it. Data keys stay encrypted.</summary>
+/// <remarks>
+/// Permanent deletions follow too, because they forget a person. They apply only to copies from the same registration
+/// of the KEK, so a source that has lost its keys and begins again deletes none here.
+/// </remarks>
+/// <param name="sourceName">Tells this source from those of other mirrors.</param>
+internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName)
+{
+    private const int MaxKeysPerWrite = 200;
+
+    /// <param name="follows">Whether the source is authoritative for the keys of a subject.</param>
+    public async Task<List<SchemaNote>> CopyFromSourceAsync(Func<string, bool> follows, CancellationToken cancellation)
+    {
+        var notes = new List<SchemaNote>();
+        foreach (var kek in await source.ReadKeksAsync(_ => true, cancellation))
+        {
+            var deks = await source.ListDeksAsync(kek.Name!, IsFollowed, cancellation);
+            if (deks.Count > 0)
+            {
+                await StoreKeysAsync(kek, deks, cancellation);
+            }
+
+            var state = await log.ReadAsync(cancellation);
+            notes.AddRange(DescribeProblems(state, kek, deks));
+            var origin = GetOrigin(kek);
+            var unlisted = state.GetDeks(kek.Name!)
+                .Where(dek => dek.CopiedFrom == origin && IsFollowed(dek.Subject!))
+                .ExceptBy(deks.Select(dek => dek.Key), dek => dek.Key);
+            foreach (var dek in unlisted)
+            {
+                await DeleteIfGoneAsync(dek, cancellation);
+            }
+        }
+
+        return notes;
+
+        bool IsFollowed(string subject) => follows(Dek.RemoveOwner(subject));
+    }
+
+    /// <summary>Copies one KEK now, with the data keys of a subject unless that is null.</summary>
+    public async Task FetchAsync(string kekName, string? subject, CancellationToken cancellation)
+    {
+        if (await source.ReadKeksAsync(name => name == kekName, cancellation) is [var kek])
+        {
+            var deks = subject is null ? [] : await source.ReadDeksAsync(kekName, subject, cancellation);
+            await StoreKeysAsync(kek, deks, cancellation);
+        }
+    }
+
+    /// <summary>Adds the keys that were made here to the source. It changes no key that the source has.</summary>
+    public async Task<List<SchemaNote>> CopyToSourceAsync(Func<string, bool> returns, CancellationToken cancellation)
+    {
+        var notes = new List<SchemaNote>();
+        var state = await log.ReadAsync(cancellation);
+        foreach (var (name, kek) in state.Keks)
+        {
+            var subjects = state.GetDeks(name).GroupBy(dek => Dek.RemoveOwner(dek.Subject!));
+            foreach (var deks in subjects.Where(subject => returns(subject.Key)))
+            {
+                try
+                {
+                    notes.AddRange(await AddAtSourceAsync(state, kek, deks, cancellation));
+                }
+                catch (HttpRequestException e)
+                    when (e.StatusCode is >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError)
+                {
+                    notes.Add(new(deks.Key, $"Its keys do not go back to the source. {e.Message}", IsConflict: true));
+                }
+            }
+        }
+
+        return notes;
+    }
+
+    private async Task<IEnumerable<SchemaNote>> AddAtSourceAsync(
+        KeyState state, Kek kek, IGrouping<string, Dek> deks, CancellationToken cancellation)
+    {
+        var sourceKek = (await source.ReadKeksAsync(name => name == kek.Name, cancellation)).SingleOrDefault();
+        if (sourceKek is null)
+        {
+            await source.AddKekAsync(kek, cancellation);
+        }
+        else if (!IsSameKek(kek, sourceKek))
+        {
+            return [DescribeKekConflict(deks.Key, kek)];
+        }
+
+        // A copy that the source lacks was deleted there.
+        var ownDeks = deks.Where(dek => sourceKek is null || dek.CopiedFrom != GetOrigin(sourceKek)).ToList();
+        if (ownDeks.Count == 0)
+        {
+            return [];
+        }
+
+        var ownSubjects = ownDeks.Select(dek => dek.Subject!).ToHashSet();
+        var sourceDeks = await source.ListDeksAsync(kek.Name!, ownSubjects.Contains, cancellation);
+        var missing = ownDeks.ExceptBy(sourceDeks.Select(dek => dek.Key), dek => dek.Key);
+        foreach (var dek in missing.OrderBy(dek => dek.Version))
+        {
+            await source.AddDekAsync(dek, cancellation);
+        }
+
+        return DescribeProblems(state, kek, sourceDeks);
+    }
+
+    private async Task StoreKeysAsync(Kek kek, List<Dek> deks, CancellationToken cancellation)
+    {
+        var known = await log.ReadAsync(cancellation);
+        foreach (var chunk in deks.Chunk(MaxKeysPerWrite).DefaultIfEmpty([]))
+        {
+            if (DecideCopies(known, kek, chunk).Any())
+            {
+                await WriteRecordsAsync(state => DecideCopies(state, kek, chunk), cancellation);
+            }
+        }
+    }
+
+    private IEnumerable<KeyRecord> DecideCopies(KeyState state, Kek kek, Dek[] deks)
+    {
+        var localKek = state.Keks.GetValueOrDefault(kek.Name!);
+        if (localKek is not null && !IsSameKek(localKek, kek))
+        {
+            yield break;
+        }
+
+        // A KEK's deletion does not follow, because this cluster's own subjects may use it.
+        var isUndeleted = localKek?.Deleted == true && kek.Deleted != true;
+        if (localKek is null || isUndeleted)
+        {
+            yield return KeyState.ToRecord(kek with { Shared = false });
+        }
+
+        var origin = GetOrigin(kek);
+        foreach (var dek in deks)
+        {
+            var local = state.FindDek(dek.Key);
+            var copy = dek with { CopiedFrom = origin };
+            var mayReplace = local is null || local.CopiedFrom == origin || HasSameMaterial(local, dek);
+            if (mayReplace && local != copy)
+            {
+                yield return KeyState.RecordOf(copy);
+            }
+        }
+    }
+
+    private async Task DeleteIfGoneAsync(Dek dek, CancellationToken cancellation)
+    {
+        if (await source.IsGoneAsync(dek, cancellation))
+        {
+            await WriteRecordsAsync(state => state.FindDek(dek.Key) == dek ? [new(dek.Key, null)] : [], cancellation);
+        }
+    }
+
+    private async Task WriteRecordsAsync(Func<KeyState, IEnumerable<KeyRecord>> decide, CancellationToken token) =>
+        await log.WriteAsync(state => new WriteDecision<bool>(true, [.. decide(state)]), token);
+
+    private string GetOrigin(Kek sourceKek) => $"{sourceName}/{sourceKek.Ts}";
+
+    /// <returns>At most one note for each subject.</returns>
+    private static IEnumerable<SchemaNote> DescribeProblems(KeyState state, Kek sourceKek, List<Dek> sourceDeks)
+    {
+        var isKekTaken = state.Keks.TryGetValue(sourceKek.Name!, out var localKek) && !IsSameKek(localKek, sourceKek);
+        foreach (var deks in sourceDeks.GroupBy(dek => Dek.RemoveOwner(dek.Subject!)))
+        {
+            var taken = deks.FirstOrDefault(dek => state.FindDek(dek.Key) is { } local && !HasSameMaterial(local, dek));
+            if (isKekTaken)
+            {
+                yield return DescribeKekConflict(deks.Key, sourceKek);
+            }
+            else if (taken is not null)
+            {
+                var text = $"Version {taken.Version} of the data key of {taken.Subject} differs from the source's. "
+                    + "Delete one of them permanently if no record needs it.";
+                yield return new SchemaNote(deks.Key, text, IsConflict: true);
+            }
+            else if (sourceKek.Shared == true)
+            {
+                yield return new SchemaNote(
+                    deks.Key, $"The key {sourceKek.Name} is not shared here: applications need its key service.");
+            }
+        }
+    }
+
+    private static SchemaNote DescribeKekConflict(string subject, Kek kek) => new(
+        subject, $"Its keys are not copied: {kek.Name} names another key here than at the source.", IsConflict: true);
+
+    private static bool IsSameKek(Kek left, Kek right) =>
+        left.KmsType == right.KmsType && left.KmsKeyId == right.KmsKeyId;
+
+    private static bool HasSameMaterial(Dek left, Dek right) => left.EncryptedKeyMaterial == right.EncryptedKeyMaterial;
+}

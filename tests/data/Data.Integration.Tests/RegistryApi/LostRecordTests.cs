@@ -1,0 +1,91 @@
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Model;
+using Milena.Support;
+using Milena.Testing;
+using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+/// <summary>A registry whose topics have lost records gives no schema id or key version a second meaning.</summary>
+public sealed class LostRecordTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private const string Keks = "/dek-registry/v1/keks";
+
+    private static JsonObject Kek => new() { ["name"] = "k", ["kmsType"] = "local-kms", ["kmsKeyId"] = "k" };
+
+    private AdminClient Admin => milena.Broker.Client.Admin;
+
+    [Fact]
+    public async Task A_registry_takes_no_change_during_a_restore_and_skips_ids_once_after_it()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        var topic = ConfigResource.Topic(registry.Topic);
+        await registry.RegisterAsync("a", "\"int\"");
+        await Admin.AlterConfigAsync(topic, "milena.standby", "restoring");
+        var refused = await registry.PostAsync("/subjects/b/versions", Body("\"long\""));
+        Assert.Contains("restore", refused.AssertError(50001), StringComparison.Ordinal);
+
+        await Admin.AlterConfigsAsync(
+            topic, [ConfigChange.Set("milena.forks", "1800000000:1"), ConfigChange.Reset("milena.standby")]);
+        Assert.Equal(1, await registry.RegisterAsync("same", "\"int\""));
+        Assert.Equal(1002, await registry.RegisterAsync("b", "\"long\""));
+        await using var restarted = await StartAsync(milena.Broker, registry.Topic);
+        Assert.Equal(1003, await restarted.RegisterAsync("c", "\"bytes\""));
+        Assert.Equal(1001, await restarted.RegisterAsync(":.other:c", "\"bytes\""));
+    }
+
+    [Fact]
+    public async Task The_ids_of_lost_records_are_not_given_again()
+    {
+        const string topic = "lost-schemas";
+        await using (var registry = await StartAsync(milena.Broker, topic))
+        {
+            await registry.RegisterAsync("a", "\"int\"");
+            await registry.RegisterAsync("b", "\"long\"");
+            await registry.PutAsync("/config", new JsonObject { ["compatibility"] = "FULL" });
+        }
+
+        await Admin.AlterConfigAsync(ConfigResource.Topic(topic), "cleanup.policy", "delete");
+        await Admin.DeleteRecordsAsync(new TopicPartition(topic, 0), before: 2);
+        await Admin.AlterConfigAsync(ConfigResource.Topic(topic), "cleanup.policy", "compact");
+
+        await using var restarted = await StartAsync(milena.Broker, topic);
+        Assert.Equal(3, await restarted.RegisterAsync("c", "\"bytes\""));
+        Assert.Equal(4, await restarted.RegisterAsync("d", "\"string\""));
+    }
+
+    [Fact]
+    public async Task New_keys_are_refused_after_their_topic_is_lost_until_the_loss_is_accepted()
+    {
+        const string topic = "lost";
+        await using (var registry = await StartAsync(milena.Broker, topic))
+        {
+            await AddKeyAsync(registry);
+        }
+
+        await Admin.DeleteTopicAsync($"{topic}_keys");
+        await using var restarted = await StartAsync(milena.Broker, topic);
+        var refused = await restarted.PostAsync(Keks, Kek);
+        Assert.Contains("force=true", refused.AssertError(42205), StringComparison.Ordinal);
+        await AddKeyAsync(restarted, "?force=true");
+    }
+
+    [Fact]
+    public async Task A_key_that_is_deleted_permanently_while_writers_may_have_it_is_logged()
+    {
+        using var logs = new CapturedLogs();
+        await using var registry = await StartAsync(milena.Broker, logs: logs);
+        await AddKeyAsync(registry);
+        await registry.DeleteAsync($"{Keks}/k/deks/a-value");
+        Assert.Equal(204, (await registry.DeleteAsync($"{Keks}/k/deks/a-value?permanent=true")).Status);
+        Assert.Contains(logs.Messages, message => message.Contains("Writers may still", StringComparison.Ordinal));
+    }
+
+    private static async Task AddKeyAsync(RegistryInTest registry, string query = "")
+    {
+        Assert.Equal(200, (await registry.PostAsync(Keks + query, Kek)).Status);
+        var dek = new JsonObject { ["encryptedKeyMaterial"] = "AAAA" };
+        Assert.Equal(200, (await registry.PostAsync($"{Keks}/k/deks/a-value", dek)).Status);
+    }
+}
