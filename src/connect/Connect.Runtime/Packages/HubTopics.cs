@@ -5,8 +5,7 @@ namespace Milena.Connect.Runtime;
 internal static class HubTopics
 {
     /// <summary>Creates a topic of one partition, or corrects its settings if a client has auto-created it.</summary>
-    /// <returns>The topic's id.</returns>
-    public static async Task<Guid> PrepareAsync(
+    public static async Task PrepareAsync(
         AdminClient admin, string topic, IReadOnlyDictionary<string, string> configs, CancellationToken cancellation)
     {
         if (await StateTopics.FindAsync(admin, topic, cancellation) is null)
@@ -14,6 +13,12 @@ internal static class HubTopics
             await StateTopics.CreateAsync(admin, topic, partitions: 1, replicas: null, configs, cancellation);
         }
 
+        await CorrectSettingsAsync(admin, topic, configs, cancellation);
+    }
+
+    public static async Task CorrectSettingsAsync(
+        AdminClient admin, string topic, IReadOnlyDictionary<string, string> configs, CancellationToken cancellation)
+    {
         var currentConfigs = await StateTopics.RetryWhileTopicUnknownAsync(
             () => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation);
         foreach (var (name, value) in configs.Where(
@@ -21,9 +26,5 @@ internal static class HubTopics
         {
             await admin.AlterConfigAsync(ConfigResource.Topic(topic), name, value, cancellation);
         }
-
-        var description = await StateTopics.RetryWhileTopicUnknownAsync(
-            () => admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation);
-        return description.Id;
     }
 }

@@ -167,6 +167,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
                 return log;
             }
 
+            await shared.CreateTopicIfMissingAsync(cancellation);
             await Task.Delay(CheckInterval, cancellation);
         }
     }

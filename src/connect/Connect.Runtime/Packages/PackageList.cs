@@ -11,6 +11,9 @@ namespace Milena.Connect.Runtime;
 internal sealed record PackageList(long Offset, long Previous, IReadOnlyList<SharedPackage> Packages)
 {
     public static PackageList None { get; } = new(-1, -1, []);
+
+    /// <summary>The topic to which the list was written. Null if that is the original topic of its log.</summary>
+    public Guid? TopicId { get; init; }
 }
 
 /// <summary>One version of a package, as the list stores it.</summary>

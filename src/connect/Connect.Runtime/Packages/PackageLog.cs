@@ -13,11 +13,11 @@ namespace Milena.Connect.Runtime;
 /// <remarks>
 /// Write access to the topic must not be enough to install code, so each value is signed:
 /// <code>
-/// 64 bytes   HMAC-SHA256 of the topic's id, the record's key and the JSON, in hexadecimal
+/// 64 bytes   HMAC-SHA256 of the topic's log id, the record's key and the JSON, in hexadecimal
 /// the rest   JSON
 /// </code>
 /// A list also names its own offset. Readers therefore ignore a replayed list, and of two lists that are written at
-/// once they accept only the first.
+/// once they accept only the first. Restores and mirrors keep the log id and the offsets, so their copies are valid.
 /// </remarks>
 internal sealed class PackageLog : IAsyncDisposable
 {
@@ -32,25 +32,27 @@ internal sealed class PackageLog : IAsyncDisposable
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web);
 
     private readonly Producer _producer;
-    private readonly Guid _topicId;
+    private readonly LogHistory _history;
     private readonly byte[] _key;
     private readonly TopicFollower<string> _follower;
     private volatile PackageList? _list;
     private volatile ImmutableSortedDictionary<int, NodeReport> _reports =
         ImmutableSortedDictionary<int, NodeReport>.Empty;
-    private volatile bool _hasForeignList;
 
-    private PackageLog(MilenaClient client, Guid topicId, string key, Action onRecordsRead)
+    /// <summary>The JSON of the newest list with an invalid signature, unless a valid list has followed it.</summary>
+    private volatile byte[]? _foreignList;
+
+    private PackageLog(MilenaClient client, LogHistory history, string key, Action onRecordsRead)
     {
         _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
-        _topicId = topicId;
+        _history = history;
         _key = Encoding.UTF8.GetBytes(key);
         var following = new FollowOptions<string>(HubOptions.ListTopic, ApplyRecord)
         {
             IsOrdered = true,
             Moved = _ => onRecordsRead(),
         };
-        _follower = new TopicFollower<string>(client, following, topicId, partitions: 1);
+        _follower = new TopicFollower<string>(client, following, history.TopicId, partitions: 1);
     }
 
     /// <summary>The newest list that is read so far; null for none.</summary>
@@ -60,18 +62,28 @@ internal sealed class PackageLog : IAsyncDisposable
     public ImmutableSortedDictionary<int, NodeReport> Reports => _reports;
 
     /// <summary>Whether a list with an invalid signature was written after <see cref="List"/>.</summary>
-    public bool HasForeignList => _hasForeignList;
+    public bool HasForeignList => _foreignList is not null;
 
     /// <inheritdoc cref="TopicFollower{TKey}.Ended"/>
     public Task<Exception> Ended => _follower.Ended;
 
-    /// <summary>Creates the topic if it is missing, and begins to read it.</summary>
+    /// <summary>
+    /// Whether the list has come from another cluster. Its reports are those of that cluster's nodes, and the topic may
+    /// be read-only here.
+    /// </summary>
+    private bool IsListCopied => (_list?.TopicId ?? _history.LogId) != _history.TopicId;
+
+    public static Task CreateTopicAsync(MilenaClient client, CancellationToken cancellation) =>
+        HubTopics.PrepareAsync(client.Admin, HubOptions.ListTopic, Configs, cancellation);
+
+    /// <summary>Begins to read the topic.</summary>
     /// <param name="moved">Called after records were read.</param>
     public static async Task<PackageLog> OpenAsync(
         MilenaClient client, string key, Action moved, CancellationToken cancellation)
     {
-        var topicId = await HubTopics.PrepareAsync(client.Admin, HubOptions.ListTopic, Configs, cancellation);
-        return new PackageLog(client, topicId, key, moved);
+        await HubTopics.CorrectSettingsAsync(client.Admin, HubOptions.ListTopic, Configs, cancellation);
+        var histories = await client.Admin.DescribeLogHistoriesAsync([HubOptions.ListTopic], cancellation);
+        return new PackageLog(client, histories[HubOptions.ListTopic], key, moved);
     }
 
     /// <summary>Completes when all that was written before the call is read.</summary>
@@ -101,7 +113,7 @@ internal sealed class PackageLog : IAsyncDisposable
     /// <exception cref="ClientException">The list may or may not have taken effect.</exception>
     public async Task<bool> TryWriteAsync(PackageList list, CancellationToken cancellation)
     {
-        var offset = await SendSignedAsync(ListKey, list, cancellation);
+        var offset = await SendSignedAsync(ListKey, list with { TopicId = _history.TopicId }, cancellation);
         await CatchUpAsync(pastOpenTransactions: true, cancellation);
         if (offset < 0)
         {
@@ -111,13 +123,48 @@ internal sealed class PackageLog : IAsyncDisposable
         return offset == list.Offset;
     }
 
-    public Task ReportAsync(NodeReport report, CancellationToken cancellation) =>
-        SendSignedAsync(ReportKey, report, cancellation);
+    public Task ReportAsync(NodeReport report, CancellationToken cancellation)
+    {
+        if (!IsListCopied)
+        {
+            return SendSignedAsync(ReportKey, report, cancellation);
+        }
+
+        _reports = _reports.SetItem(report.Node, report);
+        return Task.CompletedTask;
+    }
+
+    /// <summary>
+    /// After a change of the key, signs the newest list again if it has exactly the packages that this node accepted
+    /// under the former key. So no unknown code is signed, and a node that has missed a change does not undo it.
+    /// </summary>
+    public async Task SignAgainAsync(IReadOnlyList<SharedPackage> accepted, CancellationToken cancellation)
+    {
+        while (IsSignatureOutdated(accepted))
+        {
+            var offset = await CatchUpAsync(pastOpenTransactions: true, cancellation);
+            if (IsSignatureOutdated(accepted))
+            {
+                await TryWriteAsync(new PackageList(offset, PackageList.None.Offset, accepted), cancellation);
+            }
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {
         await _follower.DisposeAsync();
         await _producer.DisposeAsync();
+    }
+
+    private bool IsSignatureOutdated(IReadOnlyList<SharedPackage> accepted)
+    {
+        if (_list is not null || accepted.Count == 0 || _foreignList is not { } foreignList)
+        {
+            return false;
+        }
+
+        // Unsigned JSON is compared, and never parsed.
+        return foreignList.AsSpan().IndexOf(JsonSerializer.SerializeToUtf8Bytes(accepted, Json)) >= 0;
     }
 
     private async Task<long> SendSignedAsync<T>(string key, T content, CancellationToken cancellation)
@@ -132,7 +179,7 @@ internal sealed class PackageLog : IAsyncDisposable
 
     private byte[] ComputeSignature(string key, ReadOnlySpan<byte> json)
     {
-        byte[] signed = [.. Encoding.ASCII.GetBytes($"{_topicId:N} {key} "), .. json];
+        byte[] signed = [.. Encoding.ASCII.GetBytes($"{_history.LogId:N} {key} "), .. json];
         return Encoding.ASCII.GetBytes(Convert.ToHexString(HMACSHA256.HashData(_key, signed)));
     }
 
@@ -147,17 +194,20 @@ internal sealed class PackageLog : IAsyncDisposable
         if (!CryptographicOperations.FixedTimeEquals(
             ComputeSignature(record.Key, json), value.AsSpan(0, SignatureLength)))
         {
-            _hasForeignList |= record.Key == ListKey;
+            if (record.Key == ListKey)
+            {
+                _foreignList = json.ToArray();
+            }
         }
         else if (record.Key == ListKey)
         {
             if (JsonSerializer.Deserialize<PackageList>(json, Json) is { } list && list.Offset == record.Offset)
             {
                 _list = list;
-                _hasForeignList = false;
+                _foreignList = null;
             }
         }
-        else if (JsonSerializer.Deserialize<NodeReport>(json, Json) is { } report)
+        else if (!IsListCopied && JsonSerializer.Deserialize<NodeReport>(json, Json) is { } report)
         {
             var lastReportedList = _reports.GetValueOrDefault(report.Node)?.List ?? -1;
             if (report.List >= lastReportedList)

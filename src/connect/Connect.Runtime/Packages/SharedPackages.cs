@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
@@ -19,6 +20,9 @@ internal sealed partial class SharedPackages(
 
     /// <summary>How often an idle node checks whether the list topic has been deleted.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>How often a node looks for the list topic while there is none.</summary>
+    private static readonly TimeSpan TopicPollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -77,6 +81,18 @@ internal sealed partial class SharedPackages(
             .WithBackoff(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(30))
             .Start(FollowListAsync, Stopping);
 
+    /// <summary>Only a change creates the list topic, so that a restore or a mirror finds its name free.</summary>
+    public async Task CreateTopicIfMissingAsync(CancellationToken cancellation)
+    {
+        if (await StateTopics.FindAsync(client.Admin, HubOptions.ListTopic, cancellation) is null)
+        {
+            await PackageLog.CreateTopicAsync(client, cancellation);
+
+            // A change waits for the nodes that have reported, so give them time to find the topic.
+            await Task.Delay(3 * TopicPollInterval, cancellation);
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
@@ -86,6 +102,7 @@ internal sealed partial class SharedPackages(
     private async Task FollowListAsync()
     {
         _localPackages ??= Folder.Open();
+        await WaitForTopicAsync();
         await using var log =
             await PackageLog.OpenAsync(client, options.Key, () => _logAdvanced.Writer.TryWrite(true), Stopping);
         try
@@ -113,6 +130,7 @@ internal sealed partial class SharedPackages(
                     _ready.TrySetResult();
                 }
 
+                await log.SignAgainAsync(list.Packages, Stopping);
                 if (log.HasForeignList && !hadForeignList)
                 {
                     Ignored(logger, Problem);
@@ -125,6 +143,31 @@ internal sealed partial class SharedPackages(
         finally
         {
             _log = null;
+        }
+    }
+
+    /// <summary>An unfinished restore may end at an old list, with packages that were removed since.</summary>
+    private async Task WaitForTopicAsync()
+    {
+        while (true)
+        {
+            if (await StateTopics.FindAsync(client.Admin, HubOptions.ListTopic, Stopping) is null)
+            {
+                _failure = null;
+                _ready.TrySetResult();
+            }
+            else
+            {
+                var standby = await client.Admin.DescribeStandbyAsync([HubOptions.ListTopic], brokerId: null, Stopping);
+                if (!standby.TryGetValue(HubOptions.ListTopic, out var site) || site.Role != SiteRole.Restoring)
+                {
+                    return;
+                }
+
+                _failure = site.Explain(HubOptions.ListTopic);
+            }
+
+            await Task.Delay(TopicPollInterval, Stopping);
         }
     }
 

@@ -8,7 +8,9 @@ using Milena.Connect.Modules;
 using Milena.Connect.Runtime;
 using Milena.Host.Configuration;
 using Milena.Node;
+using Milena.Operations.Backup;
 using Milena.Operations.Connectors;
+using Milena.Operations.Mirrors;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -25,7 +27,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
     private const string Installer = "ada";
     private const string NightlySkipReason = "It starts nodes again and again: set PROFILE=nightly.";
 
-    private readonly InProcessCluster _cluster = new(1) { Modules = NodeModules.All };
+    private InProcessCluster _cluster = new(1) { Modules = NodeModules.All };
     private readonly DirectoryInfo _feed = Directory.CreateTempSubdirectory("milena-feed-");
     private readonly HttpClient _http = new() { Timeout = 2 * Wait.Timeout };
 
@@ -202,6 +204,67 @@ public sealed class ClusterPluginTests : IAsyncLifetime
                 1, all => GetSharedPackages(all).Any(package => package.Nodes.Count == 1))).Single();
         Assert.Contains("It has no plug-in", hollow.Nodes[0].Problem, StringComparison.Ordinal);
     }
+
+    [SkippableFact]
+    public async Task After_a_change_of_the_key_a_new_node_gets_the_packages()
+    {
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
+        Pack("Acme.Kept");
+        await StartAsync(1, hasFeed: true);
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Kept");
+        await _cluster.StopAsync(1);
+
+        await StartAsync(1, key: Key + "!");
+        await StartAsync(2, key: Key + "!");
+        var all = await WaitForPackagesAsync(
+            2, all => GetSharedPackages(all).Any(package => package.Nodes is [(1, null), (2, null)]));
+        Assert.Empty(all.Problems);
+    }
+
+    [SkippableTheory]
+    [InlineData("mirror")]
+    [InlineData("restore")]
+    public async Task Packages_reach_another_cluster_with_the_key_which_can_then_install_more(string way)
+    {
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
+        Pack("Acme.Kept");
+        Pack("Acme.Next");
+        await StartAsync(1, hasFeed: true);
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Kept");
+        await using var first = _cluster;
+        _cluster = new(1) { Modules = NodeModules.All };
+        await StartAsync(1, hasFeed: true);
+
+        await (way == "mirror" ? MirrorAndCutOverAsync(first) : BackUpAndRestoreAsync(first));
+        await WaitForUsablePackagesAsync(1);
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Next");
+        Assert.Empty((await WaitForUsablePackagesAsync(2)).Problems);
+    }
+
+    private async Task MirrorAndCutOverAsync(InProcessCluster source)
+    {
+        await using var client = MilenaClient.Connect(_cluster.BootstrapServers);
+        var topics = await client.Admin.StartMirrorAsync("first", new Dictionary<string, string>
+        {
+            ["bootstrap.servers"] = source.BootstrapServers,
+            ["topics"] = "*",
+            ["switch.quiet.ms"] = "1",
+        });
+        Assert.Empty((await WaitForUsablePackagesAsync(1)).Problems);
+        await client.Admin.SwitchMirrorAsync("first", topics, now: false, Wait.Timeout);
+    }
+
+    private async Task BackUpAndRestoreAsync(InProcessCluster source)
+    {
+        await using var from = MilenaClient.Connect(source.BootstrapServers);
+        await using var to = MilenaClient.Connect(_cluster.BootstrapServers);
+        var store = new FolderStore(Path.Combine(_feed.FullName, "backup"));
+        await new ClusterBackup(from, store).RunAsync(_ => true);
+        await new ClusterRestore(to, store).RunAsync(new RestoreOptions(_ => true, new Dictionary<string, string>()));
+    }
+
+    private Task<PluginPackages> WaitForUsablePackagesAsync(int count) => WaitForPackagesAsync(
+        1, all => GetSharedPackages(all).Count(package => package is { Nodes: [(1, null)], Classes: [_] }) == count);
 
     private static IEnumerable<PluginPackageInfo> GetSharedPackages(PluginPackages all) =>
         all.Packages.Where(package => package.InstalledBy is not null);
