@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Globalization;
 using Milena.Metadata.Image;
+using Milena.Model;
 using Milena.Settings;
 
 namespace Milena.Metadata.Configs;
@@ -73,7 +74,7 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
             layers.Add(new ConfigSynonym(definition.Name, resourceValue, source));
         }
 
-        var winner = layers is [var first] ? first : FindInheritedValue(image, definition);
+        var winner = layers is [var first] ? first : FindInheritedValue(image, resource.Name, definition);
         if (definition.BrokerSynonyms.Count > 0)
         {
             layers.AddRange(ListBrokerSynonyms(image, definition.BrokerSynonyms[0]));
@@ -85,13 +86,20 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
     /// <summary>The value of a topic's setting, null where it has none.</summary>
     public string? TopicValue(MetadataImage image, string topic, string name) =>
         image.ConfigOf(ConfigResource.Topic(topic)).GetValueOrDefault(name)
-        ?? ConvertToUnitOfSetting(name, FindInheritedValue(image, SettingTable.Topic.Find(name)!));
+        ?? ConvertToUnitOfSetting(name, FindInheritedValue(image, topic, SettingTable.Topic.Find(name)!));
 
     /// <summary>Returns the value that a resource inherits from the broker's settings, or else the default.</summary>
-    private ConfigSynonym FindInheritedValue(MetadataImage image, SettingDefinition definition) =>
+    private ConfigSynonym FindInheritedValue(MetadataImage image, string resource, SettingDefinition definition) =>
         definition.BrokerSynonyms
             .SelectMany(synonym => ListBrokerLayers(image, synonym))
-            .FirstOrDefault(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default));
+            .FirstOrDefault(new ConfigSynonym(definition.Name, GetDefault(resource, definition), ConfigSource.Default));
+
+    /// <summary>Unlike a setting at creation, a default also reaches the service topics that exist already.</summary>
+    private static string? GetDefault(string resource, SettingDefinition definition)
+    {
+        var isSynced = definition.Name == "flush.messages" && StatefulFeatures.FindTopic(resource)?.IsSynced == true;
+        return isSynced ? "1" : definition.Default;
+    }
 
     /// <summary>The effective value of a setting of this broker.</summary>
     public ResolvedConfig Broker(MetadataImage image, SettingDefinition definition)
