@@ -1,3 +1,4 @@
+using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Network;
@@ -20,7 +21,12 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
         var mirrors = image.Mirrors.ByName.Values
             .Where(mirror => request.Mirror is null || request.Mirror == mirror.Name)
             .Select(mirror => DescribeMirror(image, mirror));
-        return ResponseTo(new DescribeMirrorsResponse { MetadataOffset = image.Offset, Mirrors = [.. mirrors] });
+        return ResponseTo(new DescribeMirrorsResponse
+        {
+            MetadataOffset = image.Offset,
+            Mirrors = [.. mirrors],
+            IdentitySlot = MirrorIdentities.SlotOf(image) ?? -1,
+        });
     }
 
     protected override IResponseMessage Reject(DescribeMirrorsRequest request, short version, ErrorCode error) =>

@@ -42,11 +42,13 @@ public sealed class NodeContext
     /// <summary>Null on a node without the broker role.</summary>
     public LocalBroker? Broker => Cluster as LocalBroker;
 
-    /// <summary>
-    /// The cluster's <see cref="MirrorIdentities.SlotOf">slot</see>; null if it has none, and on a node without the
-    /// broker role.
-    /// </summary>
-    public int? IdentitySlot => Broker is { } broker ? MirrorIdentities.SlotOf(broker.Metadata.Current) : null;
+    /// <summary>The cluster's <see cref="MirrorIdentities.SlotOf">slot</see>; null if it has none.</summary>
+    public int? IdentitySlot => Cluster switch
+    {
+        LocalBroker broker => MirrorIdentities.SlotOf(broker.Metadata.Current),
+        Remote.RemoteCluster remote => remote.IdentitySlot,
+        _ => null,
+    };
 
     public NodeHttp Http { get; }
 

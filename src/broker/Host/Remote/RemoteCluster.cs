@@ -17,6 +17,8 @@ namespace Milena.Host.Remote;
 /// </summary>
 internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 {
+    private const int NoSlot = -1;
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(10);
 
@@ -30,6 +32,8 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
     private readonly Lazy<ActorSystem> _system;
     private Task _watching = Task.CompletedTask;
     private volatile string? _lastError;
+    private volatile int _identitySlot = NoSlot;
+    private bool _isSlotHidden;
 
     public RemoteCluster(
         NodeConfiguration configuration,
@@ -58,6 +62,9 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 
     /// <summary>Empty until the start.</summary>
     public string ClusterId { get; private set; } = "";
+
+    /// <inheritdoc cref="NodeContext.IdentitySlot"/>
+    public int? IdentitySlot => _identitySlot == NoSlot ? null : _identitySlot;
 
     public int NodeId => _directory.Value.NodeId;
 
@@ -126,6 +133,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
         {
             var cluster = await _client.Admin.DescribeClusterAsync(cancellation: cancellation);
             ClusterId = cluster.Id ?? "";
+            await LearnIdentitySlotAsync(cancellation);
             if (_lastError is not null)
             {
                 IsReachable(_log, _settings.Servers);
@@ -145,6 +153,31 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
             return e;
         }
     }
+
+    private async Task LearnIdentitySlotAsync(CancellationToken cancellation)
+    {
+        if (IdentitySlot is not null || _isSlotHidden)
+        {
+            return;
+        }
+
+        try
+        {
+            _identitySlot = await _client.Admin.FindIdentitySlotAsync(cancellation) ?? NoSlot;
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.ClusterAuthorizationFailed)
+        {
+            // Asking again would fill the cluster's audit log with denials.
+            _isSlotHidden = true;
+            SlotIsHidden(_log);
+        }
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "This node lacks Describe on the cluster. If the cluster has a mirror, grant that and restart this "
+            + "node, or its schemas and queries may get ids that the source has given too")]
+    private static partial void SlotIsHidden(ILogger log);
 
     [LoggerMessage(
         Level = LogLevel.Warning,

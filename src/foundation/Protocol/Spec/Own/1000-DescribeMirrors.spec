@@ -46,3 +46,4 @@ response
         Subject string 0+                                     # the thing
         Text string 0+                                        # why
         IsWarning bool 0+                                     # whether an operator must act
+  IdentitySlot int32 0+ tag 0 0+ = -1                         # the cluster's range of ids, -1 if it never had a mirror
