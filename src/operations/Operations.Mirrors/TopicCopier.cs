@@ -161,6 +161,9 @@ internal sealed class TopicCopier : IMirrorCopier
         notes.AddRange(
             await ForkCopy.CopyFromSourceAsync(
                 context, [.. topics.Where(topic => !IsGone(topic, described))], cancellation));
+        notes.AddRange(
+            await HiddenSettingCopy.CopyFromSourceAsync(
+                context, topics.Where(topic => !IsGone(topic, described)), cancellation));
         foreach (var topic in topics)
         {
             var resource = ConfigResource.Topic(topic.Name);

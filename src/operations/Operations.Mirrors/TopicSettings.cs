@@ -23,7 +23,6 @@ internal static class TopicSettings
         "remote.log.delete.on.disable",
         "local.retention.ms",
         "local.retention.bytes",
-        "milena.note",
     ];
 
     public static Dictionary<string, string> SelectCopied(IReadOnlyDictionary<string, ConfigEntry> source) =>

@@ -1,13 +1,17 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Client.Sql;
 using Milena.Connect.Modules;
 using Milena.Data.Modules;
+using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Model;
 using Milena.Node;
 using Milena.Operations.Mirrors;
+using Milena.Operations.Topics;
 using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -276,10 +280,15 @@ public sealed class MirroredServiceTests : IAsyncLifetime
             "CREATE STREAM things (n INT) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='AVRO', PARTITIONS=2);"
                 + "CREATE STREAM big AS SELECT * FROM things WHERE n > 1; INSERT INTO things VALUES (1); INSERT INTO things VALUES (2);");
         await UntilRowsAsync(_source, "[2]");
-        await StartMirrorAsync(
-            "things,BIG",
-            ("schemas.url", $"{_source[1].AddressOf(RegistryModule.Port)}"),
-            ("sql.service.id", "default_"));
+        var registry = $"{_source[1].AddressOf(RegistryModule.Port)}";
+        var refused =
+            await Assert.ThrowsAsync<ClientException>(() => StartMirrorAsync("things,BIG", ("schemas.url", registry)));
+        Assert.Contains("version 1 of mine", refused.Message);
+
+        // A conflict that appears after the start blocks the cutover.
+        await StartMirrorAsync("things,BIG");
+        await _client.Admin.ChangeMirrorAsync(
+            Mirror, new Dictionary<string, string?> { ["schemas.url"] = registry, ["sql.service.id"] = "default_" });
         await UntilNotesAsync("statements", "CSAS_BIG_1: The query runs at the source");
         Assert.Contains(
             "in conflict", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("BIG"))).Message);
@@ -324,6 +333,43 @@ public sealed class MirroredServiceTests : IAsyncLifetime
                     .Status
                 == HttpStatusCode.OK,
             () => "the new schema has gone back");
+    }
+
+    [Fact]
+    public async Task Keys_and_notes_arrive_by_the_cutover_and_a_registry_without_a_broker_uses_the_slot()
+    {
+        const string keks = "dek-registry/v1/keks";
+        var sourceRegistry = _source[1].AddressOf(RegistryModule.Port)!;
+        await using var source = MilenaClient.Connect(_source.BootstrapServers);
+        await source.Admin.CreateTopicAsync("people", partitions: 1);
+        await StartMirrorAsync("people", ("schemas.url", $"{sourceRegistry}"));
+        await source.Admin.WriteNoteAsync("people", "Our readers.");
+        await PostAsync(sourceRegistry, "subjects/people-value/versions", """
+            {"schema":"\"string\"","ruleSet":{"domainRules":[
+              {"name":"r","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT_BY_OWNER"}]}}
+            """);
+        await PostAsync(sourceRegistry, keks, """{"name":"k","kmsType":"local-kms","kmsKeyId":"k"}""");
+        await PostAsync(sourceRegistry, $"{keks}/k/deks/people-value@1", """{"encryptedKeyMaterial":"AAAA"}""");
+        await PostAsync(sourceRegistry, $"{keks}/k/deks/others-value@1", """{"encryptedKeyMaterial":"BBBB"}""");
+        await SwitchAsync("people");
+        Assert.Equal("Our readers.", (await _client.Admin.ReadNotesAsync(["people"]))["people"]);
+
+        string[] options =
+        [
+            "--roles", "registry", "--bootstrap-server", _target.BootstrapServers,
+            "--registry-listen", "127.0.0.1:0", "--data", _folder,
+        ];
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, options), []);
+        await using var node =
+            await MilenaNode.StartAsync(configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
+        var registry = node.AddressOf(RegistryModule.Port)!;
+        var subjects = await SendAsync(HttpMethod.Get, registry, $"{keks}/k/deks");
+        Assert.Equal("people-value@1", (string?)Assert.Single(subjects.Body!.AsArray()));
+        var registered = await PostAsync(registry, "subjects/new/versions", """{"schema":"\"int\""}""");
+        Assert.InRange((int)registered["id"]!, 10_000_000, int.MaxValue);
+
+        async Task<JsonNode> PostAsync(Uri server, string path, string json) =>
+            (await SendAsync(HttpMethod.Post, server, path, JsonNode.Parse(json)!.AsObject())).Body!;
     }
 
     public async Task InitializeAsync()
