@@ -41,6 +41,12 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         key => key is "ksql.queries.file" or "ksql.extension.dir"
             || key.StartsWith("ksql.logging.processing.", StringComparison.Ordinal));
 
+    /// <summary>A mirror copies statements into the command topic, which only a loaded server creates.</summary>
+    protected override bool HasWork => base.HasWork || AreStatementsMirrored;
+
+    private bool AreStatementsMirrored => Node.Broker is { } broker
+        && broker.Metadata.Current.Mirrors.ByName.Values.Any(mirror => mirror.Settings.SqlServiceId is not null);
+
     public override Task StartAsync(CancellationToken stopping)
     {
         // Validate the settings even if SQL is disabled, because mirrors also use them.

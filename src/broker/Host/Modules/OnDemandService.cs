@@ -62,7 +62,9 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     protected virtual string Scheme => node.Http.Security?.Tls is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps;
 
-    private bool HasWork => WorkTopic is { } topic && node.Cluster.MayHaveTopic(topic) && !IsRestoring(topic);
+    /// <summary>Whether the server must load although no client has connected. Read at each metadata change.</summary>
+    protected virtual bool HasWork =>
+        WorkTopic is { } topic && node.Cluster.MayHaveTopic(topic) && !IsRestoring(topic);
 
     private bool HasWatchEnded => _loading is not null || _sockets is null;
 
@@ -85,8 +87,8 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
         _ = SupervisedLoop.Restarts((error, pause) => NotWatching(node.Log, port.Noun, pause, error))
             .StartThread("milena.port", WatchPort, CancellationToken.None);
-        broker.Metadata.Observe(_ => LoadIfWorkTopicExists());
-        LoadIfWorkTopicExists();
+        broker.Metadata.Observe(_ => LoadIfServerHasWork());
+        LoadIfServerHasWork();
         return Task.CompletedTask;
     }
 
@@ -161,7 +163,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     private bool IsRestoring(string topic) =>
         node.Broker is { } broker && RestoringTopics.IsRestoring(broker.Metadata.Current, topic);
 
-    private void LoadIfWorkTopicExists()
+    private void LoadIfServerHasWork()
     {
         if (_loading is null && HasWork)
         {
