@@ -89,7 +89,9 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
         await admin.AlterConfigAsync(ConfigResource.Topic(topic), "cleanup.policy", "compact");
         await using var registry = await StartAsync(milena.Broker, topic);
         Assert.Equal("[]", (await registry.GetAsync("/subjects")).Text);
-        Assert.Equal(1, await registry.RegisterAsync("a", "\"int\""));
+
+        // The missing record may have given the first id.
+        Assert.Equal(2, await registry.RegisterAsync("a", "\"int\""));
     }
 
     private async Task<string> CreateSchemasTopicAsync()

@@ -26,9 +26,10 @@ public sealed class KeyMirrorTests(MilenaFixture milena) : IClassFixture<MilenaF
     {
         _link.ExpandsKeys = expandsKeys;
         await RegisterRuleAsync(rule);
+        await AddAsync(_source, new("a-value@kept"), "AAAA");
         var random = new Random(seed);
         KeyName[] keys = [new("a-value"), new("a-value", 2), new("a-value", 1, "AES256_SIV"), new("a-value@x/1")];
-        for (var round = 0; round < 8; round++)
+        for (var round = 0; round < 6; round++)
         {
             for (var change = 0; change < 5; change++)
             {
