@@ -14,7 +14,8 @@ public sealed class SchemasModule : NodeModule
     public override object ReadSettings(GivenSettings given) =>
         new SchemasSettings(given.Own.Flag(SearchContexts, @default: false));
 
-    public override IEnumerable<string> StateTopics(NodeConfiguration configuration) => [RegistryOptions.DefaultTopic];
+    public override IEnumerable<string> StateTopics(NodeConfiguration configuration) =>
+        [RegistryOptions.DefaultTopic, $"{RegistryOptions.DefaultTopic}_keys"];
 
     public override void AddTo(NodeContext node)
     {
