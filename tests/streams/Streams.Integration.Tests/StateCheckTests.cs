@@ -46,8 +46,7 @@ public sealed class StateCheckTests(BrokerFixture milena) : IClassFixture<Broker
     {
         _options = new() { CacheBytes = 0, CommitInterval = TimeSpan.FromDays(1) };
         await SendAsync(1);
-        var failing = Build();
-        failing.Stream<string, string>(_id).ForEach((_, _) => throw new FormatException("It fails behind the store."));
+        var failing = Build(counted: () => throw new FormatException("It fails behind the store."));
         await using (var app = failing.Start(milena.Broker.Client, _id, _options))
         {
             await Assert.ThrowsAsync<StreamsException>(() => app.Completion.InTime());
@@ -106,6 +105,25 @@ public sealed class StateCheckTests(BrokerFixture milena) : IClassFixture<Broker
     }
 
     [Fact]
+    public async Task A_consistent_copy_continues_with_the_records_that_wait_in_a_repartition_topic()
+    {
+        _repartitions = true;
+        await CountAsync(added: 3, expected: 3);
+        await SendAsync(2);
+        var failing = Build(counted: () => throw new FormatException("It fails behind the repartition topic."));
+        await using (var app = failing.Start(milena.Broker.Client, _id, _options))
+        {
+            await Assert.ThrowsAsync<StreamsException>(() => app.Completion.InTime());
+        }
+
+        await ReadOffsetsAsync();
+        await SendAsync(1);
+        await ForkAsync();
+
+        await CountAsync(added: 0, expected: 6);
+    }
+
+    [Fact]
     public async Task A_standby_replica_from_before_a_fork_is_not_promoted()
     {
         await CountAsync(added: 3, expected: 3);
@@ -126,12 +144,12 @@ public sealed class StateCheckTests(BrokerFixture milena) : IClassFixture<Broker
         Assert.Equal(0, (await restores.FirstAsync(progress => progress.IsComplete)).Start);
     }
 
-    private StreamsBuilder Build()
+    private StreamsBuilder Build(Action? counted = null)
     {
         var builder = new StreamsBuilder();
         var records = builder.Stream<string, string>(_id);
         var grouped = _repartitions ? records.GroupBy((_, value) => value) : records.GroupByKey();
-        grouped.Count("counts");
+        grouped.Count("counts").ToStream().ForEach((_, _) => counted?.Invoke());
         return builder;
     }
 
@@ -155,8 +173,8 @@ public sealed class StateCheckTests(BrokerFixture milena) : IClassFixture<Broker
             Assert.Equal(expected, ReadCount());
         }
 
-        await milena.Broker.WhenCommittedAsync(_id, atLeast: 1);
-        await ReadOffsetsAsync();
+        // The group lists a partition only when the first transaction with its offset is complete.
+        await milena.Broker.WhenAsync(async () => (await ReadOffsetsAsync()).Count == (_repartitions ? 2 : 1));
     }
 
     private async Task<string> AssertStopsAsync(string reason)

@@ -25,6 +25,9 @@ internal abstract class PartitionQueue(TopicPartition partition)
 
     public int Count => _owned.Count + _borrowed.Count;
 
+    /// <summary>How many records a thread has added in all.</summary>
+    public long ReceivedCount { get; set; }
+
     /// <summary>Null unless the partition belongs to a <see cref="TimedTopic"/>.</summary>
     public Watermark? Watermark { get; set; }
 

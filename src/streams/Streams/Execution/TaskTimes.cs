@@ -121,7 +121,7 @@ internal static class TaskTimes
         watermark?.Observe(writer, timeMs);
     }
 
-    public static IEnumerable<(string Name, long TimeMs)> ParseEntries(string text)
+    public static IEnumerable<(string Name, long Value)> ParseEntries(string text)
     {
         foreach (var part in text.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {

@@ -34,6 +34,7 @@ internal sealed partial class TaskExecutor(
             }
 
             queue.AddBorrowed(record);
+            queue.ReceivedCount++;
         }
     }
 

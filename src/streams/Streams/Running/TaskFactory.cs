@@ -7,7 +7,7 @@ internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<st
 {
     public ThreadTask Create(TaskId id)
     {
-        var output = new ThreadOutput();
+        var output = new ThreadOutput([.. setup.RepartitionTopics]);
         var context = new TaskContext(setup.ApplicationId, id, output, setup.Options.Time, globalStores, setup.Dropped)
         {
             Memory = setup.Memory,
@@ -46,10 +46,11 @@ internal sealed record ThreadTask(StreamTask Task, ThreadOutput Output)
 }
 
 /// <summary>Forwards a task's output to the producer of the thread that runs the task.</summary>
-internal sealed class ThreadOutput : IOutput
+internal sealed class ThreadOutput(HashSet<string> repartitionTopics) : IOutput
 {
     private readonly HashSet<string> _topics = [];
     private string? _lastTopic;
+    private bool _isLastTopicRepartition;
     private ProducerOutput? _output;
     private Producer? _producer;
     private SingleInstanceOutput? _heldResults;
@@ -62,6 +63,9 @@ internal sealed class ThreadOutput : IOutput
     /// to another task.
     /// </summary>
     public bool MayHaveLostRecords => _topics.Any(Producer.HasFailedToPost);
+
+    /// <summary>How many records the task has sent to repartition topics.</summary>
+    public long RepartitionedCount { get; private set; }
 
     public Producer Producer => _producer ?? throw CreateNoThreadError();
 
@@ -108,6 +112,11 @@ internal sealed class ThreadOutput : IOutput
         {
             Output.Send(topic, partition, record, keys, values);
         }
+
+        if (_isLastTopicRepartition)
+        {
+            RepartitionedCount++;
+        }
     }
 
     public void Log(
@@ -125,6 +134,7 @@ internal sealed class ThreadOutput : IOutput
         {
             _topics.Add(topic);
             _lastTopic = topic;
+            _isLastTopicRepartition = repartitionTopics.Contains(topic);
         }
     }
 

@@ -73,6 +73,8 @@ internal sealed partial class TaskManager(
         Published = [.. _tasks.Values];
         var committed = await clients.Consumer.CommittedAsync(partitions, ending);
         ResumeAtCommitted(committed);
+        var committedByTask = committed.ToLookup(offset => setup.GetTaskId(offset.Key), offset => offset.Value);
+        newTaskIds.ForEach(id => _tasks[id].Marks?.ResumeAt(committedByTask[id]));
         await SeekUncommittedAsync([.. partitions.Where(partition => !committed.ContainsKey(partition))]);
     }
 

@@ -49,10 +49,37 @@ internal sealed record ApplicationLogs(
         CancellationToken cancellation)
     {
         var found = new Dictionary<TopicPartition, DateTimeOffset>();
+        await ReadRangesAsync(
+            partitions,
+            getRange,
+            record => found.TryAdd(record.TopicPartition, record.Timestamp),
+            isDone: found.ContainsKey,
+            cancellation);
+        return found;
+    }
+
+    /// <summary>Counts the committed records of all ranges.</summary>
+    public async Task<long> CountRecordsAsync(
+        IEnumerable<TopicPartition> partitions,
+        Func<TopicPartition, (long From, long End)> getRange,
+        CancellationToken cancellation)
+    {
+        var count = 0L;
+        await ReadRangesAsync(partitions, getRange, _ => count++, isDone: _ => false, cancellation);
+        return count;
+    }
+
+    private async Task ReadRangesAsync(
+        IEnumerable<TopicPartition> partitions,
+        Func<TopicPartition, (long From, long End)> getRange,
+        Action<ConsumedRecord<byte[], byte[]>> visit,
+        Func<TopicPartition, bool> isDone,
+        CancellationToken cancellation)
+    {
         var remaining = partitions.Where(partition => GetStart(partition) < GetEnd(partition)).ToHashSet();
         if (remaining.Count == 0)
         {
-            return found;
+            return;
         }
 
         await using var consumer = Setup.Client.CreateConsumer<byte[], byte[]>(null, Setup.ChangelogConsumerOptions);
@@ -62,17 +89,15 @@ internal sealed record ApplicationLogs(
             var records = await consumer.NextBatchAsync(PollTimeout, cancellation);
             foreach (var record in records.Where(record => record.Offset < GetEnd(record.TopicPartition)))
             {
-                found.TryAdd(record.TopicPartition, record.Timestamp);
+                visit(record);
             }
 
             var finished = remaining
-                .Where(partition => found.ContainsKey(partition) || consumer.Position(partition) >= GetEnd(partition))
+                .Where(partition => isDone(partition) || consumer.Position(partition) >= GetEnd(partition))
                 .ToList();
             consumer.Unassign(finished);
             remaining.ExceptWith(finished);
         }
-
-        return found;
 
         long GetStart(TopicPartition partition) => Math.Max(getRange(partition).From, Starts[partition]);
 

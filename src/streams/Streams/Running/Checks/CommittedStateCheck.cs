@@ -5,8 +5,8 @@ namespace Milena.Streams;
 
 /// <summary>Compares the internal topics with the <see cref="StateMarks"/> of the committed offsets.</summary>
 /// <remarks>
-/// A backup or a mirror copies offsets and partitions at different times. So at a fork, the internal topics match the
-/// offsets only if the application was at rest.
+/// A mirror copies offsets and partitions at different times, and so may a backup. At a fork, the internal topics can
+/// therefore be ahead of the offsets or behind them.
 /// </remarks>
 internal sealed class CommittedStateCheck(
     ApplicationSetup setup, ApplicationLogs logs, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
@@ -47,15 +47,20 @@ internal sealed class CommittedStateCheck(
             }
         }
 
-        var ahead = await logs.FindFirstRecordsAsync(
-            changelogs.Concat(repartitions).Where(HasForked), GetUncommittedRange, cancellation);
+        var suspects = changelogs.FindAll(HasForked);
+        if (repartitions.Exists(HasForked) && !await AreWaitingRecordsCommittedAsync(repartitions, cancellation))
+        {
+            suspects.AddRange(repartitions.Where(HasForked));
+        }
+
+        var ahead = await logs.FindFirstRecordsAsync(suspects, GetUncommittedRange, cancellation);
         if (ahead.Count == 0)
         {
             return null;
         }
 
         // Offsets without marks may be newer than the fork. Only unread input below a fork shows that they are not.
-        var inputs = logs.Ends.Keys.Except(changelogs)
+        var inputs = logs.GetPartitions(logs.Histories.Keys.Where(IsSource))
             .Where(partition => _marks.ForkId is not null || HasForked(partition));
         var unread = await logs.FindFirstRecordsAsync(inputs, GetUncommittedRange, cancellation);
 
@@ -69,6 +74,21 @@ internal sealed class CommittedStateCheck(
         return $"a restore or a forced cutover has left {ahead.Keys.First()} ahead of its committed offsets, "
             + "so records may count twice";
     }
+
+    /// <summary>Whether the repartition topics hold just the unread records that the commits account for.</summary>
+    private async Task<bool> AreWaitingRecordsCommittedAsync(
+        List<TopicPartition> repartitions, CancellationToken cancellation)
+    {
+        var expected = offsets.Where(offset => IsSource(offset.Key.Topic))
+            .GroupBy(offset => setup.GetTaskId(offset.Key), offset => offset.Value)
+            .Select(RepartitionCounts.Read)
+            .Sum(counts => counts.Sent - counts.Processed);
+        return await logs.CountRecordsAsync(repartitions, GetUncommittedRange, cancellation) == expected;
+    }
+
+    /// <summary>False for the topics of global tables, and for those of an earlier topology.</summary>
+    private bool IsSource(string topic) =>
+        setup.Subtopologies.Any(subtopology => setup.GetSourceTopics(subtopology, [topic]).Any());
 
     private (long From, long End) GetUncommittedRange(TopicPartition partition) =>
         (GetCommittedOffset(partition), FindForkStart(partition) ?? long.MaxValue);

@@ -8,6 +8,7 @@ namespace Milena.Streams;
 /// The entries follow those of <see cref="TaskTimes"/>, in the same format:
 /// <code>
 /// fork       the id of the newest fork of an internal topic that the application has checked, or 0
+/// out, in    the task's <see cref="RepartitionCounts"/>
 /// STORE:log  the end offset of the task's partition of the store's changelog
 /// </code>
 /// </remarks>
@@ -32,9 +33,12 @@ internal sealed record StateMarks(long? ForkId, IReadOnlyDictionary<TopicPartiti
 
     /// <summary>Adds the marks of a task to an offset, as far as they fit.</summary>
     public static CommittedOffset Append(
-        CommittedOffset offset, long forkId, IEnumerable<(string Store, long EndOffset)> changelogs)
+        CommittedOffset offset,
+        long forkId,
+        RepartitionCounts counts,
+        IEnumerable<(string Store, long EndOffset)> changelogs)
     {
-        var metadata = $"{offset.Metadata} {TaskTimes.FormatEntry(Fork, forkId)}";
+        var metadata = $"{offset.Metadata} {TaskTimes.FormatEntry(Fork, forkId)} {counts}";
         foreach (var (store, endOffset) in changelogs)
         {
             var extended = $"{metadata} {TaskTimes.FormatEntry(store + LogSuffix, endOffset)}";
