@@ -36,7 +36,7 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> wait
 
         var segments = request.Path.Value?.Split('/');
         var isAboutConnectors = segments is [_, "connectors" or "connector-plugins", ..];
-        var isAboutOffsets = segments is [_, _, _, "offsets", ..];
+        var isAboutOffsets = segments is [_, _, _, "offsets" or "log-ids", ..];
         return isAboutConnectors && !isAboutOffsets;
     }
 
