@@ -56,7 +56,8 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
 
     [SkippableTheory]
     [MemberData(nameof(Cases))]
-    public async Task No_record_is_skipped_overwritten_or_duplicated_across_failovers(string sink, int seed)
+    public async Task No_record_is_skipped_overwritten_or_duplicated_across_failovers_and_a_recreated_topic(
+        string sink, int seed)
     {
         var random = new Random(seed);
         var target = await Targets[sink](this);
@@ -89,6 +90,11 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
             }
         }
 
+        // The worker presents a recreated topic as a fork at offset 0.
+        log.Fork(0);
+        log.Append(2 * FlushSize);
+        await log.RunTaskAsync(committed: 0);
+
         var all = Enumerable.Range(0, log.Written);
         var found = (await target.ReadIdsAsync()).Order();
         var expected = target.Promise == Promise.NewestOfEachKey ? all.TakeLast(ForkedLog.KeyCount) : all;
@@ -111,6 +117,22 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
         var error = await Assert.ThrowsAsync<ConnectException>(() => log.RunTaskAsync(committed: ForkedLog.KeyCount));
 
         Assert.Contains("has the version 180000000000000000", error.Message, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task A_table_with_the_offset_of_an_unknown_fork_fails_the_task()
+    {
+        var target = await CreateIcebergTargetAsync();
+        var log = new ForkedLog(target.Connector, target.Settings);
+        log.Fork(0);
+        log.Append(FlushSize);
+        await log.RunTaskAsync(committed: 0);
+        log.ForgetForks();
+        log.Append(1);
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => log.RunTaskAsync(committed: FlushSize));
+
+        Assert.Contains("has reached the offset 180000000000000005", error.Message, StringComparison.Ordinal);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;

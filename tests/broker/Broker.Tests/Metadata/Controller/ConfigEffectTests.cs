@@ -40,6 +40,19 @@ public sealed class ConfigEffectTests
         Assert.Equal(stored, SetConfig(MetadataImage.Empty, group, name, given).Image.ConfigOf(group)[name]);
     }
 
+    [Theory]
+    [InlineData(false, "MkU3OEVBNTcwNTJENDM2Qg", ErrorCode.InvalidConfig)]
+    [InlineData(true, "MkU3OEVBNTcwNTJENDM2Qg", ErrorCode.None)]
+    [InlineData(true, "orders", ErrorCode.InvalidConfig)]
+    public void A_log_id_must_be_a_topic_id_and_requires_upgraded_brokers(bool isUpgraded, string id, ErrorCode error)
+    {
+        var broker = Images.Broker(1);
+        broker.Features = isUpgraded ? [new() { Name = LogIdFeature.Name, MaxSupportedVersion = 1 }] : [];
+        var image = Images.Of(broker, Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));
+
+        Assert.Equal(error, SetConfig(image, Orders, "milena.log.id", id).Error);
+    }
+
     [Fact]
     public void A_cluster_wide_listener_limit_requires_all_brokers_to_be_upgraded()
     {
