@@ -10,14 +10,8 @@ internal sealed record StatefulFeature(string Name)
     /// <summary>Topic settings that brokers return only by name, and that belong into every copy of a topic.</summary>
     public IReadOnlyList<string> HiddenTopicSettings { get; init; } = [];
 
-    /// <summary>The setting without which a mirror leaves the state behind; null if it travels with topics.</summary>
-    public string? MirrorSetting { get; init; }
-
     /// <summary>Whether the state holds offsets, and so is wrong after a restore that gives records new ones.</summary>
     public bool StoresOffsets { get; init; }
-
-    /// <summary>Whether the feature writes by itself, and so must wait until this site is the active one.</summary>
-    public bool WaitsForActiveSite { get; init; }
 }
 
 /// <summary>A kind of topic in which a feature keeps state.</summary>
@@ -27,11 +21,11 @@ internal sealed record StateTopic(CopyStage Stage, Func<string, IReadOnlyDiction
     /// <summary>Whether the feature deletes the records that it no longer needs. That is no loss.</summary>
     public bool IsPurgedByOwner { get; init; }
 
-    /// <summary>
-    /// Whether each site's service writes its own such topic. A mirror's patterns do not select it, and a new cluster
-    /// may have it before a restore.
-    /// </summary>
+    /// <summary>Whether each site's service has its own such topic, so that mirrors' patterns skip it.</summary>
     public bool IsPerSite { get; init; }
+
+    /// <summary>Whether a mirror may fill the topic although a service of this cluster uses it.</summary>
+    public bool MayBeMirrored { get; init; }
 
     /// <summary>
     /// Whether <c>flush.messages</c> defaults to 1. Only for rare changes that nothing repeats. A synced position could

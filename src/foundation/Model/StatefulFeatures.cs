@@ -11,33 +11,35 @@ internal static partial class StatefulFeatures
 {
     private const string SqlPrefix = "_confluent-ksql-";
 
-    public static StatefulFeature ConsumerGroups { get; } = new("consumer groups") { MirrorSetting = "groups" };
+    public static StatefulFeature ConsumerGroups { get; } = new("consumer groups");
 
-    public static StatefulFeature ShareGroups { get; } = new("share groups") { MirrorSetting = "groups" };
+    public static StatefulFeature ShareGroups { get; } = new("share groups");
 
-    public static StatefulFeature Access { get; } = new("users, ACLs and quotas") { MirrorSetting = "access" };
+    public static StatefulFeature Access { get; } = new("users, ACLs and quotas");
 
     public static StatefulFeature Notes { get; } = new("topic notes") { HiddenTopicSettings = ["milena.note"] };
 
     public static StatefulFeature Schemas { get; } = new("schemas")
     {
         Topics = [new(CopyStage.Definitions, (name, _) => name == "_schemas") { IsPerSite = true, IsSynced = true }],
-        MirrorSetting = "schemas.url",
     };
 
     public static StatefulFeature EncryptionKeys { get; } = new("encryption keys")
     {
         Topics =
         [
-            new(CopyStage.Definitions, (name, _) => name == "_schemas_keys") { IsPerSite = true, IsSynced = true },
+            new(CopyStage.Definitions, (name, _) => name == "_schemas_keys")
+            {
+                IsPerSite = true,
+                IsSynced = true,
+                MayBeMirrored = true,
+            },
         ],
-        MirrorSetting = "schemas.url",
     };
 
     public static StatefulFeature DelayedDelivery { get; } = new("delayed delivery")
     {
         Topics = [new(CopyStage.Positions, (_, settings) => HasScheduleTarget(settings))],
-        WaitsForActiveSite = true,
     };
 
     public static StatefulFeature SourceConnectors { get; } = new("source connectors")
@@ -47,24 +49,24 @@ internal static partial class StatefulFeatures
             .. ConnectorTopics,
             new(CopyStage.Positions, (name, _) => ConnectOffsetTopic().IsMatch(name)) { IsPerSite = true },
         ],
-        MirrorSetting = "connect.url",
-        WaitsForActiveSite = true,
     };
 
     public static StatefulFeature SinkConnectors { get; } = new("sink connectors")
     {
         Topics = ConnectorTopics,
-        MirrorSetting = "connect.url",
         StoresOffsets = true,
-        WaitsForActiveSite = true,
     };
 
     public static StatefulFeature PluginPackages { get; } = new("plug-in packages")
     {
         Topics =
         [
-            new(CopyStage.Positions, (name, _) => name == "_connect-hub") { IsSynced = true },
-            new(CopyStage.Definitions, (name, _) => name == "_connect-hub-files") { IsSynced = true },
+            new(CopyStage.Positions, (name, _) => name == "_connect-hub") { IsSynced = true, MayBeMirrored = true },
+            new(CopyStage.Definitions, (name, _) => name == "_connect-hub-files")
+            {
+                IsSynced = true,
+                MayBeMirrored = true,
+            },
         ],
         StoresOffsets = true,
     };
@@ -72,8 +74,6 @@ internal static partial class StatefulFeatures
     public static StatefulFeature Queries { get; } = new("SQL queries")
     {
         Topics = SqlTopics,
-        MirrorSetting = "sql.service.id",
-        WaitsForActiveSite = true,
     };
 
     public static StatefulFeature Views { get; } = Queries with { Name = "materialized views", StoresOffsets = true };
@@ -85,7 +85,6 @@ internal static partial class StatefulFeatures
             new(CopyStage.Records, (name, _) => IsChangelog(name)),
             new(CopyStage.Positions, (name, _) => IsRepartition(name)) { IsPurgedByOwner = true },
         ],
-        MirrorSetting = "groups",
     };
 
     /// <summary>Declares the topic of snapshots. The events are a topic of <see cref="KeyVersions"/>.</summary>
@@ -101,7 +100,7 @@ internal static partial class StatefulFeatures
         StoresOffsets = true,
     };
 
-    public static StatefulFeature Inbox { get; } = new("inbox") { MirrorSetting = "groups", StoresOffsets = true };
+    public static StatefulFeature Inbox { get; } = new("inbox") { StoresOffsets = true };
 
     public static StatefulFeature Outbox { get; } = new("outbox");
 

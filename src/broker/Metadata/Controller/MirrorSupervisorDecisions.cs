@@ -85,7 +85,10 @@ internal static class MirrorSupervisorDecisions
             return Reject(ErrorCode.InvalidRequest, $"The mirror no longer takes '{unwanted.Name}'.");
         }
 
-        if (request.Topics.Find(topic => context.ServiceTopics.Contains(topic.Name)) is { } reserved)
+        var reserved = request.Topics.Find(topic =>
+            context.ServiceTopics.Contains(topic.Name)
+            && StatefulFeatures.FindTopic(topic.Name) is not { MayBeMirrored: true });
+        if (reserved is not null)
         {
             return Reject(
                 ErrorCode.InvalidTopicException,

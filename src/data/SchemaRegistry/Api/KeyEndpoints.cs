@@ -219,7 +219,9 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
     /// <returns>The new state; null if no mirror copies the key.</returns>
     private async Task<KeyState?> FetchFromSourcesAsync(HttpContext context, string? subject)
     {
-        var mirrors = options.Mirrors().Where(mirror => mirror.FollowsKeys(Dek.RemoveOwner(subject ?? ""))).ToList();
+        var mirrors = options.Mirrors()
+            .Where(mirror => mirror.CopiesKeys && mirror.FollowsKeys(Dek.RemoveOwner(subject ?? "")))
+            .ToList();
         if (mirrors.Count == 0)
         {
             return null;

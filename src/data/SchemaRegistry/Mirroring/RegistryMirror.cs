@@ -58,6 +58,9 @@ public sealed class RegistryMirror
 
     internal KeyMirror Keys { get; }
 
+    /// <summary>False if the topic of the keys is itself mirrored. Nothing else may then write to it.</summary>
+    internal bool CopiesKeys { get; init; } = true;
+
     /// <summary>
     /// Whether records of a subject are arriving from the source, so that its keys are needed. The empty name stands
     /// for any subject.
@@ -98,7 +101,11 @@ public sealed class RegistryMirror
         }
 
         notes.AddRange(await CopySettingsFromSourceAsync(versions, aliases, follows, cancellation));
-        notes.AddRange(await CopyKeysAsync(versions, follows, returns, cancellation));
+        if (CopiesKeys)
+        {
+            notes.AddRange(await CopyKeysAsync(versions, follows, returns, cancellation));
+        }
+
         notes.AddRange(FindPotentialIdConflicts(versions));
         return notes;
     }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Wire;
@@ -101,7 +102,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
             return false;
         }
 
-        var isIncluded = ServiceTopic().IsMatch(name) ? IsListedByExactName(name) : _topics.Value.IsMatch(name);
+        var isPerSite = StatefulFeatures.FindTopic(name) is { IsPerSite: true } || OtherProductTopic().IsMatch(name);
+        var isIncluded = isPerSite ? IsListedByExactName(name) : _topics.Value.IsMatch(name);
         return isIncluded && !_excludedTopics.Value.IsMatch(name);
     }
 
@@ -218,9 +220,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     [GeneratedRegex("://.*@", RegexOptions.Singleline)]
     private static partial Regex LoginInSetting();
 
-    [GeneratedRegex(
-        @"^(?:_schemas_.*|_confluent.*|_redpanda\..*|(?:.*[-_])?connect-(?:configs?|offsets|status(?:es)?)|mm2-.*\.internal)$")]
-    private static partial Regex ServiceTopic();
+    [GeneratedRegex(@"^(?:_schemas_.*|_confluent.*|_redpanda\..*|mm2-.*\.internal)$")]
+    private static partial Regex OtherProductTopic();
 
     /// <summary>A comma that is not within braces or brackets.</summary>
     [GeneratedRegex(@",(?![^{\[]*[}\]])")]

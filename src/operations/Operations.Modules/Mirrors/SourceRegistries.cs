@@ -119,7 +119,11 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
         {
             var local = schemas.Open();
             var http = SourceService.Open(mirror.Settings, mirror.Settings.SchemasUrl!);
-            var copy = new RegistryMirror(local, http) { FollowsKeys = subject => IsArriving(mirror.Name, subject) };
+            var copy = new RegistryMirror(local, http)
+            {
+                CopiesKeys = !mirror.Settings.TakesTopic($"{local.Log.Options.Topic}_keys"),
+                FollowsKeys = subject => IsArriving(mirror.Name, subject),
+            };
             _registries[mirror.Name] = (mirror.Settings, http, copy);
         }
 

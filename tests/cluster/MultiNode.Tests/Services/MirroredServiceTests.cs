@@ -335,23 +335,28 @@ public sealed class MirroredServiceTests : IAsyncLifetime
             () => "the new schema has gone back");
     }
 
-    [Fact]
-    public async Task Keys_and_notes_arrive_by_the_cutover_and_a_registry_without_a_broker_uses_the_slot()
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Keys_and_notes_arrive_by_the_cutover_and_a_registry_without_a_broker_uses_the_slot(
+        bool mirrorsKeyTopic)
     {
+        Skip.If(mirrorsKeyTopic && !TestProfile.IsNightly, "Few mirrors name the topic of the keys.");
         const string keks = "dek-registry/v1/keks";
         var sourceRegistry = _source[1].AddressOf(RegistryModule.Port)!;
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
         await source.Admin.CreateTopicAsync("people", partitions: 1);
-        await StartMirrorAsync("people", ("schemas.url", $"{sourceRegistry}"));
+        await PostAsync(sourceRegistry, keks, """{"name":"k","kmsType":"local-kms","kmsKeyId":"k"}""");
+        string[] topics = mirrorsKeyTopic ? ["people", "_schemas_keys"] : ["people"];
+        await StartMirrorAsync(string.Join(',', topics), ("schemas.url", $"{sourceRegistry}"));
         await source.Admin.WriteNoteAsync("people", "Our readers.");
         await PostAsync(sourceRegistry, "subjects/people-value/versions", """
             {"schema":"\"string\"","ruleSet":{"domainRules":[
               {"name":"r","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT_BY_OWNER"}]}}
             """);
-        await PostAsync(sourceRegistry, keks, """{"name":"k","kmsType":"local-kms","kmsKeyId":"k"}""");
         await PostAsync(sourceRegistry, $"{keks}/k/deks/people-value@1", """{"encryptedKeyMaterial":"AAAA"}""");
         await PostAsync(sourceRegistry, $"{keks}/k/deks/others-value@1", """{"encryptedKeyMaterial":"BBBB"}""");
-        await SwitchAsync("people");
+        await _client.Admin.SwitchMirrorAsync(Mirror, topics, now: false, Wait.Timeout);
         Assert.Equal("Our readers.", (await _client.Admin.ReadNotesAsync(["people"]))["people"]);
 
         string[] options =
@@ -364,7 +369,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
             await MilenaNode.StartAsync(configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
         var registry = node.AddressOf(RegistryModule.Port)!;
         var subjects = await SendAsync(HttpMethod.Get, registry, $"{keks}/k/deks");
-        Assert.Equal("people-value@1", (string?)Assert.Single(subjects.Body!.AsArray()));
+        string[] expected = mirrorsKeyTopic ? ["others-value@1", "people-value@1"] : ["people-value@1"];
+        Assert.Equal(expected, subjects.Body!.AsArray().Select(subject => (string)subject!));
         var registered = await PostAsync(registry, "subjects/new/versions", """{"schema":"\"int\""}""");
         Assert.InRange((int)registered["id"]!, 10_000_000, int.MaxValue);
 
