@@ -607,6 +607,10 @@ public sealed partial class Log : IDisposable
     /// <summary>Up to this offset a cleaner may have removed records.</summary>
     public long CompactedOffset => Math.Max(Compaction.CleanedOffset, PurgedOffset);
 
+    /// <summary>Whether a cleaner may have removed records below an offset in favor of records from it on.</summary>
+    public bool IsCompactedAcross(long offset) =>
+        LogStartOffset < offset && offset < Math.Max(CompactedOffset, Compaction.PassEndOffset);
+
     /// <summary>
     /// Tombstones and transaction markers may be missing below this offset, and only there. Durable and thread-safe.
     /// </summary>
