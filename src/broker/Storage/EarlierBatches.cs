@@ -39,7 +39,7 @@ internal static class EarlierBatches
         }
 
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
-        foreach (var (segment, position) in FindTailSegments(segments, offset))
+        foreach (var (segment, position) in FindTailSegments(segments, offset, TailBytes))
         {
             var scanner = new BatchScanner(segment.File, position, segment.Size, buffer);
             while (scanner.MoveNext() && scanner.Header.BaseOffset < offset)
@@ -78,10 +78,11 @@ internal static class EarlierBatches
     /// The segments that hold the last bytes below the offset, in log order, each with the position at which to start
     /// reading.
     /// </summary>
-    private static List<(Segment Segment, int Position)> FindTailSegments(IReadOnlyList<Segment> segments, long offset)
+    public static List<(Segment Segment, int Position)> FindTailSegments(
+        IReadOnlyList<Segment> segments, long offset, int tailBytes)
     {
         var tail = new List<(Segment, int)>();
-        var remainingBytes = TailBytes;
+        var remainingBytes = tailBytes;
         for (var i = segments.Count - 1; i >= 0 && remainingBytes > 0; i--)
         {
             var segment = segments[i];

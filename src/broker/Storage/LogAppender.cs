@@ -18,6 +18,7 @@ internal sealed class LogAppender(
     /// </summary>
     private const int BytesNeededForRoll = 32 << 10;
 
+    private readonly CutoverBatches _cutoverBatches = new(folder, segments, offsets, epochs, producers.States);
     private long _rollJitterMs = ChooseRollJitterMs(folder);
 
     /// <inheritdoc cref="Log.Append"/>
@@ -48,6 +49,11 @@ internal sealed class LogAppender(
             if (error != ErrorCode.None)
             {
                 return Reject(error, message);
+            }
+
+            if (!_cutoverBatches.IsSurelyNew(header) && _cutoverBatches.FindOriginal(header) is { } mirrored)
+            {
+                return CreateResult(mirrored) with { IsDuplicate = true };
             }
         }
 
@@ -87,7 +93,8 @@ internal sealed class LogAppender(
 
     public bool IsNextInProducerSequence(in RecordBatchHeader header) =>
         producers.States.ValidateBatch(header, AppendOrigin.Client, marker: null, Log.AnyTransaction, out _, out _)
-        == ErrorCode.None;
+            == ErrorCode.None
+        && _cutoverBatches.IsSurelyNew(header);
 
     /// <summary>Whether a stamped batch begins neither a segment nor a leader epoch.</summary>
     public bool ContinuesActiveSegment(in RecordBatchHeader header, int pendingBytes) =>

@@ -18,7 +18,7 @@ public sealed class MirroredAppendTests
     public void A_local_producer_with_the_id_of_a_mirrored_producer_is_neither_fenced_nor_deduplicated(string history)
     {
         Mirror(
-            Batches.Idempotent(Producer, epoch: 0, sequence: 0),
+            Batches.Idempotent(Producer, epoch: 0, sequence: 0, timestampMs: Batches.DefaultTimestampMs - 1),
             Batches.Idempotent(Producer, 0, 1),
             Batches.Idempotent(Producer, 0, 2));
         Mirror(
@@ -75,6 +75,30 @@ public sealed class MirroredAppendTests
             builder.Add(timestampMs, [2], [.. new byte[valueBytes], lastByte]);
             return builder.Build();
         }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Mirrored_batches_that_their_producer_resends_after_a_cutover_are_stored_once(bool restarts)
+    {
+        var nowMs = _fixture.Time.NowMs;
+        Mirror([.. Enumerable.Range(0, 8).Select(Build)]);
+        _fixture.Append(Batches.Plain(), leaderEpoch: 1);
+        var log = restarts ? _fixture.Reopen() : _fixture.Log;
+
+        var offsets = new List<long>();
+        foreach (var sequence in Enumerable.Range(4, 5))
+        {
+            // A leader first tries to share a write.
+            using var run = log.BeginRun(1);
+            var isInRun = run.TryAdd(Build(sequence), out var result);
+            offsets.Add(isInRun ? result.BaseOffset : log.Append(Build(sequence), 1).BaseOffset);
+        }
+
+        Assert.Equal([4, 5, 6, 7, 9], offsets);
+
+        byte[] Build(int sequence) => Batches.Idempotent(Producer, epoch: 0, sequence, timestampMs: nowMs);
     }
 
     [Fact]

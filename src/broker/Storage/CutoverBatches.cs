@@ -1,0 +1,108 @@
+using Milena.Model;
+using Milena.Platform;
+
+namespace Milena.Storage;
+
+/// <summary>
+/// The last batches that a mirror copied before a cutover. Their producers may have got no response from the source,
+/// and then send them again here.
+/// </summary>
+/// <remarks>
+/// The log keeps no state of the source's producers, because a local one may have the same id. So a batch counts as
+/// resent only if it has the same CRC, which covers its timestamps and records. The batches are read on first use.
+/// </remarks>
+internal sealed class CutoverBatches(
+    LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, ProducerStates producers)
+{
+    /// <summary>Enough for five batches of the default maximum size.</summary>
+    private const int TailBytes = 5 << 20;
+
+    /// <summary>After this time, by the timestamp of the last mirrored batch, a reopened log reads no tail.</summary>
+    private const long RetryWindowMs = 24 * 60 * 60 * 1000;
+
+    private Dictionary<long, RecordBatchHeader[]> _batchesByProducer = [];
+    private (int OwnFromEpoch, int Truncations) _loadedFor;
+
+    /// <summary>Whether a batch can be appended without <see cref="FindOriginal"/>. Reads no file.</summary>
+    public bool IsSurelyNew(in RecordBatchHeader header) =>
+        producers.OwnFromEpoch == 0 || (IsLoaded && FindLoadedOriginal(header) is null);
+
+    /// <returns>Null unless the log has this very batch from the source.</returns>
+    /// <exception cref="LogIOException">The log cannot be read.</exception>
+    public RecordBatchHeader? FindOriginal(in RecordBatchHeader header)
+    {
+        if (!IsLoaded)
+        {
+            LoadBatches();
+        }
+
+        return FindLoadedOriginal(header);
+    }
+
+    private bool IsLoaded => _loadedFor == (producers.OwnFromEpoch, segments.Truncations);
+
+    private RecordBatchHeader? FindLoadedOriginal(in RecordBatchHeader header)
+    {
+        if (!_batchesByProducer.TryGetValue(header.ProducerId, out var batches))
+        {
+            return null;
+        }
+
+        // Once the producer has written here, its sequences decide.
+        if (producers.Producers.ContainsKey(header.ProducerId))
+        {
+            _batchesByProducer.Remove(header.ProducerId);
+            return null;
+        }
+
+        foreach (var batch in batches)
+        {
+            if (batch.Crc == header.Crc && batch.BaseSequence == header.BaseSequence)
+            {
+                return batch;
+            }
+        }
+
+        return null;
+    }
+
+    private void LoadBatches()
+    {
+        var ownStarts = epochs.Starts.Where(start => start.Epoch >= producers.OwnFromEpoch);
+        var cutoverOffset = ownStarts.Select(start => start.StartOffset).FirstOrDefault(offsets.End);
+        var oldestMs = folder.Environment.NowMs - RetryWindowMs;
+        var isRecent = ReadHeadersBelow(cutoverOffset, tailBytes: 1).Exists(batch => batch.MaxTimestamp > oldestMs);
+        var headers = isRecent ? ReadHeadersBelow(cutoverOffset, TailBytes) : [];
+        _batchesByProducer = headers.Where(batch => batch is { HasProducerId: true, IsTransactional: false })
+            .GroupBy(batch => batch.ProducerId)
+            .ToDictionary(group => group.Key, group => group.TakeLast(ProducerState.RememberedBatches).ToArray());
+        _loadedFor = (producers.OwnFromEpoch, segments.Truncations);
+    }
+
+    private List<RecordBatchHeader> ReadHeadersBelow(long offset, int tailBytes)
+    {
+        var headers = new List<RecordBatchHeader>();
+        Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
+        try
+        {
+            // The lock keeps a cleaner from replacing the segments.
+            lock (segments.Lock)
+            {
+                foreach (var (segment, position) in EarlierBatches.FindTailSegments(segments.All, offset, tailBytes))
+                {
+                    var scanner = new BatchScanner(segment.File, position, segment.Size, buffer);
+                    while (scanner.MoveNext() && scanner.Header.BaseOffset < offset)
+                    {
+                        headers.Add(scanner.Header);
+                    }
+                }
+            }
+        }
+        catch (Exception error) when (error.IsDiskErrorOrShortage())
+        {
+            throw folder.Fail(error);
+        }
+
+        return headers;
+    }
+}
