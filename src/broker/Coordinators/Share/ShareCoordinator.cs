@@ -80,8 +80,13 @@ public sealed class ShareCoordinator : ICoordinator
         }
     }
 
-    public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) =>
-        _pruneScheduler.CompleteCall((PruneShareLog)call, now, effects);
+    public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects)
+    {
+        if (call is PruneShareLog prune)
+        {
+            _pruneScheduler.CompleteCall(prune, now, effects);
+        }
+    }
 
     public void Unload(DateTimeOffset now, CoordinatorEffects effects)
     {
@@ -212,6 +217,7 @@ public sealed class ShareCoordinator : ICoordinator
                 Batches: []);
             _states[id] = state;
             AppendRecord(ShareRecords.Snapshot(id, state), effects);
+            FlushFirstStartOffset(id, current, state, effects);
         }
 
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
@@ -253,6 +259,8 @@ public sealed class ShareCoordinator : ICoordinator
                 _states[id] = next;
                 AppendRecord(ShareRecords.Update(id, next, batches), effects);
             }
+
+            FlushFirstStartOffset(id, state, next, effects);
         }
 
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
@@ -317,6 +325,20 @@ public sealed class ShareCoordinator : ICoordinator
         }
 
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
+    }
+
+    /// <summary>
+    /// A group whose start offset a power cut takes would choose it again, and skip its backlog. The loss of a later
+    /// update only repeats records.
+    /// </summary>
+    private static void FlushFirstStartOffset(
+        in SharePartitionId id, ShareState? before, ShareState after, CoordinatorEffects effects)
+    {
+        var isFirst = before is not { StartOffset: >= 0 } && after.StartOffset >= 0;
+        if (isFirst && !effects.Calls.OfType<FlushShareLog>().Any())
+        {
+            effects.Calls.Add(new FlushShareLog(id));
+        }
     }
 
     private void RemoveStatesOfDeletedTopics(CoordinatorEffects effects)

@@ -38,7 +38,7 @@ internal sealed class ShareCoordinatorsService(
             replicas.Contact,
             replicas.RecordTime)
         {
-            Calls = new ShareLogPruner(replicas, metadata),
+            Calls = new ShareLogCalls(replicas, metadata),
         };
         var manager = system.ActorOf(CoordinatorManager.Props(kind, replicas.Directory, coordinators), ServiceName);
         metadata.Observe(change => NotifyTopicsDeleted(manager, change.DeletedTopics));

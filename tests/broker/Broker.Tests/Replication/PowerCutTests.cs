@@ -160,11 +160,37 @@ public sealed class PowerCutTests
         Assert.InRange(summary.Results[0].Partitions[0].StartOffset, 1000, start);
     }
 
+    [Fact]
+    public async Task The_first_start_offset_of_a_share_group_is_flushed()
+    {
+        await using var cluster = TestCluster.Start(seed: 1, settings: ("log.segment.bytes", "10000000"));
+        cluster.Controller.CreateTopic(ShareStates.Topic, 1, [1]);
+        var topicId = Guid.NewGuid();
+        await using var shares = StartShareCoordinator(cluster.Nodes[1]);
+        var initialize = new InitializeShareGroupStateRequest
+        {
+            GroupId = "jobs",
+            Topics = [new() { TopicId = topicId, Partitions = [new() { StartOffset = -1 }] }],
+        };
+        await shares.RequestAsync<InitializeShareGroupStateResponse>(initialize, version: 0);
+        var write = new WriteShareGroupStateRequest
+        {
+            GroupId = "jobs",
+            Topics = [new() { TopicId = topicId, Partitions = [new() { StartOffset = 7 }] }],
+        };
+
+        await shares.RequestAsync<WriteShareGroupStateResponse>(write, version: 0);
+
+        var log = cluster.Nodes[1].Find(ShareStates)!.Log;
+        Assert.Equal(2, log.LogEndOffset);
+        await Wait.UntilAsync(() => log.RecoveryPoint == 2, expected: "both records are flushed");
+    }
+
     private static Coordinator StartShareCoordinator(TestNode node) => new(
         node,
         ShareStates,
         () => new ShareCoordinator(new ShareSettings { PruneInterval = TimeSpan.FromMilliseconds(20) }),
-        new ShareLogPruner(node.Host, node.Metadata));
+        new ShareLogCalls(node.Host, node.Metadata));
 
     /// <summary>The coordinator of one partition on one broker, run as a node runs it.</summary>
     private sealed class Coordinator : IAsyncDisposable
