@@ -24,6 +24,10 @@ public sealed partial class TieredPartition
     private long _copiedTo;
     private volatile bool _isStale;
 
+    /// <summary>The mark that must be in the store before the partition's last object is deleted.</summary>
+    private TierStart? _unwrittenEndMark;
+    private TierStart? _writtenEndMark;
+
     private TieredPartition(
         TierContext context,
         string folder,
@@ -204,12 +208,32 @@ public sealed partial class TieredPartition
         var nowMs = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         ExpireMappedObjects(log, settings, nowMs);
         ExpireUnmappedObjects(log, settings, nowMs);
+        await WriteEndMarkAsync(cancellation).ConfigureAwait(false);
 
         while (_namesToDelete.Count > 0)
         {
             await _context.Store.DeleteAsync(_namesToDelete[0], cancellation).ConfigureAwait(false);
             _namesToDelete.RemoveAt(0);
         }
+    }
+
+    /// <summary>Keeps the end offset in the store, for a partition that later loses its disks.</summary>
+    private async Task WriteEndMarkAsync(CancellationToken cancellation)
+    {
+        if (_unwrittenEndMark is not { } mark)
+        {
+            return;
+        }
+
+        await _context.Store.PutAsync(mark.Name(_folder), new MemoryStream([0], writable: false), cancellation)
+            .ConfigureAwait(false);
+        if (_writtenEndMark is { } earlier && earlier != mark && mark.Covers(earlier))
+        {
+            _namesToDelete.Add(earlier.Name(_folder));
+        }
+
+        _writtenEndMark = mark;
+        _unwrittenEndMark = null;
     }
 
     private static bool IsTooOld(TierObject tierObject, LogSettings settings, long nowMs) =>
@@ -242,6 +266,12 @@ public sealed partial class TieredPartition
             if (!Map.Has(part.Object))
             {
                 _namesToDelete.AddRange([part.Object.IndexName(_folder), part.Object.RecordsName(_folder)]);
+            }
+
+            if (Map.Parts.Count == 0)
+            {
+                // With the object's epoch, the mark hides no later records that reuse its offsets.
+                _unwrittenEndMark = new TierStart(part.To, part.Object.LeaderEpoch);
             }
 
             TierEvents.Expired(_context.Logger, log.TopicPartition, part.From, part.To);

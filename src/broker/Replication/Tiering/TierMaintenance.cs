@@ -39,6 +39,9 @@ public sealed class TierMaintenance : IDisposable
     private readonly ConcurrentDictionary<Guid, bool> _deletedTopics = new();
     private readonly ConcurrentDictionary<string, TierTraffic> _traffic = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Replica, bool> _copiesInFlight = new();
+
+    /// <summary>The marks of deletions that the store has failed to take. The copy loop retries them.</summary>
+    private readonly ConcurrentDictionary<Replica, TierStart> _unwrittenStarts = new();
     private readonly TierLoop<Replica> _listingLoop;
     private readonly TierLoop<Replica> _copyLoop;
     private readonly TierLoop<Guid> _deletionLoop;
@@ -124,9 +127,17 @@ public sealed class TierMaintenance : IDisposable
         var start = new TierStart(offset, leaderEpoch);
         if (replica.Tier?.HasStartMark(start) != true)
         {
-            await TieredPartition.WriteStartMarkAsync(
-                _context, replica.Id.TopicId, replica.Id.Partition, start, cancellation)
-                .WaitAsync(cancellation).ConfigureAwait(false);
+            try
+            {
+                await TieredPartition.WriteStartMarkAsync(
+                    _context, replica.Id.TopicId, replica.Id.Partition, start, cancellation)
+                    .WaitAsync(cancellation).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is TierStoreException or OperationCanceledException)
+            {
+                _unwrittenStarts.AddOrUpdate(replica, start, (_, other) => other.Offset > offset ? other : start);
+                throw;
+            }
         }
 
         return await replica.WaitWhileLeadingAsync(CheckListedOrRelist, leaderEpoch, cancellation)
@@ -170,7 +181,10 @@ public sealed class TierMaintenance : IDisposable
                     GetReplicasToList, ListPartitionObjectsAsync, () => _interval, _stopped.Token)),
             Task.Run(
                 () => _copyLoop.RunAsync(
-                    () => TieredLeaders, CopyAndExpireSegmentsAsync, GetCopyInterval, _stopped.Token)),
+                    () => TieredLeaders.Union(_unwrittenStarts.Keys),
+                    CopyAndExpireSegmentsAsync,
+                    GetCopyInterval,
+                    _stopped.Token)),
             Task.Run(
                 () => _deletionLoop.RunAsync(
                     () => _deletedTopics.Keys, DeleteTopicObjectsAsync, () => _interval, _stopped.Token)));
@@ -230,6 +244,24 @@ public sealed class TierMaintenance : IDisposable
         return false;
     }
 
+    private async Task RetryStartMarkAsync(Replica replica, CancellationToken cancellation)
+    {
+        if (!_unwrittenStarts.TryGetValue(replica, out var start))
+        {
+            return;
+        }
+
+        // The topic of an ended replica may be deleted, and a mark would stay in the store for ever.
+        if (!replica.Ended.IsCompleted)
+        {
+            await TieredPartition.WriteStartMarkAsync(
+                _context, replica.Id.TopicId, replica.Id.Partition, start, cancellation).ConfigureAwait(false);
+            replica.Tier?.MarkStale();
+        }
+
+        _unwrittenStarts.TryRemove(KeyValuePair.Create(replica, start));
+    }
+
     /// <returns>Whether a segment was copied: there may be another one.</returns>
     private async Task<bool> CopyAndExpireSegmentsAsync(Replica replica, CancellationToken cancellation)
     {
@@ -245,6 +277,7 @@ public sealed class TierMaintenance : IDisposable
                 return false;
             }
 
+            await RetryStartMarkAsync(replica, cancellation).ConfigureAwait(false);
             if (replica.Tier is not { IsStale: false } tier)
             {
                 _listingLoop.WakeUp();

@@ -148,7 +148,10 @@ public sealed class TieredPartitionTests
         Assert.NotEmpty(store.Objects);
         fixture.Time.AdvanceMs((2 * Day) + 10);
         await tier.ExpireAsync(fixture.Log, CancellationToken.None);
-        Assert.Empty(store.Objects);
+
+        // A partition that loses its disks continues at this mark.
+        var endMark = new TierStart(50, tier.LeaderEpoch);
+        Assert.Equal(endMark.Name(TierObject.FolderOf(Topic, 0)), Assert.Single(store.Objects.Keys));
         Assert.Equal(50, tier.StartOffset(fixture.Log.LogStartOffset));
         Assert.Null(tier.Read(49, 50, 1000, atLeastOneBatch: true));
     }
@@ -231,7 +234,7 @@ public sealed class TieredPartitionTests
 
         fixture.Time.AdvanceMs((2 * Day) + 10);
         await tier.ExpireAsync(log, CancellationToken.None);
-        Assert.Empty(store.Objects);
+        Assert.EndsWith(".start", Assert.Single(store.Objects.Keys), StringComparison.Ordinal);
         Assert.Equal(0, log.DeleteExpiredSegments(tier.GetDeletableEndOffset(log)));
         fixture.Time.AdvanceMs(Day);
         log.DeleteExpiredSegments(tier.GetDeletableEndOffset(log));
