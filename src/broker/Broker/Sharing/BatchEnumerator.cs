@@ -9,7 +9,7 @@ namespace Milena.Broker.Sharing;
 
 /// <summary>Enumerates the batches of a log slice lazily, and reads no further than the caller asks.</summary>
 /// <param name="aborted">Transactions whose records consumers must not see.</param>
-internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTransaction> aborted)
+internal sealed class BatchEnumerator(IRecordsSource slice, IReadOnlyList<AbortedTransaction> aborted)
 {
     /// <summary>
     /// The size of one read: it covers many small batches, or little more than the header of a large one.
@@ -39,7 +39,7 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
     }
 
     /// <summary>Reads the header and byte position of each complete batch in a slice.</summary>
-    public static IEnumerable<(RecordBatchHeader Header, int Position)> ReadHeaders(LogSlice slice)
+    public static IEnumerable<(RecordBatchHeader Header, int Position)> ReadHeaders(IRecordsSource slice)
     {
         var chunk = BytePool.Rent(ChunkBytes);
         try
@@ -103,7 +103,7 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
     }
 
     /// <summary>A part of a slice.</summary>
-    private sealed class SubSlice(LogSlice slice, int start, int length) : IRecordsSource
+    private sealed class SubSlice(IRecordsSource slice, int start, int length) : IRecordsSource
     {
         public int Length => length;
 

@@ -1,5 +1,5 @@
 using Milena.Model;
-using Milena.Storage;
+using Milena.Protocol;
 
 namespace Milena.Broker.Sharing;
 
@@ -10,7 +10,7 @@ internal static class BatchRecords
 
     /// <param name="position">Where the batch begins in the slice.</param>
     /// <returns>False where the batch is damaged.</returns>
-    public static bool TryVisit(LogSlice slice, int position, in RecordBatchHeader header, Visitor visit)
+    public static bool TryVisit(IRecordsSource slice, int position, in RecordBatchHeader header, Visitor visit)
     {
         using var batch = new PooledBytes(header.SizeInBytes);
         var bytes = batch.Free(header.SizeInBytes)[..header.SizeInBytes];

@@ -205,22 +205,9 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         var nextOffset = letter.First;
         while (nextOffset <= letter.Last)
         {
-            var log = source.Log;
+            nextOffset = Math.Max(nextOffset, source.StartOffset);
             var readOffset = nextOffset;
-            // Read up to the log end, because a read that ends inside a batch returns nothing of that batch.
-            using var slice = log.Read(readOffset, log.LogEndOffset, BatchBytes, atLeastOneBatch: true, out var info);
-            if (info.Error != ErrorCode.None)
-            {
-                // Retry if the replica has moved to another log directory, or if retention has deleted the offset.
-                if (source.Log == log && readOffset >= log.LogStartOffset)
-                {
-                    throw new InvalidDataException($"the record at offset {readOffset} cannot be read ({info.Error})");
-                }
-
-                nextOffset = Math.Max(readOffset, log.LogStartOffset);
-                continue;
-            }
-
+            using var slice = ReadBatches(source, readOffset);
             if (slice is null)
             {
                 break;
@@ -264,6 +251,38 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             for (var offset = nextOffset; offset <= lastOffset; offset++)
             {
                 records.Add((offset, CompressionCodec.None, null, null));
+            }
+        }
+    }
+
+    /// <returns>The batches from the first that still exists at or after an offset; null at the log's end.</returns>
+    /// <exception cref="InvalidDataException">The records cannot be read at the moment.</exception>
+    private static IRecordsSource? ReadBatches(Replica source, long offset)
+    {
+        while (true)
+        {
+            var log = source.Log;
+            var localStart = log.LogStartOffset;
+            var isTiered = offset < localStart && log.Settings.RemoteStorageEnable;
+            if (isTiered && ShareSlice.ReadTier(source, offset, localStart, BatchBytes, atLeastOneBatch: true)
+                is { } tiered)
+            {
+                return tiered.Batches
+                    ?? throw new InvalidDataException($"offset {offset} is still being read from tiered storage");
+            }
+
+            // Read up to the log end, because a read that ends inside a batch returns nothing of that batch.
+            offset = Math.Max(offset, localStart);
+            var slice = log.Read(offset, log.LogEndOffset, BatchBytes, atLeastOneBatch: true, out var info);
+            if (info.Error == ErrorCode.None)
+            {
+                return slice;
+            }
+
+            // Retry if the replica has moved to another log directory, or if retention has deleted the offset.
+            if (source.Log == log && offset >= log.LogStartOffset)
+            {
+                throw new InvalidDataException($"the record at offset {offset} cannot be read ({info.Error})");
             }
         }
     }

@@ -84,13 +84,6 @@ internal sealed partial class SharedPartition : IDisposable
                 return null;
             }
 
-            if (Replica.Log.Settings.RemoteStorageEnable)
-            {
-                // Tiered topics are not supported: records that exist only in the tiered storage would look deleted.
-                Error = ErrorCode.InvalidRequest;
-                return null;
-            }
-
             var image = _broker.Image;
             if (!ReferenceEquals(_limitsImage, image))
             {
@@ -211,8 +204,17 @@ internal sealed partial class SharedPartition : IDisposable
         bool isStrict,
         bool isReadCommitted)
     {
-        var log = Replica.Log;
-        partition.LogStartMoved(log.LogStartOffset);
+        var start = Replica.StartOffset;
+        if (start < 0)
+        {
+            // Tiered storage is not listed yet. Records on the disk can be delivered meanwhile.
+            _broker.Replicas.Tiers?.WakeUp();
+        }
+        else
+        {
+            partition.LogStartMoved(start);
+        }
+
         _damagedOffset = null;
         while (partition.NextOffset(NowMs) is { } from)
         {
@@ -228,25 +230,17 @@ internal sealed partial class SharedPartition : IDisposable
             }
 
             var recordsToRead = CountRecordsToRead(partition, from, maxRecords);
-            var slice = log.ReadWholeBatches(from, end, maxBytes, recordsToRead, atLeastOneBatch, out var info);
-            if (slice is null)
+            var read = ShareSlice.Read(Replica, from, end, maxBytes, recordsToRead, atLeastOneBatch, isReadCommitted);
+            if (read.Batches is not { } slice)
             {
-                _damagedOffset = info.Error == ErrorCode.CorruptMessage ? from : null;
+                _damagedOffset = read.IsDamaged ? from : null;
                 return null;
             }
 
             var isSliceHandedOver = false;
             try
             {
-                var aborted = isReadCommitted ? log.AbortedTransactions(from, end) : [];
-                var enumerator = new BatchEnumerator(slice, aborted);
-                if (isReadCommitted && log.FirstSegmentOffset > info.Start.SegmentBaseOffset)
-                {
-                    // The segment was deleted meanwhile, together with its list of aborted transactions. The next read
-                    // starts after it.
-                    return null;
-                }
-
+                var enumerator = new BatchEnumerator(slice, read.Aborted);
                 Action<RecordBatchHeader, int>? hashKeys = null;
                 if (partition.Limits.OrdersByKey)
                 {
@@ -298,7 +292,8 @@ internal sealed partial class SharedPartition : IDisposable
     /// <summary>
     /// Hashes the keys of a batch. An unreadable batch is delivered as it is, and its consumer detects the damage.
     /// </summary>
-    private static void HashKeys(SharePartition partition, LogSlice slice, RecordBatchHeader header, int position) =>
+    private static void HashKeys(
+        SharePartition partition, IRecordsSource slice, RecordBatchHeader header, int position) =>
         BatchRecords.TryVisit(slice, position, header, (in RecordBatchHeader _, in RecordView record, long offset) =>
         {
             if (record.HasKey)
@@ -386,19 +381,20 @@ internal sealed partial class SharedPartition : IDisposable
 
     private async Task LoadStateAsync()
     {
-        if (Replica.Log.Settings.RemoteStorageEnable)
-        {
-            End(ErrorCode.InvalidRequest);
-            return;
-        }
-
         try
         {
             var (error, start, batches) = await _writer.ReadAsync();
             if (error == ErrorCode.None && start < 0)
             {
                 // The group's first fetch decides the start offset. Persist it, so that no later leader decides again.
-                start = ChooseInitialOffset();
+                if (await ChooseInitialOffsetAsync() is not { } initialOffset)
+                {
+                    _broker.Replicas.Tiers?.WakeUp();
+                    End(ErrorCode.NotLeaderOrFollower);
+                    return;
+                }
+
+                start = initialOffset;
                 error = await _writer.WriteAsync(new ShareChange(start, CompleteCount: 0, Batches: []));
             }
 
@@ -437,13 +433,14 @@ internal sealed partial class SharedPartition : IDisposable
         }
     }
 
-    private long ChooseInitialOffset()
+    /// <returns>Null while tiered storage must be searched, and is not listed yet.</returns>
+    private async Task<long?> ChooseInitialOffsetAsync()
     {
         var reset = ShareGroupSettings.OffsetResetOf(_broker.Image, Id.Group);
-        var log = Replica.Log;
         if (reset == "earliest")
         {
-            return log.LogStartOffset;
+            // While the start is unknown, 0 stands for it.
+            return Math.Max(0, Replica.StartOffset);
         }
 
         const string ByDuration = "by_duration:";
@@ -453,11 +450,29 @@ internal sealed partial class SharedPartition : IDisposable
             var duration = System.Xml.XmlConvert.ToTimeSpan(reset[ByDuration.Length..]);
             var sinceMs = nowMs - (long)duration.TotalMilliseconds;
             // The duration may reach back before 1970.
-            var found = log.FindByTimestamp(Math.Max(0, sinceMs), Replica.HighWatermark);
-            return found.IsFound ? found.Offset : Replica.HighWatermark;
+            return await FindOffsetByTimestampAsync(Math.Max(0, sinceMs));
         }
 
         return Replica.HighWatermark;
+    }
+
+    private async Task<long?> FindOffsetByTimestampAsync(long timestampMs)
+    {
+        var log = Replica.Log;
+        var end = Replica.HighWatermark;
+        var found = log.FindByTimestamp(timestampMs, end);
+        if (log.Settings.RemoteStorageEnable)
+        {
+            if (Replica.Tier is not { } tier)
+            {
+                return null;
+            }
+
+            var older = await tier.FindByTimestampAsync(timestampMs, log.LogStartOffset, CancellationToken.None);
+            found = older.IsFound ? older : found;
+        }
+
+        return found.IsFound ? found.Offset : end;
     }
 
     [LoggerMessage(
