@@ -417,16 +417,16 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
     /// <summary>
     /// Restarts the local log at the source's log start offset. This drops only records that the source has deleted
-    /// too.
+    /// too. A tiered log has its own retention, so it keeps its records and continues after a gap.
     /// </summary>
     /// <returns>False if the partition was returned to the <see cref="MirrorSource"/>.</returns>
     private async Task<bool> TryRestartLogAtAsync(MirroredPartition partition, long end, long start)
     {
         var notice = $"The source has deleted the offsets {end} to {start - 1} before they were copied.";
-        if (end > 0 && partition.Replica.Log.Settings.RemoteStorageEnable)
+        if (end > 0 && partition.Replica.Log.Settings.RemoteStorageEnable && HasOpenTransaction(partition))
         {
-            // A tiered log keeps its own retention, so its records must stay, and its readers would not notice the gap.
-            _source.StopFollowing(ReleasePartition(partition), notice);
+            // The transaction's records stay, and its marker may be among the deleted offsets.
+            _source.StopFollowing(ReleasePartition(partition), $"{notice} They may have ended an open transaction.");
             return false;
         }
 
@@ -440,6 +440,9 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
         return hasBegun;
     }
+
+    private static bool HasOpenTransaction(MirroredPartition partition) =>
+        partition.Replica.Log.DescribeProducers().Any(producer => producer.TransactionFirstOffset >= 0);
 
     /// <summary>
     /// Handles a response that lacks the batch needed to compare the two logs. Either other partitions used up the

@@ -53,6 +53,14 @@ internal sealed class MirrorLeader(
             return;
         }
 
+        if (begin.EndOffset > 0 && replica.Log.Settings.RemoteStorageEnable)
+        {
+            // A restart would cut the log off from its records in the store.
+            var endOfGap = EmptyBatch.Create(begin.Offset - 1, offsets: 1, role.Epoch);
+            begin.Reply.SetResult(AppendSourceBatches(endOfGap));
+            return;
+        }
+
         var outcome = await RestartLogAtAsync(begin.Offset, begin.LeaderEpoch);
         begin.Reply.SetResult(outcome);
     }

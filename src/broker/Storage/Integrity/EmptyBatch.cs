@@ -5,7 +5,7 @@ namespace Milena.Storage;
 /// <summary>
 /// A batch that covers offsets and has no records, like those that compaction leaves. Consumers step over it.
 /// </summary>
-internal static class EmptyBatch
+public static class EmptyBatch
 {
     public static byte[] Create(long baseOffset, int offsets, int leaderEpoch)
     {
