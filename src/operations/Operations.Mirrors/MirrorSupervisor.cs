@@ -22,7 +22,9 @@ public sealed class MirrorSupervisor : IAsyncDisposable
     public MirrorSupervisor(MirrorLink link, IEnumerable<IMirrorCopier> more)
     {
         _link = link;
-        _copiers = [.. MirrorCopiers.Create(), .. more];
+        var added = more.ToList();
+        var prerequisites = added.Where(copier => copier.IsWanted(link.Settings)).OfType<Back.IFailbackPrerequisite>();
+        _copiers = [.. MirrorCopiers.Create([.. prerequisites]), .. added];
         var wanted = _copiers.Where(copier => copier.IsWanted(link.Settings));
         _runs = new CopierRuns([.. wanted.Select(copier => new CopierRun(copier, link))]);
         _loops =

@@ -23,7 +23,7 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
     [
         "topics", "topics.exclude", "groups", "groups.exclude", "access", "schemas.url", "connect.url",
         "sql.service.id", "max.bytes.per.second",
-        "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers", "source.standby",
+        "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers", "back.without.forks", "source.standby",
     ];
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(

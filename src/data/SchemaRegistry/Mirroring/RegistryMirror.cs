@@ -110,6 +110,10 @@ public sealed class RegistryMirror
         return notes;
     }
 
+    /// <summary>The end offset of this registry's log, which grows with each change.</summary>
+    public async Task<long> ReadLocalEndOffsetAsync(CancellationToken cancellation) =>
+        (await _log.ReadAsync(cancellation, neverFromMemory: true)).NextOffset;
+
     /// <summary>The id for a new schema.</summary>
     /// <remarks>
     /// Skipping <see cref="IdGap"/> ids avoids collisions with a source that assigns ids sequentially. Ending the id in

@@ -41,7 +41,7 @@ internal sealed partial class MirrorOptions
     private KnownKeys KnownSettingKeys => field ??= new(
     [
         .. _optionsByKey.Keys, "access", "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers",
-        "source.standby", "client.id", "connect.own.url",
+        "source.standby", "back.without.forks", "client.id", "connect.own.url",
         .. ClientKeys.Security,
     ])
     {

@@ -57,6 +57,10 @@ internal sealed class ClusterSide(
         return new ClusterSide(client, topics, await settings, await starts, await ends);
     }
 
+    /// <summary>Reads a topic's forks as they are now.</summary>
+    public async Task<TopicForks> ReadForksAsync(string topic, CancellationToken cancellation) =>
+        (await Admin.DescribeLogHistoriesAsync([topic], cancellation))[topic].Forks;
+
     public int GetPartitionCount(string topic) => topics[topic].Partitions.Count;
 
     /// <summary>

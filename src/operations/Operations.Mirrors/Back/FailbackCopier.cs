@@ -7,7 +7,7 @@ namespace Milena.Operations.Mirrors.Back;
 /// Sends the records of cut-over topics to the source, and hands the topics back. It only reads until failback is
 /// requested.
 /// </summary>
-internal sealed class FailbackCopier : IMirrorCopier
+internal sealed class FailbackCopier(IReadOnlyList<IFailbackPrerequisite> prerequisites) : IMirrorCopier
 {
     public const string Back = RoundKinds.Back;
 
@@ -53,6 +53,15 @@ internal sealed class FailbackCopier : IMirrorCopier
         // Read the final end offsets first, so that the snapshot taken by BeginAsync reaches at least as far.
         var ends = await ReadFinalEndOffsetsAsync(context, topics, cancellation);
         var round = await FailbackRound.BeginAsync(context, topics.ConvertAll(topic => topic.Name), cancellation);
+        if (topics.Exists(topic => topic.State != MirrorState.Switched))
+        {
+            // The round sends no record beyond its snapshot, so all that they refer to exists by now.
+            foreach (var prerequisite in prerequisites)
+            {
+                await prerequisite.CopyToSourceAsync(context, cancellation);
+            }
+        }
+
         var results = await Task.WhenAll(topics.Shuffle().Select(async topic =>
         {
             var isComplete = await _topics[GetCutoverKey(topic)].RunAsync(
@@ -74,12 +83,17 @@ internal sealed class FailbackCopier : IMirrorCopier
             note = $"Groups whose offsets did not flow back: {rejected.Count}, such as {first.Subject}.";
         }
 
-        await context.MoveAsync(topics, MirrorState.Following, note, cancellation);
+        var alteredTopics = topics.Select(
+            topic => MirrorContext.ToAlteredTopic(topic, JoinNotes(note, _topics[GetCutoverKey(topic)].DeletionNote)));
+        await context.MoveAsync(alteredTopics, MirrorState.Following, cancellation);
         foreach (var topic in topics)
         {
             _topics.Remove(GetCutoverKey(topic));
         }
     }
+
+    private static string? JoinNotes(string? first, string? second) =>
+        first is null ? second : $"{first} {second}".TrimEnd();
 
     private static (Guid, DateTimeOffset) GetCutoverKey(MirrorTopic topic) => (topic.Id, topic.SwitchedAt);
 

@@ -28,6 +28,9 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     /// <summary>The status message from the last run.</summary>
     public MirrorNote? Note { get; private set; }
 
+    /// <summary>At the end of a failback, which deleted records the source still has; null for none.</summary>
+    public string? DeletionNote { get; private set; }
+
     /// <summary>Whether the last run made progress and left records pending.</summary>
     public bool IsBusy { get; private set; }
 
@@ -67,6 +70,9 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
                 return false;
             }
 
+            var checks = new HandBackChecks(topic, round);
+            ThrowIfBlocked(await checks.FindSinkErrorAsync(cancellation));
+            DeletionNote = checks.DescribeUndeletedRecords();
             return round.Source.GetPartitionCount(topic.Name) >= finalEnds.Count
                 && _partitions.Select(partition => partition.VerifiedOffset).SequenceEqual(finalEnds);
         }

@@ -52,7 +52,7 @@ internal sealed class TopicSetAside(MirrorTopic topic)
         if (truncations.Count == 0)
         {
             await groups.ApplyAsync(cancellation);
-            await FinishAsync(context, commonEnds, cancellation);
+            await FinishAsync(round, commonEnds, cancellation);
             return;
         }
 
@@ -60,7 +60,7 @@ internal sealed class TopicSetAside(MirrorTopic topic)
         await OrderTruncationsAsync(round, truncations, validateOnly: true, cancellation);
         if (groups.HasReadExtraRecords)
         {
-            await PlanForkAsync(context, commonEnds, cancellation);
+            await PlanForkAsync(round, commonEnds, cancellation);
         }
 
         await groups.ApplyAsync(cancellation);
@@ -159,10 +159,11 @@ internal sealed class TopicSetAside(MirrorTopic topic)
     }
 
     /// <summary>Readers of the removed records may have stored offsets that other records will get.</summary>
-    private async Task PlanForkAsync(MirrorContext context, long[] commonEnds, CancellationToken cancellation)
+    private async Task PlanForkAsync(FailbackRound round, long[] commonEnds, CancellationToken cancellation)
     {
-        var sourceForks = await ReadForksAsync(context.Source, cancellation);
-        var forks = sourceForks.Union(await ReadForksAsync(context.Own, cancellation));
+        var context = round.Context;
+        var sourceForks = await round.Source.ReadForksAsync(topic.Name, cancellation);
+        var forks = sourceForks.Union(await round.Local.ReadForksAsync(topic.Name, cancellation));
         if (topic.IsForced && forks.All.Length > sourceForks.All.Length)
         {
             // The cutover's own fork reaches the source before the first record does.
@@ -174,12 +175,14 @@ internal sealed class TopicSetAside(MirrorTopic topic)
         _pendingForks = pending;
     }
 
-    private async Task FinishAsync(MirrorContext context, long[] commonEnds, CancellationToken cancellation)
+    private async Task FinishAsync(FailbackRound round, long[] commonEnds, CancellationToken cancellation)
     {
+        var context = round.Context;
         var note = await _copies.DescribeAsync(context, cancellation);
         if (_pendingForks is not null)
         {
-            var forks = (await ReadForksAsync(context.Source, cancellation)).Union(TopicForks.Parse(_pendingForks));
+            var sourceForks = await round.Source.ReadForksAsync(topic.Name, cancellation);
+            var forks = sourceForks.Union(TopicForks.Parse(_pendingForks));
             await context.Source.Admin.AlterConfigAsync(
                 ConfigResource.Topic(topic.Name), TopicForks.Setting, forks.ToString(), cancellation);
             note += " A group had read them, so the topic has a new fork. Sinks write the records after it again.";
@@ -190,7 +193,4 @@ internal sealed class TopicSetAside(MirrorTopic topic)
         await context.MarkAsync(topic, marks, cancellation);
         await context.MoveAsync([topic], MirrorState.Returning, note, cancellation);
     }
-
-    private async Task<TopicForks> ReadForksAsync(MilenaClient cluster, CancellationToken cancellation) =>
-        (await cluster.Admin.DescribeLogHistoriesAsync([topic.Name], cancellation))[topic.Name].Forks;
 }

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Operations.Mirrors;
+using Milena.Operations.Mirrors.Back;
 using Milena.Wire;
 
 namespace Milena.Operations.Modules.Mirrors;
@@ -7,7 +8,7 @@ namespace Milena.Operations.Modules.Mirrors;
 /// <summary>
 /// Mirrors schemas. The state of a subject's topic decides whether the subject is copied from the source or back to it.
 /// </summary>
-internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
+internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier, IFailbackPrerequisite, IDisposable
 {
     /// <summary>
     /// A round reads the whole registry, so the pause after it is this many times as long as the round.
@@ -16,6 +17,13 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
 
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
+
+    /// <summary>Keeps a failback's copy apart from this copier's own rounds.</summary>
+    private readonly SemaphoreSlim _copying = new(1);
+
+    /// <summary>The registry's end offset, and the topics' states, before the last copy for a failback.</summary>
+    private long _returnedEndOffset = -1;
+    private HashSet<(Guid Id, int Epoch)> _returnedTopics = [];
 
     /// <summary>
     /// The topics that were cut over during the previous pass. If such a topic has failed back since, its latest
@@ -30,6 +38,33 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     public bool IsWanted(MirrorSettings settings) => settings.SchemasUrl is not null;
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
+    {
+        await _copying.WaitAsync(cancellation);
+        try
+        {
+            return await RunRoundAsync(context, cancellation);
+        }
+        finally
+        {
+            _copying.Release();
+        }
+    }
+
+    public async Task CopyToSourceAsync(MirrorContext context, CancellationToken cancellation)
+    {
+        var endOffset = await registries.GetRegistryMirror(context.Name).ReadLocalEndOffsetAsync(cancellation);
+        var topics = context.Topics.Select(topic => (topic.Id, topic.Epoch)).ToHashSet();
+        if (endOffset != _returnedEndOffset || !topics.SetEquals(_returnedTopics))
+        {
+            await CopyAsync(context, cancellation);
+            _returnedEndOffset = endOffset;
+            _returnedTopics = topics;
+        }
+    }
+
+    public void Dispose() => _copying.Dispose();
+
+    private async Task<IReadOnlyList<MirrorNote>> RunRoundAsync(MirrorContext context, CancellationToken cancellation)
     {
         var began = context.Time.GetTimestamp();
         var returning = context.Topics.Where(IsReturning).Select(topic => topic.Name).ToHashSet();

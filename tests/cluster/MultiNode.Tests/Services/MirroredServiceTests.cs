@@ -316,23 +316,18 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await targetSql.ExecuteAsync("INSERT INTO things VALUES (5);");
         await UntilRowsAsync(_target, "[2]", "[3]", "[4]", "[5]");
 
-        // During failback, a schema registered on the target is copied to the source.
+        // During failback, a schema registered on the target reaches the source before later records do.
         await _client.Admin.ReturnMirrorTopicsAsync(Mirror, ["things"], finish: false);
         var key = await SendAsync(
             HttpMethod.Post,
             _target[1].AddressOf(RegistryModule.Port)!,
             "subjects/things-key/versions",
             new JsonObject { ["schema"] = "\"long\"" });
-        await Wait.UntilAsync(
-            async () =>
-                (await SendAsync(
-                    HttpMethod.Get,
-                    _source[1].AddressOf(RegistryModule.Port)!,
-                    $"schemas/ids/{key.Body!["id"]}",
-                    succeeds: false))
-                    .Status
-                == HttpStatusCode.OK,
-            () => "the new schema has gone back");
+        await targetSql.ExecuteAsync("INSERT INTO things VALUES (6);");
+        await _client.Admin.HandBackMirrorTopicsAsync(Mirror, ["things"], Wait.Timeout);
+        var returned = await SendAsync(
+            HttpMethod.Get, _source[1].AddressOf(RegistryModule.Port)!, $"schemas/ids/{key.Body!["id"]}");
+        Assert.Equal(HttpStatusCode.OK, returned.Status);
     }
 
     [SkippableTheory]

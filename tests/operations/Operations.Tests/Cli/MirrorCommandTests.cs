@@ -91,6 +91,9 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         Assert.Equal(
             "Would send the new records of orders to the source, and shut writers out here. Whether the source can take them is not checked.\n",
             (await RunAsync("mirror", "back", "old", "orders", "--finish", "--dry-run")).Succeeded());
+        Assert.Equal(ExitCodes.Usage, (await RunAsync("mirror", "back", "old", "orders", "--set-aside")).ExitCode);
+        var setAside = await RunAsync("mirror", "back", "old", "orders", "--set-aside", "--yes", "--wait", "3m");
+        Assert.StartsWith("orders: The source had no extra records.", setAside.Output, StringComparison.Ordinal);
         Assert.Equal(
             "The source has all records of orders. Write there; this cluster follows.\n",
             (await RunAsync("mirror", "back", "old", "orders", "--finish", "--wait", "3m")).Succeeded());

@@ -216,6 +216,38 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Failback_names_the_deleted_records_that_the_source_keeps()
+    {
+        const string Name = "back-undeleted";
+        await MirrorAndCutOverAsync(Name);
+        await Target.Admin.DeleteRecordsAsync(new TopicPartition(Name, 0), before: 2);
+
+        var topic = Assert.Single(await Target.Admin.HandBackMirrorTopicsAsync(Name, [Name], Wait.Timeout));
+
+        Assert.Contains($"deleted here: {Name}-0 before offset 2", topic.Note, StringComparison.Ordinal);
+        Assert.Equal(0, (await Source.Admin.ListOffsetsAsync(Name, OffsetSpec.Earliest))[0].Offset);
+    }
+
+    [Fact]
+    public async Task Failback_of_a_sink_to_a_source_without_the_fork_needs_a_confirmation()
+    {
+        const string Name = "back-unforked";
+        await MirrorAndCutOverAsync(Name, isForced: true);
+        await Backlogs.SendAsync(Target.Producer, Name, "ours");
+        var offsets = new Dictionary<TopicPartition, CommittedOffset> { [new(Name, 0)] = new(3) };
+        (await Target.Admin.AlterGroupOffsetsAsync("connect-search", offsets)).ThrowIfFailed();
+        await Target.Admin.ReturnMirrorTopicsAsync(Name, [Name]);
+        await WaitForNoteAsync(Name, "The source is in sync");
+
+        // Kafka never takes the setting.
+        await Source.Admin.AlterConfigsAsync(ConfigResource.Topic(Name), [ConfigChange.Reset(TopicForks.Setting)]);
+        Assert.Contains("ignored: search.", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
+
+        await Target.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["back.without.forks"] = "true" });
+        await FinishFailbackAsync(Name);
+    }
+
+    [Fact]
     public async Task Failback_obeys_the_rate_limit_and_status_reports_the_lag()
     {
         const string Name = "back-slow";
@@ -243,13 +275,14 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     /// <summary>
     /// Mirrors a topic whose partition 0 has two records, and switches it. The mirror has the topic's name.
     /// </summary>
-    private async Task MirrorAndCutOverAsync(string name, int partitions = 1)
+    private async Task MirrorAndCutOverAsync(string name, int partitions = 1, bool isForced = false)
     {
         _mirror = name;
         await Source.Admin.CreateTopicAsync(name, partitions);
         await Backlogs.SendAsync(Source.Producer, name, "before", count: 2);
         await clusters.StartAsync(name, name);
-        await clusters.SwitchAsync(name, name);
+        await clusters.WhenCaughtUpAsync(name);
+        await Target.Admin.SwitchMirrorAsync(name, [name], isForced, Wait.Timeout);
     }
 
     private async Task FinishFailbackAsync(string name) =>

@@ -74,7 +74,8 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
         var settings = await Source.Admin.DescribeConfigsAsync([ConfigResource.Topic(_name)], [TopicForks.Setting]);
         Assert.EndsWith(":3", settings.Values.Single().Value[TopicForks.Setting].Value, StringComparison.Ordinal);
 
-        await Backlogs.SendAsync(Source.Producer, _name, "later");
+        await using var later = Source.CreateProducer(new ProducerOptions());
+        await Backlogs.SendAsync(later, _name, "later");
         await Backlogs.SendAsync(Target.Producer, _name, "ours", count: 2);
         await Assert.ThrowsAsync<MirrorRejectedException>(FinishFailbackAsync);
         Assert.Equal(4, await Backlogs.GetEndOffsetAsync(Source, _name));
@@ -101,12 +102,12 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
         await Source.Admin.AlterConfigsAsync(
             ConfigResource.Topic(_name),
             [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("segment.ms", "300000")]);
-        await clusters.Source.WhenLeaderHasAsync(_name, leader => leader.Log.Settings.SegmentMs == 300_000);
+        var log = clusters.Source.RunningNodes().Single().Replicas.Find(Partition)!.Log;
+        await Wait.UntilAsync(() => log.Settings.SegmentMs == 300_000, expected: "the replica has the setting");
         await Backlogs.SendAsync(Source.Producer, _name, "before");
 
         // A timestamp beyond segment.ms rolls the segment, so that it can be compacted.
         await Source.Producer.SendAsync(_name, "end"u8.ToArray(), [1], timestamp: DateTimeOffset.UtcNow.AddMinutes(10));
-        var log = clusters.Source.RunningNodes().Single().Replicas.Find(Partition)!.Log;
         await Wait.UntilAsync(() => log.CompactedOffset == 3, expected: "compaction");
 
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(SetAsideAsync);
@@ -129,14 +130,6 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
         var topic = await Source.Admin.DescribeTopicAsync(_name);
         var epoch = topic.Partitions[0].LeaderEpoch;
         var truncation = new PartitionTruncation(epoch, Offset: 1, savedEnd);
-        var request = new Protocol.AlterMirrorRequest
-        {
-            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
-            Action = (sbyte)MirrorAction.Truncate,
-            Topics =
-                [new() { Name = _name, TopicId = topic.Id, Values = [new() { Name = "0", Value = $"{truncation}" }] }],
-        };
-        using var client = new WireClient("127.0.0.1", int.Parse(clusters.Source.BootstrapServers.Split(':')[1]));
 
         Assert.Equal(ErrorCode.None, Send());
         await clusters.Source.WhenLeaderHasAsync(_name, leader => leader.Leadership.Epoch > epoch);
@@ -144,8 +137,7 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(expectedEnd, await Backlogs.GetEndOffsetAsync(Source, _name));
         Assert.Equal(ErrorCode.InvalidUpdateVersion, Send());
 
-        ErrorCode Send() =>
-            ((Protocol.AlterMirrorResponse)client.Ask(Protocol.ApiKey.AlterMirror, 0, request)!).ErrorCode;
+        ErrorCode Send() => OrderTruncation(clusters.Source, topic, truncation);
     }
 
     [Fact]
@@ -162,6 +154,44 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(FinishFailbackAsync);
 
         Assert.Contains("another writer", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Records_that_flowed_back_and_were_then_lost_here_are_noticed_and_can_be_set_aside()
+    {
+        await MirrorAndCutOverAsync();
+        await Backlogs.SendAsync(Target.Producer, _name, "lost");
+        await Target.Admin.ReturnMirrorTopicsAsync(_name, [_name]);
+        await clusters.Source.WhenCopiedAsync(_name, 3);
+        await clusters.PauseAsync(_name);
+
+        // As after an unclean election, other records take the same offsets.
+        var topic = await Target.Admin.DescribeTopicAsync(_name);
+        var truncation = new PartitionTruncation(topic.Partitions[0].LeaderEpoch, Offset: 2, SavedEndOffset: 3);
+        Assert.Equal(ErrorCode.None, OrderTruncation(clusters.Target, topic, truncation));
+        await clusters.Target.WhenLeaderHasAsync(_name, leader => leader.HighWatermark == 2);
+        await Backlogs.WriteFinalRecordAsync(Target, _name);
+        await Target.Admin.ResumeMirrorAsync(_name);
+
+        var error = await Assert.ThrowsAsync<MirrorRejectedException>(FinishFailbackAsync);
+        Assert.Contains("different records just below offset 3", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("lost ", Assert.Single(await SetAsideAsync()), StringComparison.Ordinal);
+        await FinishFailbackAsync();
+        await Backlogs.AssertSameAsync(Target, Source, _name);
+    }
+
+    private static ErrorCode OrderTruncation(
+        MilenaTestBroker cluster, TopicDescription topic, PartitionTruncation truncation)
+    {
+        var value = new Protocol.AlterMirrorRequest.NamedValue { Name = "0", Value = truncation.ToString() };
+        var request = new Protocol.AlterMirrorRequest
+        {
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
+            Action = (sbyte)MirrorAction.Truncate,
+            Topics = [new() { Name = topic.Name, TopicId = topic.Id, Values = [value] }],
+        };
+        using var client = new WireClient("127.0.0.1", int.Parse(cluster.BootstrapServers.Split(':')[1]));
+        return ((Protocol.AlterMirrorResponse)client.Ask(Protocol.ApiKey.AlterMirror, 0, request)!).ErrorCode;
     }
 
     private static async Task<List<string>> ReadCommittedAsync(MilenaClient client, string topic)

@@ -1,0 +1,65 @@
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Operations.Mirrors.Back;
+
+/// <summary>Finds what applications would miss at a source that has all records of a topic.</summary>
+internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
+{
+    private const string WithoutForksSetting = "back.without.forks";
+    private const string SinkGroupPrefix = "connect-";
+
+    /// <returns>An error if a sink has seen shifted offsets that the source cannot give it; otherwise null.</returns>
+    public async Task<string?> FindSinkErrorAsync(CancellationToken cancellation)
+    {
+        if (!topic.IsForced || round.Context.Settings.Find(WithoutForksSetting) == "true")
+        {
+            return null;
+        }
+
+        var sourceForks = await round.Source.ReadForksAsync(topic.Name, cancellation);
+        var localForks = await round.Local.ReadForksAsync(topic.Name, cancellation);
+        var missing = localForks.All.ExceptBy(sourceForks.All.Select(fork => fork.Id), fork => fork.Id).LastOrDefault();
+        if (missing is null)
+        {
+            return null;
+        }
+
+        var sinks = await FindSinksBeyondAsync(missing, cancellation);
+        if (sinks.Count == 0)
+        {
+            return null;
+        }
+
+        return $"The source does not take {TopicForks.Setting}, so these sinks may fail there or have their updates "
+            + $"ignored: {string.Join(", ", sinks)}. Give them new tables or indexes there, and confirm with: "
+            + $"milena mirror change {round.Context.Name} --set {WithoutForksSetting}=true";
+    }
+
+    /// <summary>Failback deletes nothing at the source, so the operator is told what is left there.</summary>
+    public string? DescribeUndeletedRecords()
+    {
+        var starts = Enumerable.Range(0, topic.PartitionCount)
+            .Select(index => new TopicPartition(topic.Name, index))
+            .Where(partition => round.Source.GetStartOffset(partition) < round.Local.GetStartOffset(partition))
+            .Select(partition => $"{partition} before offset {round.Local.GetStartOffset(partition)}")
+            .ToList();
+        return starts.Count == 0
+            ? null
+            : $"The source still has records that were deleted here: {string.Join(", ", starts)}.";
+    }
+
+    private async Task<List<string>> FindSinksBeyondAsync(TopicFork fork, CancellationToken cancellation)
+    {
+        var groups = await round.Local.Admin.ListGroupsAsync(cancellation: cancellation);
+        var ids = groups.Select(group => group.Id)
+            .Where(id => id.StartsWith(SinkGroupPrefix, StringComparison.Ordinal));
+        var offsets = await round.Local.Admin.ListGroupOffsetsAsync(ids, cancellation: cancellation);
+        offsets.ThrowIfFailed();
+        var readers = offsets.Values.Where(group => group.Value.Any(IsBeyondFork));
+        return [.. readers.Select(group => group.Key[SinkGroupPrefix.Length..])];
+
+        bool IsBeyondFork(KeyValuePair<TopicPartition, CommittedOffset> position) =>
+            position.Key.Topic == topic.Name && position.Value.Offset > fork.GetStartOffset(position.Key.Partition);
+    }
+}
