@@ -74,6 +74,19 @@ internal sealed class FailbackCopier(IReadOnlyList<IFailbackPrerequisite> prereq
     private async Task HandBackTopicsAsync(
         MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
+        try
+        {
+            foreach (var prerequisite in prerequisites)
+            {
+                await prerequisite.HandBackAsync(context, topics, cancellation);
+            }
+        }
+        catch (MirrorRejectedException e)
+        {
+            await context.MoveAsync(topics, MirrorState.Returning, $"It takes writes again. {e.Message}", cancellation);
+            return;
+        }
+
         // The source rejects offsets for a group as long as the group has active members there. Report such groups
         // instead of waiting for them.
         var rejected = await Groups.OffsetReturn.RunAsync(context, topics, positions: null, cancellation);
@@ -84,7 +97,7 @@ internal sealed class FailbackCopier(IReadOnlyList<IFailbackPrerequisite> prereq
         }
 
         var alteredTopics = topics.Select(
-            topic => MirrorContext.ToAlteredTopic(topic, JoinNotes(note, _topics[GetCutoverKey(topic)].DeletionNote)));
+            topic => MirrorContext.ToAlteredTopic(topic, JoinNotes(note, _topics[GetCutoverKey(topic)].HandBackNote)));
         await context.MoveAsync(alteredTopics, MirrorState.Following, cancellation);
         foreach (var topic in topics)
         {

@@ -36,8 +36,40 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
             + $"milena mirror change {round.Context.Name} --set {WithoutForksSetting}=true";
     }
 
-    /// <summary>Failback deletes nothing at the source, so the operator is told what is left there.</summary>
-    public string? DescribeUndeletedRecords()
+    /// <summary>
+    /// Tells the operator what does not go back, because it could delete records at the source or lock its users out.
+    /// </summary>
+    public async Task<string?> DescribeDifferencesAsync(CancellationToken cancellation)
+    {
+        const string AccessNote = "Users, ACLs and quotas that were changed here have not gone back. "
+            + "Repeat them at the source, as with 'milena user set', 'milena acl allow' or 'milena quota set'.";
+        string?[] notes =
+        [
+            DescribeUndeletedRecords(),
+            round.Context.Settings.CopiesAccess ? AccessNote : null,
+            await DescribeChangedSettingsAsync(cancellation),
+        ];
+        var text = string.Join(' ', notes.OfType<string>());
+        return text.Length == 0 ? null : text;
+    }
+
+    private async Task<string?> DescribeChangedSettingsAsync(CancellationToken cancellation)
+    {
+        var resource = ConfigResource.Topic(topic.Name);
+        var source = (await round.Source.Admin.DescribeConfigsAsync([resource], cancellation: cancellation))[resource];
+        var local = (await round.Local.Admin.DescribeConfigsAsync([resource], cancellation: cancellation))[resource];
+        var changes = TopicSettings.ComputeChanges(source, local);
+        if (changes.Count == 0)
+        {
+            return null;
+        }
+
+        var settings = changes.Select(change => $"{change.Name}={local.GetValueOrDefault(change.Name)?.Value}");
+        return "The source's settings replace those made here. To keep them, run at the source: "
+            + $"milena config set topic {topic.Name} {string.Join(' ', settings)}";
+    }
+
+    private string? DescribeUndeletedRecords()
     {
         var starts = Enumerable.Range(0, topic.PartitionCount)
             .Select(index => new TopicPartition(topic.Name, index))

@@ -28,8 +28,8 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     /// <summary>The status message from the last run.</summary>
     public MirrorNote? Note { get; private set; }
 
-    /// <summary>At the end of a failback, which deleted records the source still has; null for none.</summary>
-    public string? DeletionNote { get; private set; }
+    /// <summary>At the end of a failback, what has not gone back to the source; null for nothing.</summary>
+    public string? HandBackNote { get; private set; }
 
     /// <summary>Whether the last run made progress and left records pending.</summary>
     public bool IsBusy { get; private set; }
@@ -72,7 +72,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
 
             var checks = new HandBackChecks(topic, round);
             ThrowIfBlocked(await checks.FindSinkErrorAsync(cancellation));
-            DeletionNote = checks.DescribeUndeletedRecords();
+            HandBackNote = await checks.DescribeDifferencesAsync(cancellation);
             return round.Source.GetPartitionCount(topic.Name) >= finalEnds.Count
                 && _partitions.Select(partition => partition.VerifiedOffset).SequenceEqual(finalEnds);
         }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Operations.Mirrors.Back;
 using Milena.Operations.Services;
 using Milena.Wire;
 
@@ -16,7 +17,7 @@ namespace Milena.Operations.Mirrors.Services;
 /// <param name="openWorker">
 /// Makes a client of this node's worker, which the copier disposes; returns null if the node has none.
 /// </param>
-public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopier, IDisposable
+public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopier, IFailbackPrerequisite, IDisposable
 {
     private const string Held = "held";
     private const string Ready = "ready";
@@ -83,7 +84,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
         {
             notes.Add(
-                new("way back", "Connectors and the offsets of source connectors do not flow back. Stop one here before it runs there again."));
+                new("way back", "Stop connectors in both clusters before --finish. Their settings do not go back."));
         }
 
         foreach (var deletedName in _offsets.Keys.Union(_rejected.Keys).Except(originals.Keys).ToList())
@@ -161,6 +162,41 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
 
         return notes;
+    }
+
+    async Task IFailbackPrerequisite.HandBackAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        if (!context.Marks.Keys.Any(key => key.StartsWith(CopiedMarkPrefix, StringComparison.Ordinal)))
+        {
+            return;
+        }
+
+        using var localClient = OpenLocalWorker(context);
+        var localWorker = CreateLocalService(localClient);
+        var returns = new ConnectorReturn(context, topics, CreateSourceService(context), localWorker);
+        var connectors = await ListedConnector.ListAsync(localWorker, cancellation);
+        var copies = connectors.Values.Where(
+            connector => !connector.IsSink && context.Marks.ContainsKey(CopiedMarkPrefix + connector.Name));
+        foreach (var copy in copies)
+        {
+            try
+            {
+                if (await returns.ReturnOffsetsAsync(copy, cancellation) is { } original && copy.Mark is null)
+                {
+                    // It follows the original's offsets again, for the next cutover.
+                    var mark = $"{Held}:{original.Hash}:{context.Name}";
+                    var change = new JsonObject { [ListedConnector.MarkSetting] = mark };
+                    await localWorker.SendAsync(HttpMethod.Patch, $"{copy.Path}/config", change, cancellation);
+                }
+            }
+            catch (ServiceException e)
+            {
+                throw new MirrorRejectedException(
+                    $"The offsets of the connector {copy.Name} cannot go back. {HideSecrets(e, copy.Settings)} "
+                    + $"To finish without them: milena mirror change {context.Name} --unset connect.url");
+            }
+        }
     }
 
     public void Dispose()

@@ -61,7 +61,7 @@ internal sealed class ConnectorOffsetCopy
         {
             var isFinal = original.IsStopped && AreOffsetsEqual(wanted, offsets);
             var safeOffsets = isFinal ? wanted : SlotOffsets.Guard(original, wanted);
-            await WriteOffsetsAsync(original, own, safeOffsets, cancellation);
+            await WriteOffsetsAsync(original, own, safeOffsets, isCopy: true, cancellation);
         }
 
         if (!original.IsStopped)
@@ -95,7 +95,7 @@ internal sealed class ConnectorOffsetCopy
         var (wanted, _) = await ChooseSinkOffsetsAsync(context, sink.Original, sink.Offsets, cancellation);
         if (wanted is not null)
         {
-            await WriteOffsetsAsync(sink.Original, own, wanted, cancellation);
+            await WriteOffsetsAsync(sink.Original, own, wanted, isCopy: true, cancellation);
         }
     }
 
@@ -211,13 +211,15 @@ internal sealed class ConnectorOffsetCopy
         }
     }
 
-    private static async Task WriteOffsetsAsync(
+    /// <param name="isCopy">Whether the worker has the mirror's copy, and not the original.</param>
+    public static async Task WriteOffsetsAsync(
         ListedConnector original,
-        JsonService localWorker,
+        JsonService worker,
         Dictionary<string, string> wanted,
+        bool isCopy,
         CancellationToken cancellation)
     {
-        var current = await original.ReadOffsetsAsync(localWorker, cancellation);
+        var current = await original.ReadOffsetsAsync(worker, cancellation);
         JsonArray changes =
         [
             .. wanted.Keys.Union(current.Keys)
@@ -231,9 +233,9 @@ internal sealed class ConnectorOffsetCopy
         ];
         if (changes.Count > 0)
         {
-            await localWorker.SendAsync(
+            await worker.SendAsync(
                 HttpMethod.Patch,
-                $"{original.Path}/offsets?mirror=true",
+                isCopy ? $"{original.Path}/offsets?mirror=true" : $"{original.Path}/offsets",
                 new JsonObject { ["offsets"] = changes },
                 cancellation);
         }

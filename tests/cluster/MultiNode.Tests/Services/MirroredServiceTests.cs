@@ -123,6 +123,50 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    public async Task After_a_failback_a_source_connector_continues_where_its_copy_stopped()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
+        var inputFile = Path.Combine(_folder, "from");
+        var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
+        var targetWorker = _target[1].AddressOf(ConnectModule.Port)!;
+        await File.WriteAllLinesAsync(inputFile, ["1", "2"]);
+        var config = CreateConnectorConfig("FileStreamSource", inputFile, "topic");
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", config);
+        await using var source = MilenaClient.Connect(_source.BootstrapServers);
+        await UntilWrittenAsync(source, 2);
+        await StopAsync(sourceWorker, position: 4);
+        await StartMirrorAsync("lines", ("connect.url", $"{sourceWorker}"));
+        await SwitchAsync("lines");
+        await UntilNotesAsync("connectors", "in: It is ready");
+        await File.AppendAllLinesAsync(inputFile, ["3"]);
+        await SendAsync(HttpMethod.Put, targetWorker, "connectors/in/resume");
+        await UntilWrittenAsync(_client, 3);
+
+        Assert.Contains("Stop it here", (await Assert.ThrowsAsync<MirrorRejectedException>(FinishAsync)).Message);
+        await StopAsync(targetWorker, position: 6);
+        await FinishAsync();
+
+        await UntilOffsetsAsync(sourceWorker, "in", "\"position\":6");
+        await UntilNotesAsync("connectors", "in: It is stopped here. Cut over lines.");
+
+        Task FinishAsync() => _client.Admin.HandBackMirrorTopicsAsync(Mirror, ["lines"], Wait.Timeout);
+
+        async Task StopAsync(Uri worker, int position)
+        {
+            await SendAsync(HttpMethod.Put, worker, "connectors/in/stop");
+            await UntilOffsetsAsync(worker, "in", $"\"position\":{position}");
+            await Wait.UntilAsync(
+                async () => (await SendAsync(HttpMethod.Get, worker, "connectors/in/status")).Body!,
+                status => (string?)status["connector"]!["state"] == "STOPPED" && status["tasks"]!.AsArray().Count == 0);
+        }
+
+        static Task UntilWrittenAsync(MilenaClient client, long count) => Wait.UntilAsync(
+            async () => (await client.Admin.ListTopicsAsync()).Any(topic => topic.Name == "lines")
+                && (await client.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset == count,
+            () => $"the cluster has {count} lines");
+    }
+
+    [SkippableFact]
     public async Task A_source_connector_does_not_get_offsets_for_records_left_behind_by_a_forced_cutover()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");

@@ -216,15 +216,17 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Failback_names_the_deleted_records_that_the_source_keeps()
+    public async Task Failback_names_the_deletions_and_settings_that_do_not_go_back()
     {
         const string Name = "back-undeleted";
         await MirrorAndCutOverAsync(Name);
         await Target.Admin.DeleteRecordsAsync(new TopicPartition(Name, 0), before: 2);
+        await Target.Admin.AlterConfigAsync(ConfigResource.Topic(Name), "retention.ms", "-1");
 
         var topic = Assert.Single(await Target.Admin.HandBackMirrorTopicsAsync(Name, [Name], Wait.Timeout));
 
         Assert.Contains($"deleted here: {Name}-0 before offset 2", topic.Note, StringComparison.Ordinal);
+        Assert.EndsWith($"config set topic {Name} retention.ms=-1", topic.Note, StringComparison.Ordinal);
         Assert.Equal(0, (await Source.Admin.ListOffsetsAsync(Name, OffsetSpec.Earliest))[0].Offset);
     }
 
