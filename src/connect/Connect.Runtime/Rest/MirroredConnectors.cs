@@ -9,7 +9,8 @@ namespace Milena.Connect.Runtime.Rest;
 /// </summary>
 /// <remarks>
 /// The mirror marks a copy with the <see cref="Token"/> setting. Once the original has stopped, the mirror releases the
-/// copy by setting a value that begins with <c>ready:</c>.
+/// copy by setting a value that begins with <c>ready:</c>. A failback makes a stopped connector a copy again, with a
+/// value that begins with <c>returned:</c>.
 /// </remarks>
 internal static class MirroredConnectors
 {
@@ -79,12 +80,18 @@ internal static class MirroredConnectors
             return isTokenChanged && old.Settings.Remove(Token).ToHashSet().SetEquals(otherSettings);
         }
 
-        if (settings.ContainsKey(Token))
+        if (!settings.TryGetValue(Token, out var token))
+        {
+            return false;
+        }
+
+        var isReturned = token?.StartsWith("returned:", StringComparison.Ordinal) == true;
+        if (!isReturned || old.Target != TargetState.Stopped)
         {
             throw CreateNotMirroredError(old);
         }
 
-        return false;
+        return old.Settings.ToHashSet().SetEquals(settings.Where(setting => setting.Key != Token));
     }
 
     private static RejectedException CreateNotMirroredError(ConnectorConfig connector) =>

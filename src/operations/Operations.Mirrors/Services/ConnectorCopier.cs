@@ -21,6 +21,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
 {
     private const string Held = "held";
     private const string Ready = "ready";
+    private const string Returned = "returned";
 
     /// <summary>The prefix of the mirror's metadata keys that record which connectors it has created.</summary>
     private const string CopiedMarkPrefix = "connector:";
@@ -185,7 +186,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
                 if (await returns.ReturnOffsetsAsync(copy, cancellation) is { } original && copy.Mark is null)
                 {
                     // It follows the original's offsets again, for the next cutover.
-                    var mark = $"{Held}:{original.Hash}:{context.Name}";
+                    var mark = $"{Returned}:{original.Hash}:{context.Name}";
                     var change = new JsonObject { [ListedConnector.MarkSetting] = mark };
                     await localWorker.SendAsync(HttpMethod.Patch, $"{copy.Path}/config", change, cancellation);
                 }
