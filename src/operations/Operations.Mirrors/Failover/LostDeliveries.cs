@@ -70,7 +70,8 @@ internal sealed class LostDeliveries(MilenaClient client, MirrorTopic schedules,
     }
 
     private static bool IsOwnMark(string name) =>
-        name.StartsWith(SinceMark, StringComparison.Ordinal) || name.StartsWith(UncheckedMark, StringComparison.Ordinal);
+        name.StartsWith(SinceMark, StringComparison.Ordinal)
+        || name.StartsWith(UncheckedMark, StringComparison.Ordinal);
 
     private static IEnumerable<(MirrorTopic Schedules, MirrorTopic Target)> PairWithTargets(
         List<(MirrorTopic Topic, string Target)> scheduleTopics, IEnumerable<MirrorTopic> targets) =>

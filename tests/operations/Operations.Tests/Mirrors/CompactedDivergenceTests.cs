@@ -144,11 +144,10 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     }
 
     [Theory]
-    [InlineData("compact", 0)]
-    [InlineData("delete", 1)]
+    [InlineData("compact")]
+    [InlineData("delete")]
     [Trait("Set", "Full")]
-    public async Task A_group_offset_is_not_copied_until_a_new_leader_of_its_compacted_output_has_caught_up(
-        string policy, long offsetMeanwhile)
+    public async Task A_group_offset_is_not_copied_until_a_new_leader_of_its_output_has_caught_up(string policy)
     {
         var name = $"successor-{policy}";
         await using var target = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3 });
@@ -183,7 +182,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await admin.ResumeMirrorAsync(name, [name]);
         await target.WhenCopiedAsync(name, end: 2);
         await target.RunRoundAsync(name, MirrorEvents.Groups);
-        Assert.Equal(offsetMeanwhile, await ReadOffsetAsync());
+        Assert.Equal(0, await ReadOffsetAsync());
 
         await admin.ChangeMirrorAsync(name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await WhenOffsetIsAsync(1);
