@@ -12,6 +12,9 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
 {
     private const string CleanupPolicy = "cleanup.policy";
 
+    // A reader could apply the tombstone in a key's old partition after the row in its new one.
+    private const string GrownSinkObstacle = "its own topic must first be deleted and created again";
+
     private readonly Plan _query = check.Query;
 
     private string? MissingTopic => _query.Sources.Append(_query.Sink)
@@ -49,6 +52,11 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
             return $"the topic {missing} must first be created again";
         }
 
+        if (check.HasSinkGrown)
+        {
+            return GrownSinkObstacle;
+        }
+
         var obstacle = FindQueryObstacle();
         foreach (var input in check.Inputs)
         {
@@ -84,6 +92,11 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
         if (await admin.FindStandbyReasonAsync([_query.Sink.Topic], isRunning: true, cancellation) is { } standby)
         {
             throw new SqlException(standby);
+        }
+
+        if (choice == RecoveryChoice.Rebuild && check.HasSinkGrown)
+        {
+            throw new SqlException($"The query {_query.Id} cannot be rebuilt: {GrownSinkObstacle}.");
         }
 
         if (choice == RecoveryChoice.Rebuild)

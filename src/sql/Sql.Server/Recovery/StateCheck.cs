@@ -33,9 +33,16 @@ internal sealed class StateCheck(
 
     public MarkedLog? Sink => logs.GetValueOrDefault(query.Sink.Topic);
 
+    /// <summary>Whether new rows of a table go to other partitions than the rows that they replace.</summary>
+    public bool HasSinkGrown => query.Sink.IsTable
+        && Sink is { IsAnotherLog: false, Mark.Starts.Count: > 0 } sink
+        && sink.Topic.Partitions.Count > sink.Mark.Starts.Count;
+
     public IEnumerable<MarkedLog> Inputs => logs.Values.Where(log => query.Reads(log.Name));
 
     public IEnumerable<MarkedLog> RepartitionTopics => FindLogs(query.ListRepartitionTopics(group));
+
+    private bool AreOnlyInputsNew => Inputs.All(log => log.IsAnotherLog) && Sink is not { IsAnotherLog: true };
 
     public static async Task<StateCheck> ReadAsync(
         MilenaClient client, Plan query, string group, CancellationToken cancellation)
@@ -163,7 +170,7 @@ internal sealed class StateCheck(
     private async Task<Mismatch?> FindLostOffsetsAsync(CancellationToken cancellation)
     {
         // Deleting a topic deletes its offsets too.
-        if (HasOffsets || Inputs.All(log => log.IsAnotherLog) || !await HasRunAsync(cancellation))
+        if (HasOffsets || AreOnlyInputsNew || !await HasRunAsync(cancellation))
         {
             return null;
         }
@@ -219,6 +226,11 @@ internal sealed class StateCheck(
         if (!query.IsCumulative)
         {
             return null;
+        }
+
+        if (HasSinkGrown)
+        {
+            return new Mismatch($"its topic {query.Sink.Topic} has got more partitions", CanKeepState: true);
         }
 
         var diverged = Sink is { HasDiverged: true } ? Sink : Inputs.FirstOrDefault(HasInputDiverged);

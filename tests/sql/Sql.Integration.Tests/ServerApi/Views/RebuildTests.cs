@@ -4,6 +4,7 @@ using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Running;
+using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Views;
 
@@ -44,11 +45,12 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
         },
     };
 
-    [Theory]
+    [SkippableTheory]
     [InlineData(View, 1)]
     [InlineData(Table, 2)]
     public async Task Two_servers_rebuild_the_totals_after_each_event(string statement, int seed)
     {
+        Skip.IfNot(TestProfile.IsNightly, "It runs nightly.");
         var random = new Random(seed);
         var events = Enum.GetValues<Event>();
         random.Shuffle(events);
@@ -171,6 +173,48 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
         await Admin.DeleteRecordsAsync(new TopicPartition(Input, 0), 4);
 
         await ExpectFailureAsync(sql, "were deleted before it read them");
+    }
+
+    [Fact]
+    public async Task A_view_whose_topic_has_grown_stops_until_the_topic_is_created_again()
+    {
+        await using var sql = await CreateAsync(View);
+        await SellAsync("a", "b");
+        await AssertTotalsAsync(sql);
+        var query = await PauseAsync(sql);
+        await Admin.CreatePartitionsAsync(Output, 3);
+
+        await ResumeAndExpectFailureAsync(sql, "must first be deleted");
+        await sql.AssertRejectedAsync($"RESUME {query.Id} REBUILD;", 40001);
+        await CauseAsync(Event.RecreatedResult, query);
+        await sql.RunAsync($"RESUME {query.Id} REBUILD;");
+        await AssertTotalsAsync(sql);
+    }
+
+    [Fact]
+    public async Task A_filter_from_ksqlDB_skips_no_remaining_record_and_no_new_partition()
+    {
+        await using var sql = await CreateAsync("");
+        await broker.Client.SendAsync(
+            (await sql.NodeAsync()).Options.CommandTopic,
+            "stream/`TOTALS`/create",
+            """{"statement":"CREATE STREAM totals AS SELECT * FROM sales;"}""");
+        Assert.True(await (await sql.NodeAsync()).HasAppliedAsync(1, CancellationToken.None));
+        await SellAsync("first");
+        await sql.WhenCommittedAsync();
+        await PauseAsync(sql);
+
+        await SellAsync("deleted", "remaining");
+        await Admin.DeleteRecordsAsync(new TopicPartition(Input, 0), 2);
+        await CauseAsync(Event.AddedPartition, await FindQueryAsync(sql));
+        await SellAsync("new");
+
+        // A statement about a topic makes the server look up its partitions.
+        await sql.RunAsync(
+            $"CREATE STREAM prices (price INT) WITH (KAFKA_TOPIC='{Input}', VALUE_FORMAT='JSON'); RESUME ALL;");
+
+        await sql.WhenHasRowAsync("SELECT shop FROM totals;", "[\"remaining\"]");
+        await sql.WhenHasRowAsync("SELECT shop FROM totals;", "[\"new\"]");
     }
 
     private static async Task<Plan> FindQueryAsync(SqlInTest sql) =>
