@@ -1,5 +1,7 @@
 using Milena.Client;
+using Milena.Model;
 using Milena.Operations.Mirrors;
+using Milena.Operations.Mirrors.Back;
 using Milena.Operations.Mirrors.Groups;
 using Milena.Schemas;
 using Milena.Sql.Server;
@@ -14,7 +16,7 @@ namespace Milena.Operations.Modules.Mirrors;
 /// </summary>
 /// <param name="settings">This node's settings for SQL, by ksqlDB's names.</param>
 internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settings, Func<ISchemaRegistry> schemas)
-    : IMirrorCopier
+    : IMirrorCopier, IFailbackPrerequisite
 {
     private readonly QueryOffsets _offsets = new();
     private StatementMirror? _mirror;
@@ -36,7 +38,7 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
         if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
         {
             notes = notes.Append(
-                new("way back", "Statements and positions of queries do not go back. Pause a query here before it runs there again."));
+                new("way back", "Statements do not go back, nor do positions of changed queries or of ksqlDB's."));
         }
 
         return [.. notes];
@@ -83,6 +85,32 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
         return [.. notes.Select(note => new MirrorNote($"query {note.Subject}", note.Text, note.NeedsUser))];
     }
 
+    public async Task HandBackAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        // What a query has read of a topic that flows back will reach the source.
+        var inputs = DescribeTopics(context);
+        foreach (var topic in context.Topics.Where(topic => topic.State > MirrorState.Switched))
+        {
+            inputs[topic.Name] = inputs[topic.Name] with { CommonEnds = null };
+        }
+
+        try
+        {
+            // A round may be using the other instance.
+            await CreateMirror(context).HandBackAsync([.. topics.Select(topic => topic.Name)], inputs, cancellation);
+        }
+        catch (ClientException e) when (e.Code is ErrorCode.NonEmptyGroup or ErrorCode.UnknownMemberId)
+        {
+            throw new MirrorRejectedException($"A query runs at the source. Pause it there. {e.Message}");
+        }
+        catch (ClientException e)
+            when (e.Code is ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed)
+        {
+            throw new MirrorRejectedException($"The source refuses the state of a query. {e.Message}");
+        }
+    }
+
     private static Dictionary<string, MirroredSqlTopic> DescribeTopics(MirrorContext context) =>
         context.Topics.ToDictionary(
             topic => topic.Name,
@@ -94,13 +122,18 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
     private StatementMirror GetOrCreateMirror(MirrorContext context)
     {
         _context = context;
-        return _mirror ??= new StatementMirror(
+        return _mirror ??= CreateMirror(context);
+    }
+
+    private StatementMirror CreateMirror(MirrorContext context)
+    {
+        return new StatementMirror(
             context.Source,
             context.Own,
             schemas(),
             SqlOptions.Of(settings),
             context.Settings.SqlServiceId!,
             (group, offsets, output, cancellation) =>
-                _offsets.CopyAsync(_context, group, offsets, output, cancellation));
+                _offsets.CopyAsync(_context!, group, offsets, output, cancellation));
     }
 }

@@ -6,7 +6,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Mirroring;
 
-/// <summary>The rules for statements about queries that came by a mirror, and have not run here yet.</summary>
+/// <summary>The rules for statements about queries that came by a mirror.</summary>
 internal static class CopiedQueries
 {
     /// <summary>
@@ -32,7 +32,7 @@ internal static class CopiedQueries
     public static async Task CheckResumeAsync(
         AdminClient admin, ResumeQuery resume, Catalog catalog, CancellationToken cancellation)
     {
-        var copies = catalog.Queries.Where(query => query.IsUnstartedCopy)
+        var copies = catalog.Queries.Where(query => query.IsPaused)
             .Where(query => resume.Id is null || query.Id == resume.Id)
             .ToList();
         var roles = await admin.DescribeStandbyAsync(

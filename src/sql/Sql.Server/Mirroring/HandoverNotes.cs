@@ -5,8 +5,9 @@ namespace Milena.Sql.Server.Mirroring;
 /// <summary>Says why a copied query does not run here yet, and what starts it.</summary>
 internal static class HandoverNotes
 {
-    public static string FormatResume(Plan query) =>
-        $"RESUME `{query.Id.Replace("`", "``", StringComparison.Ordinal)}`;";
+    public static string FormatResume(Plan query) => $"RESUME {QuoteId(query)};";
+
+    public static string FormatPause(Plan query) => $"PAUSE {QuoteId(query)};";
 
     public static StatementNote? FindObstacle(Plan query, IReadOnlyDictionary<string, MirroredSqlTopic> topics)
     {
@@ -49,4 +50,6 @@ internal static class HandoverNotes
         var condition = isCutOver ? "its last offsets have arrived" : $"{topic} is cut over";
         return $"The query continues here when {condition}.";
     }
+
+    private static string QuoteId(Plan query) => $"`{query.Id.Replace("`", "``", StringComparison.Ordinal)}`";
 }

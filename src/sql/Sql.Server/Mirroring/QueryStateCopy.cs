@@ -10,9 +10,10 @@ namespace Milena.Sql.Server.Mirroring;
 /// The group is deleted first and committed last, so a group with offsets has a complete state. A mirror does not
 /// follow these topics, because the source deletes them whenever it ends or rebuilds a query.
 /// </remarks>
-/// <param name="group">The query's group in this cluster.</param>
+/// <param name="source">The cluster that has the state. In a failback, that is the mirror's own.</param>
+/// <param name="group">The query's group in the target cluster.</param>
 internal sealed class QueryStateCopy(
-    MilenaClient source, MilenaClient own, Plan query, string sourceGroup, string group)
+    MilenaClient source, MilenaClient target, Plan query, string sourceGroup, string group)
 {
     private const int MaxPendingSends = 10_000;
 
@@ -24,28 +25,13 @@ internal sealed class QueryStateCopy(
         "message.timestamp.before.max.ms",
     ];
 
-    /// <summary>Leaves the query without a state if the source has none that fits, or does not show it.</summary>
+    /// <summary>Leaves a stateful query without a state if the source has none that fits, or hides it.</summary>
     /// <exception cref="SqlException">The state is not ready yet.</exception>
     public async Task RunAsync(IReadOnlyDictionary<string, MirroredSqlTopic> topics, CancellationToken cancellation)
     {
-        await DeleteLocalStateAsync(cancellation);
-        try
-        {
-            await CopyStateAsync(topics, cancellation);
-        }
-        catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
-        {
-            // The cutover needs no state. The mirror's status then asks for a RESUME.
-            await DeleteLocalStateAsync(cancellation);
-        }
-    }
-
-    private async Task CopyStateAsync(
-        IReadOnlyDictionary<string, MirroredSqlTopic> topics, CancellationToken cancellation)
-    {
         if (await QueryPosition.HasMembersAsync(source.Admin, sourceGroup, cancellation))
         {
-            throw new SqlException($"The query {query.Id} has not stopped at the source yet.");
+            throw new SqlException($"The query {query.Id} has not stopped yet.");
         }
 
         var committed = await ReadSourceOffsetsAsync(cancellation);
@@ -53,7 +39,13 @@ internal sealed class QueryStateCopy(
             offset => offset.Key, offset => new CommittedOffset(offset.Value.Offset, offset.Value.Metadata));
         var listed = (await source.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name);
         var lacksTopics = query.ListInternalTopics(sourceGroup).Except(listed).Any();
-        if (offsets.Count == 0 || lacksTopics || !await HasSameInputAsync(offsets, topics, cancellation))
+        var fits = offsets.Count > 0 && !lacksTopics && await HasSameInputAsync(offsets, topics, cancellation);
+        if (CopiedQueries.IsStateful(query))
+        {
+            await DeleteTargetStateAsync(cancellation);
+        }
+
+        if (!fits)
         {
             return;
         }
@@ -69,10 +61,10 @@ internal sealed class QueryStateCopy(
 
         if (!committed.ToHashSet().SetEquals(await ReadSourceOffsetsAsync(cancellation)))
         {
-            throw new SqlException($"The query {query.Id} has run at the source while its state was copied.");
+            throw new SqlException($"The query {query.Id} has run while its state was copied.");
         }
 
-        (await own.Admin.AlterGroupOffsetsAsync(group, offsets, cancellation)).ThrowIfFailed();
+        (await target.Admin.AlterGroupOffsetsAsync(group, offsets, cancellation)).ThrowIfFailed();
     }
 
     private async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> ReadSourceOffsetsAsync(
@@ -93,7 +85,7 @@ internal sealed class QueryStateCopy(
             }
         }
 
-        var ends = await own.Admin.ListOffsetsAsync(
+        var ends = await target.Admin.ListOffsetsAsync(
             offsets.Keys.ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: cancellation);
         if (offsets.Any(offset => ends[offset.Key].Offset < offset.Value.Offset))
         {
@@ -104,15 +96,15 @@ internal sealed class QueryStateCopy(
     }
 
     /// <remarks>A group with members cannot be deleted, which protects the state of a query that runs.</remarks>
-    private async Task DeleteLocalStateAsync(CancellationToken cancellation)
+    private async Task DeleteTargetStateAsync(CancellationToken cancellation)
     {
-        var groups = await own.Admin.DeleteGroupsAsync([group], cancellation);
+        var groups = await target.Admin.DeleteGroupsAsync([group], cancellation);
         if (groups.Errors.Values.Any(error => error.Code != ErrorCode.GroupIdNotFound))
         {
             groups.ThrowIfFailed();
         }
 
-        var topics = await own.Admin.DeleteTopicsAsync(query.ListInternalTopics(group), cancellation);
+        var topics = await target.Admin.DeleteTopicsAsync(query.ListInternalTopics(group), cancellation);
         if (topics.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition))
         {
             topics.ThrowIfFailed();
@@ -127,7 +119,7 @@ internal sealed class QueryStateCopy(
     {
         var ends = await source.Admin.ListOffsetsAsync(from, OffsetSpec.Latest, cancellation: cancellation);
         await CreateTopicAsync(from, to, ends.Count, cancellation);
-        await using var producer = own.CreateProducer(new ProducerOptions { MaxRequestBytes = int.MaxValue });
+        await using var producer = target.CreateProducer(new ProducerOptions { MaxRequestBytes = int.MaxValue });
         var sends = new Queue<Task>();
         foreach (var (index, end) in ends)
         {
@@ -153,8 +145,8 @@ internal sealed class QueryStateCopy(
         var settings = await source.Admin.DescribeConfigsAsync(ConfigResource.Topic(from), cancellation);
         var copied = settings.Values.Where(setting => CopiedSettings.Contains(setting.Name))
             .ToDictionary(setting => setting.Name, setting => setting.Value!);
-        var sink = await own.Admin.DescribeTopicAsync(query.Sink.Topic, cancellation: cancellation);
-        await own.Admin.CreateTopicAsync(
+        var sink = await target.Admin.DescribeTopicAsync(query.Sink.Topic, cancellation: cancellation);
+        await target.Admin.CreateTopicAsync(
             to, partitions, sink.Partitions[0].Replicas.Count, configs: copied, cancellation: cancellation);
     }
 }

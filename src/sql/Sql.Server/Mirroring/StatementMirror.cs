@@ -134,9 +134,7 @@ public sealed class StatementMirror(
 
         foreach (var query in localReplay.Catalog.Queries)
         {
-            var name = StatementReplay.NameOf(query);
-            var isTakenOver = _mirroredNames.Contains(name) && _locallyOwnedNames.Contains(name);
-            if (isTakenOver && topics.GetValueOrDefault(query.Sink.Topic) is { IsWritable: false })
+            if (IsTakenOver(query) && topics.GetValueOrDefault(query.Sink.Topic) is { IsWritable: false })
             {
                 notes.Add(CreateEarlyStartNote(query));
             }
@@ -179,11 +177,46 @@ public sealed class StatementMirror(
             where IsAwaitingHandover(query) && outputs.Contains(query.Sink.Topic) && FindObstacle(query, topics) is null
             where CopiedQueries.IsStateful(query) && !CopiedQueries.NeedsNewGroup(query)
             join original in sourceReplay.Catalog.Queries on query.Id equals original.Id
-            where original.AlwaysRepartitions == query.AlwaysRepartitions
+            where HasSamePlan(query, original)
             select new QueryStateCopy(source, own, query, _sourceOptions.GroupOf(original), options.GroupOf(query));
         foreach (var copy in copies)
         {
-            await copy.RunAsync(topics, cancellation);
+            try
+            {
+                await copy.RunAsync(topics, cancellation);
+            }
+            catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
+            {
+                // The cutover needs no state. The query has no offsets now, so the status asks for a RESUME.
+                continue;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Gives the source the offsets and state of the queries that have moved here, and makes them copies again.
+    /// </summary>
+    /// <param name="outputs">Topics that are read-only here, and whose records the source has.</param>
+    /// <exception cref="SqlException">A query's state is not ready yet.</exception>
+    public async Task HandBackAsync(
+        IReadOnlyCollection<string> outputs,
+        IReadOnlyDictionary<string, MirroredSqlTopic> topics,
+        CancellationToken cancellation)
+    {
+        var (sourceReplay, localReplay) = await CatchUpAsync(cancellation);
+
+        // A query without a saved start may be ksqlDB's, whose state has another format.
+        var moved =
+            from query in localReplay.Catalog.Queries
+            where IsTakenOver(query) && !query.IsUnstartedCopy && outputs.Contains(query.Sink.Topic)
+            join original in sourceReplay.Catalog.Queries on query.Id equals original.Id
+            where original.Begins is not null && HasSamePlan(query, original) && FindObstacle(query, topics) is null
+            select (query, original);
+        foreach (var (query, original) in moved)
+        {
+            await new QueryStateCopy(own, source, query, options.GroupOf(query), _sourceOptions.GroupOf(original))
+                .RunAsync(topics, cancellation);
+            await SetPausedAsync(query, isPaused: true, cancellation);
         }
     }
 
@@ -210,12 +243,21 @@ public sealed class StatementMirror(
             }
             else
             {
-                await ResumeQueryAsync(query, cancellation);
+                await SetPausedAsync(query, isPaused: false, cancellation);
                 notes.Add(new(query.Id, "It is resumed. SHOW QUERIES says whether it is current."));
             }
         }
 
         return notes;
+    }
+
+    private static bool HasSamePlan(Plan query, Plan original) =>
+        query.Text == original.Text && query.AlwaysRepartitions == original.AlwaysRepartitions;
+
+    private bool IsTakenOver(Plan query)
+    {
+        var name = StatementReplay.NameOf(query);
+        return _mirroredNames.Contains(name) && _locallyOwnedNames.Contains(name);
     }
 
     private bool IsAwaitingHandover(Plan query)
@@ -296,7 +338,15 @@ public sealed class StatementMirror(
         foreach (var effect in statement.Effects)
         {
             var isDrop = effect.Change is RemoveSource or RemoveType;
-            if (isMirrored && isDrop)
+            if (effect.Change is PauseOrResume { IsPaused: true })
+            {
+                // A mirror pauses a query only as it hands it back. A user's PAUSE changes no owner.
+                if (isMirrored)
+                {
+                    _locallyOwnedNames.Remove(effect.Name);
+                }
+            }
+            else if (isMirrored && isDrop)
             {
                 _mirroredNames.Remove(effect.Name);
             }
@@ -420,7 +470,7 @@ public sealed class StatementMirror(
                 NeedsUser: true);
         }
 
-        await ResumeQueryAsync(query, cancellation);
+        await SetPausedAsync(query, isPaused: false, cancellation);
         return null;
     }
 
@@ -446,16 +496,24 @@ public sealed class StatementMirror(
             return CreateMissingStateNote(query, isCutOver);
         }
 
-        await ResumeQueryAsync(query, cancellation);
+        await SetPausedAsync(query, isPaused: false, cancellation);
         return null;
     }
 
-    private Task ResumeQueryAsync(Plan query, CancellationToken cancellation) => WriteCommandAsync(
-        $"resume/{query.Id}/execute",
-        Command.Of(FormatResume(query), new Dictionary<string, string>(), options.Settings),
-        new PauseOrResume(query.Id, IsPaused: false),
-        $"resume:{query.Group}",
-        cancellation);
+    private Task SetPausedAsync(Plan query, bool isPaused, CancellationToken cancellation)
+    {
+        // Each origin takes effect once, so it counts the failbacks that the query has had.
+        var failbacks = _localReplay!.Origins.Count(
+            origin => origin.StartsWith($"pause:{query.Group}:", StringComparison.Ordinal));
+        var verb = isPaused ? "pause" : "resume";
+        var text = isPaused ? FormatPause(query) : FormatResume(query);
+        return WriteCommandAsync(
+            $"{verb}/{query.Id}/execute",
+            Command.Of(text, new Dictionary<string, string>(), options.Settings),
+            new PauseOrResume(query.Id, isPaused),
+            $"{verb}:{query.Group}:{failbacks}",
+            cancellation);
+    }
 
     private async Task WriteCommandAsync(
         string key, Command command, Change change, string origin, CancellationToken cancellation) =>

@@ -155,8 +155,8 @@ internal sealed class StatementReplay(
         AddQuery add => [CreateQueryEffect(add, startedQuery!)],
         EndQuery end => FindQueries(before, end.Id)
             .Select(query => new Effect(NameOf(query), query.Sink.Topic, new EndQuery(query.Id), [])),
-        PauseOrResume { IsPaused: false } resume => FindQueries(before, resume.Id)
-            .Select(query => new Effect(NameOf(query), query.Sink.Topic, resume with { Id = query.Id }, [])),
+        PauseOrResume pause => FindQueries(before, pause.Id)
+            .Select(query => new Effect(NameOf(query), query.Sink.Topic, pause with { Id = query.Id }, [])),
         RecoverQuery step => before.Queries.Where(step.AppliesTo)
             .Select(query => new Effect(NameOf(query), query.Sink.Topic, step, [])),
         _ => [],

@@ -35,7 +35,7 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
 
         Assert.Contains("connector busy: It is started.", output, StringComparison.Ordinal);
         Assert.Contains("connector idle: It did not run at the source", output, StringComparison.Ordinal);
-        await AssertQueriesContinueAsync();
+        await AssertQueriesContinueAsync(_target, number: 4, total: 7);
         var file = Path.Combine(_folder.FullName, "busy");
         await Wait.UntilAsync(async () => File.Exists(file) && (await File.ReadAllTextAsync(file)).Contains('4'));
         Assert.DoesNotMatch("connector|query", await RunAsync("failover"));
@@ -43,7 +43,7 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_planned_cutover_keeps_totals_whose_records_are_gone()
+    public async Task Cutovers_and_a_failback_keep_totals_whose_records_are_gone()
     {
         Skip.IfNot(TestProfile.IsNightly, "The tests of the SQL server copy a state without two nodes.");
         await StartSitesAsync();
@@ -54,7 +54,22 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
         await _target.Admin.DeleteRecordsAsync(new("numbers", 0), before: 2);
         await RunAsync("switch", "--all");
 
-        await AssertQueriesContinueAsync();
+        await AssertQueriesContinueAsync(_target, number: 4, total: 7);
+
+        await ExecuteAsync(_target, "PAUSE ALL;");
+        await RunAsync("back", "--all", "--finish", "--wait", "3m");
+        await _source.Admin.DeleteRecordsAsync(new("numbers", 0), before: 3);
+        await ExecuteAsync(_source, "RESUME ALL;");
+        await AssertQueriesContinueAsync(_source, number: 8, total: 15);
+
+        await ExecuteAsync(_source, "PAUSE ALL;");
+        await RunAsync("switch", "--all");
+        await AssertQueriesContinueAsync(_target, number: 16, total: 31);
+        await using var client = _target.Connect();
+        await using var consumer = client.CreateConsumer<string, string>(
+            ["BIG"], group: null, new ConsumerOptions { ReadCommitted = true });
+        var results = await consumer.Take(3).ToListAsync(Wait.Token());
+        Assert.Equal([4, 8, 16], results.Select(record => (int)JsonNode.Parse(record.Value!)!["N"]!));
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -82,12 +97,12 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
         Assert.Equal(expected, await results.FirstAsync(result => result >= expected, Wait.Token()));
     }
 
-    private async Task AssertQueriesContinueAsync()
+    private static async Task AssertQueriesContinueAsync(Site site, int number, int total)
     {
-        await ExecuteAsync(_target, "INSERT INTO numbers VALUES (0, 4);");
-        await WhenResultIsAsync(_target, "BIG", 4);
-        await WhenResultIsAsync(_target, "SUMS", 7);
-        await WhenResultIsAsync(_target, "TOTAL", 7);
+        await ExecuteAsync(site, $"INSERT INTO numbers VALUES (0, {number});");
+        await WhenResultIsAsync(site, "BIG", number);
+        await WhenResultIsAsync(site, "SUMS", total);
+        await WhenResultIsAsync(site, "TOTAL", total);
     }
 
     private async Task StartSitesAsync()
