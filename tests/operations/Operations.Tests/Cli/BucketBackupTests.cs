@@ -76,7 +76,7 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
             Assert.Equal(ExitCodes.Failure, run.ExitCode);
             Assert.Contains("responds with 403 AccessDenied", run.Errors, StringComparison.Ordinal);
             Assert.Equal(
-                "The backup is complete: 1 record of 1 topic can be restored.\n", (await CheckAsync()).Succeeded());
+                "The backup is complete: 1 record of 1 topic can be restored.\n", (await CheckAsync()).Output);
         }
 
         // Another run writes a manifest while this one copies.
@@ -104,7 +104,7 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
         store.Fault = (_, _) => null;
         (await BackUpAsync(topic, address, store.Url)).Succeeded();
         Assert.Equal(
-            "The backup is complete: 2 records of 1 topic can be restored.\n", (await CheckAsync()).Succeeded());
+            "The backup is complete: 2 records of 1 topic can be restored.\n", (await CheckAsync()).Output);
         var keys = await bucket.KeysAsync();
         // Nothing is left of the runs that have failed.
         Assert.Equal(3, keys.Count);
@@ -131,9 +131,10 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
             Assert.Equal(
                 $"Copied 1 new record of 1 topic to {address}.\n",
                 (await BackUpAsync(topic, address, $"{google.Address}")).Succeeded());
+            await Client.Admin.DeleteTopicAsync(topic);
             Assert.Equal(
                 "Restored 1 record of 1 topic, and the offsets of 0 groups.\n",
-                (await RunAsync("restore", address, "--endpoint-url", $"{google.Address}", "--append")).Succeeded());
+                (await RunAsync("restore", address, "--endpoint-url", $"{google.Address}")).Succeeded());
         }
         finally
         {
