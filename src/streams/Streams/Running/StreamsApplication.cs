@@ -327,8 +327,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             var changed = _stateChanged.Next();
             if (State is StreamsState.Failed or StreamsState.Stopped or StreamsState.Stopping)
             {
-                var ending = Failure is null ? "." : $": {Failure.Message}";
-                throw new StreamsException($"The application {ApplicationId} has ended{ending}", Failure);
+                // Failure is published only when all loops have ended.
+                var failure = Volatile.Read(ref _failure);
+                var ending = failure is null ? "." : $": {failure.Message}";
+                throw new StreamsException($"The application {ApplicationId} has ended{ending}", failure);
             }
 
             if (isReached())
