@@ -47,8 +47,8 @@ internal sealed class MissingOffsetsCheck(ApplicationSetup setup, ApplicationLog
     }
 
     /// <summary>
-    /// Commits where one partition begins. Otherwise state that is written before the first commit would look as if
-    /// its offsets were lost.
+    /// Commits where one partition begins. Without transactions, state is written before the first commit, and would
+    /// otherwise look as if its offsets were lost.
     /// </summary>
     public async Task CommitStartAsync(CancellationToken cancellation)
     {

@@ -39,6 +39,7 @@ internal sealed partial class StateCheck(ApplicationSetup setup, InternalTopics 
             }
 
             // Another instance may have passed the check and advanced meanwhile.
+            await WaitForPendingOffsetsAsync(logs, cancellation);
             var latest = await admin.ListGroupOffsetsAsync(setup.ApplicationId, cancellation);
             if (latest.ToHashSet().SetEquals(offsets))
             {
@@ -47,6 +48,14 @@ internal sealed partial class StateCheck(ApplicationSetup setup, InternalTopics 
 
             offsets = latest;
         }
+    }
+
+    /// <summary>A transaction's state can be visible before its offsets. A consumer waits for them.</summary>
+    private async Task WaitForPendingOffsetsAsync(ApplicationLogs logs, CancellationToken cancellation)
+    {
+        await using var consumer =
+            setup.Client.CreateConsumer<byte[], byte[]>(setup.ApplicationId, setup.ChangelogConsumerOptions);
+        await consumer.CommittedAsync(logs.GetPartitions(topics.SourceTopics), cancellation);
     }
 
     private async Task ThrowIfBeingCopiedAsync(CancellationToken cancellation)
@@ -91,11 +100,11 @@ internal sealed partial class StateCheck(ApplicationSetup setup, InternalTopics 
         return null;
     }
 
-    private static async Task<StreamsException?> CheckFirstStartAsync(
+    private async Task<StreamsException?> CheckFirstStartAsync(
         MissingOffsetsCheck check, CancellationToken cancellation)
     {
         var problem = await check.FindProblemAsync(cancellation);
-        if (problem is null)
+        if (problem is null && !setup.Options.ExactlyOnce)
         {
             await check.CommitStartAsync(cancellation);
         }
