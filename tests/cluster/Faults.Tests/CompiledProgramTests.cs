@@ -134,7 +134,7 @@ public sealed class CompiledProgramTests : IDisposable
     private string Compile(string project, ReleaseBuild release)
     {
         var output = Path.Combine(_folder, project, "output");
-        ReleaseBuild.BuildProject(
+        ReleaseCache.BuildProject(
             Checkout.PathOf("tests", "samples", "Compatibility", project),
             $"-p:MilenaFolder={release.Folder}", "--artifacts-path", Path.Combine(_folder, "artifacts"), "--output",
             output);

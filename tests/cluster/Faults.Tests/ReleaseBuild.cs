@@ -1,28 +1,17 @@
-using System.Diagnostics;
-using System.Text.RegularExpressions;
 using Milena.Support;
 
 namespace Milena.Faults.Tests;
 
 /// <summary>A test's own copy of a release in <c>docs/reference/releases.md</c>; deleted when disposed.</summary>
 /// <remarks>
-/// Each release is built once, and kept as <c>milena-COMMIT</c> in the folder MILENA_RELEASES, or else beside the
-/// tests. A test gets a copy because <c>deploy/scripts/rolling-upgrade.sh</c> replaces every node on the machine that
-/// runs the program.
+/// A test gets a copy because <c>deploy/scripts/rolling-upgrade.sh</c> replaces every node on the machine that runs the
+/// program.
 /// </remarks>
-internal sealed partial class ReleaseBuild : IDisposable
+internal sealed class ReleaseBuild : IDisposable
 {
-    private static readonly string Cache =
-        Path.GetFullPath(Environment.GetEnvironmentVariable("MILENA_RELEASES") ?? "releases", AppContext.BaseDirectory);
-
     private ReleaseBuild()
     {
     }
-
-    /// <summary>Gets the commit of each release, keyed by version.</summary>
-    public static IReadOnlyDictionary<string, string> Commits { get; } = Row()
-        .Matches(File.ReadAllText(Checkout.PathOf("docs/reference/releases.md")))
-        .ToDictionary(row => row.Groups["version"].Value, row => row.Groups["commit"].Value);
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("milena-release-").FullName;
 
@@ -32,61 +21,12 @@ internal sealed partial class ReleaseBuild : IDisposable
     public static ReleaseBuild Of(string version)
     {
         Skip.IfNot(TestProfile.IsNightly, "it builds an earlier release, which takes minutes; PROFILE=nightly does");
-        var commit = Commits[version];
-        var cached = Path.Combine(Cache, $"milena-{commit}");
-        if (!Directory.Exists(cached))
-        {
-            var hasCommit = ExternalProgram.Run("git", "-C", Checkout.Root, "cat-file", "-e", commit).ExitCode == 0;
-            Skip.IfNot(hasCommit, $"this clone does not reach back to {version}");
-            Build(commit, cached);
-        }
-
+        var cached = ReleaseCache.FindOrBuild(version);
+        Skip.If(cached is null, $"this clone does not reach back to {version}");
         var release = new ReleaseBuild();
         ExternalProgram.Run("cp", "-R", $"{cached}/.", release.Folder).EnsureSuccess();
         return release;
     }
 
-    /// <summary>
-    /// A Release build without analyzers. It leaves no build server behind, which would keep the output open.
-    /// </summary>
-    public static void BuildProject(string project, params string[] arguments)
-    {
-        string[] build =
-            ["build", project, "-c", "Release", "--disable-build-servers", "-p:RunAnalyzers=false", .. arguments];
-        ExternalProgram.Run(
-            new ProcessStartInfo("dotnet", build) { WorkingDirectory = Checkout.Root },
-            timeout: TimeSpan.FromMinutes(35))
-            .EnsureSuccess();
-    }
-
     public void Dispose() => Directory.Delete(Folder, recursive: true);
-
-    private static void Build(string commit, string target)
-    {
-        var sources = Directory.CreateTempSubdirectory("milena-sources-").FullName;
-        try
-        {
-            var archive = Path.Combine(sources, "sources.tar");
-            ExternalProgram.Run("git", "-C", Checkout.Root, "archive", "--output", archive, commit).EnsureSuccess();
-            ExternalProgram.Run("tar", "-xf", archive, "-C", sources).EnsureSuccess();
-            // An advisory that is published after a release must not fail its build.
-            BuildProject(
-                Path.Combine(sources, "src", "Node"),
-                "-p:MilenaReadyToRun=false",
-                "-p:NuGetAudit=false",
-                $"-p:SourceRevisionId={commit}");
-
-            // The folder gets its name last, so that an interrupted copy is not taken for a release.
-            var partial = Directory.CreateDirectory($"{target}.partial").FullName;
-            ExternalProgram.Run("cp", "-R", $"{sources}/src/Node/bin/Release/net10.0/.", partial).EnsureSuccess();
-            Directory.Move(partial, target);
-        }
-        finally
-        {
-            Directory.Delete(sources, recursive: true);
-        }
-    }
-
-    [GeneratedRegex(@"^\| (?<version>\d+\.\d+\.\d+) \| `?(?<commit>[0-9a-f]{7,40})`? \|", RegexOptions.Multiline)]
-    private static partial Regex Row();
 }

@@ -13,15 +13,15 @@ namespace Milena.Faults.Tests;
 [Collection(nameof(CampaignTests))]
 public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
 {
-    public static TheoryData<string> Releases() => new(TestProfile.SelectSlice(ReleaseBuild.Commits.Keys));
+    public static TheoryData<string> Releases() => new(TestProfile.SelectSlice(ReleaseCache.Commits.Keys));
 
     [Fact]
     public void Each_row_of_the_table_of_releases_is_read()
     {
         var rows = File.ReadLines(Checkout.PathOf("docs/reference/releases.md"))
             .Count(line => VersionRow().IsMatch(line));
-        Assert.NotEmpty(ReleaseBuild.Commits);
-        Assert.Equal(rows, ReleaseBuild.Commits.Count);
+        Assert.NotEmpty(ReleaseCache.Commits);
+        Assert.Equal(rows, ReleaseCache.Commits.Count);
     }
 
     /// <remarks>

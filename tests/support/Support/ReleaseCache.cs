@@ -1,0 +1,80 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+
+namespace Milena.Support;
+
+/// <summary>Builds the releases in <c>docs/reference/releases.md</c>.</summary>
+/// <remarks>
+/// Each is built once, and kept as <c>milena-COMMIT</c> in the folder MILENA_RELEASES, or else beside the tests.
+/// </remarks>
+public static partial class ReleaseCache
+{
+    private static readonly string Cache =
+        Path.GetFullPath(Environment.GetEnvironmentVariable("MILENA_RELEASES") ?? "releases", AppContext.BaseDirectory);
+
+    /// <summary>Gets the commit of each release, keyed by version.</summary>
+    public static IReadOnlyDictionary<string, string> Commits { get; } = Row()
+        .Matches(File.ReadAllText(Checkout.PathOf("docs/reference/releases.md")))
+        .ToDictionary(row => row.Groups["version"].Value, row => row.Groups["commit"].Value);
+
+    /// <returns>The folder of the release's program, or null in a clone without its commit.</returns>
+    public static string? FindOrBuild(string version)
+    {
+        var commit = Commits[version];
+        var cached = Path.Combine(Cache, $"milena-{commit}");
+        if (Directory.Exists(cached))
+        {
+            return cached;
+        }
+
+        if (ExternalProgram.Run("git", "-C", Checkout.Root, "cat-file", "-e", commit).ExitCode != 0)
+        {
+            return null;
+        }
+
+        Build(commit, cached);
+        return cached;
+    }
+
+    /// <summary>
+    /// A Release build without analyzers. It leaves no build server behind, which would keep the output open.
+    /// </summary>
+    public static void BuildProject(string project, params string[] arguments)
+    {
+        string[] build =
+            ["build", project, "-c", "Release", "--disable-build-servers", "-p:RunAnalyzers=false", .. arguments];
+        ExternalProgram.Run(
+            new ProcessStartInfo("dotnet", build) { WorkingDirectory = Checkout.Root },
+            timeout: TimeSpan.FromMinutes(35))
+            .EnsureSuccess();
+    }
+
+    private static void Build(string commit, string target)
+    {
+        var sources = Directory.CreateTempSubdirectory("milena-sources-").FullName;
+        try
+        {
+            var archive = Path.Combine(sources, "sources.tar");
+            ExternalProgram.Run("git", "-C", Checkout.Root, "archive", "--output", archive, commit).EnsureSuccess();
+            ExternalProgram.Run("tar", "-xf", archive, "-C", sources).EnsureSuccess();
+            // An advisory that is published after a release must not fail its build.
+            BuildProject(
+                Path.Combine(sources, "src", "Node"),
+                "-p:MilenaReadyToRun=false",
+                "-p:NuGetAudit=false",
+                $"-p:SourceRevisionId={commit}");
+
+            // The folder gets its name last, so that an interrupted copy is not taken for a release.
+            var partial = Directory.CreateDirectory($"{target}.partial").FullName;
+            ExternalProgram.Run("cp", "-R", $"{sources}/src/Node/bin/Release/net10.0/.", partial).EnsureSuccess();
+            Directory.Move(partial, target);
+        }
+        finally
+        {
+            Directory.Delete(sources, recursive: true);
+        }
+    }
+
+    [GeneratedRegex(@"^\| (?<version>\d+\.\d+\.\d+) \| `?(?<commit>[0-9a-f]{7,40})`? \|", RegexOptions.Multiline)]
+    private static partial Regex Row();
+}
