@@ -10,6 +10,8 @@ public sealed class CapturedLogs : ILoggerFactory, ILogger
     /// <summary>Called for each message, on the thread that logs it.</summary>
     public Action<string>? Heard { get; init; }
 
+    public LogLevel MinLevel { get; init; } = LogLevel.Trace;
+
     /// <summary>Completes with the first message that contains the text, be it an earlier one.</summary>
     public Task<string> WhenLoggedAsync(string text) =>
         Messages.FirstAsync(
@@ -24,12 +26,17 @@ public sealed class CapturedLogs : ILoggerFactory, ILogger
         Exception? exception,
         Func<TState, Exception?, string> formatter)
     {
+        if (!IsEnabled(logLevel))
+        {
+            return;
+        }
+
         var message = formatter(state, exception);
         Messages.Add(message);
         Heard?.Invoke(message);
     }
 
-    public bool IsEnabled(LogLevel logLevel) => true;
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= MinLevel;
 
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;

@@ -49,6 +49,14 @@ internal sealed class GcsMock
     public static TestResponse Error(int status, string message) =>
         new(JsonSerializer.Serialize(new { error = new { code = status, message } }), status);
 
+    public List<byte[]> ReadObjects()
+    {
+        lock (_objects)
+        {
+            return [.. _objects.Values.Select(stored => stored.Bytes)];
+        }
+    }
+
     public async Task<TestResponse> RespondAsync(TestRequest request)
     {
         var parts = request.Query("uploadType") == "multipart" ? await ReadPartsAsync(request) : [];

@@ -1,3 +1,4 @@
+using Milena.Operations.Tests.Survival;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Reference;
@@ -18,6 +19,9 @@ public sealed class ReferencePageTests
 
     [Fact]
     public void The_page_of_commands_is_current() => AssertCurrent("commands.md", CommandPage.Create());
+
+    [Fact]
+    public void The_page_of_what_survives_is_current() => AssertCurrent("survival.md", SurvivalPage.Create());
 
     [Fact]
     [Trait("Set", "Full")]

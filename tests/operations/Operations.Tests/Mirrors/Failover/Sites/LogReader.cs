@@ -8,9 +8,11 @@ using Milena.Wire;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Sites;
 
-/// <summary>A record in a log. Its value is a JSON object.</summary>
-internal sealed record StoredRecord(TopicPartition Partition, long Offset, string Key, JsonNode Value, bool IsAborted)
+/// <summary>A record in a log. Its value is mostly a JSON object, and empty in a tombstone.</summary>
+internal sealed record StoredRecord(TopicPartition Partition, long Offset, string Key, byte[] Bytes, bool IsAborted)
 {
+    public JsonNode Value => field ??= ParseValue(Bytes);
+
     public int Id => (int)Value["id"]!;
 
     /// <summary>Parses property names case-insensitively, because SQL writes column names in uppercase.</summary>
@@ -101,17 +103,31 @@ internal static class LogReader
                 continue;
             }
 
-            Assert.Equal(CompressionCodec.None, header.Codec);
             var isAborted = header.IsTransactional && aborted.Exists(containsBatch);
-            for (var reader = new RecordReader(rest[RecordBatchHeader.Size..header.SizeInBytes]); reader.TryRead(
-                out var record);)
+            var reader = new RecordReader(Decompress(header.Codec, rest[RecordBatchHeader.Size..header.SizeInBytes]));
+            while (reader.TryRead(out var record))
             {
                 var key = Encoding.UTF8.GetString(record.Key);
-                var value = StoredRecord.ParseValue(record.Value);
+                var value = record.Value.ToArray();
                 records.Add(new StoredRecord(partition, header.BaseOffset + record.OffsetDelta, key, value, isAborted));
             }
         }
 
         return offset;
+    }
+
+    private static ReadOnlySpan<byte> Decompress(CompressionCodec codec, ReadOnlySpan<byte> records)
+    {
+        if (codec == CompressionCodec.None)
+        {
+            return records;
+        }
+
+        var maxBytes = Compression.DecompressedBound(records.Length);
+        Assert.True(Compression.TryDecompress(codec, records, maxBytes, out var output, out var reason), reason);
+        using (output)
+        {
+            return output!.Span.ToArray();
+        }
     }
 }

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Node;
@@ -25,18 +27,30 @@ internal sealed class MilenaSite(IEnumerable<ServicePort> services) : Site(FreeP
 
     private readonly InProcessCluster _cluster = new(1) { Modules = NodeModules.All };
 
+    /// <summary>Further settings, each as <c>KEY=VALUE</c>.</summary>
+    public IReadOnlyList<string> Settings { get; init; } = [];
+
+    public ILoggerFactory Logs { get; init; } = NullLoggerFactory.Instance;
+
     public bool IsRunning => _cluster.BootstrapServers.Length > 0;
 
     public override string SqlServiceId => "default_";
 
     public override string Groups => "*";
 
+    private IEnumerable<string> Arguments =>
+        ArgumentsWith([.. BrokerSettings, $"{NodeKeys.DiskReserve}=0", .. Settings]);
+
     public override async Task StartAsync()
     {
-        var node = await _cluster.StartAsync(
-            1, more: ["--listen", Address, .. ArgumentsWith([.. BrokerSettings, $"{NodeKeys.DiskReserve}=0"])]);
+        var node = await _cluster.StartAsync(1, Logs, more: ["--listen", Address, .. Arguments]);
         await node.WhenBrokersAreAsync([1]);
     }
+
+    /// <summary>Starts another build in place of the node, with the same data and addresses.</summary>
+    public NodeProcess StartProgram(string program) =>
+        new NodeProcess(_cluster.FolderOf(1), Port) { Executable = program }
+            .Start(["--node-id", "1", "--cluster-listen", _cluster.Join, "--join", _cluster.Join, .. Arguments]);
 
     public override async Task KillAsync()
     {

@@ -1,0 +1,28 @@
+using Milena.Commands;
+using Milena.Connect.Modules;
+using Milena.Node;
+using Milena.Operations.Modules;
+using Milena.Operations.Tests.Mirrors.Failover.Sites;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Survival;
+
+internal static class SiteCommands
+{
+    /// <summary>Runs a command of <c>milena</c> against the site, which must succeed.</summary>
+    /// <returns>What it has printed.</returns>
+    public static async Task<string> RunCommandAsync(this Site site, params string[] arguments)
+    {
+        string[] address = arguments[0] == "connect"
+            ? ["--worker", $"{site.UrlOf(ConnectModule.Port)}"]
+            : ["--server", site.Address];
+        using var printed = new StringWriter();
+        using var writer = TextWriter.Synchronized(printed);
+        var command = $"milena {string.Join(' ', arguments)}";
+        var exitCode = await new CommandList(NodeModules.All, version: "")
+            .RunAsync([.. arguments, .. address], new Terminal(writer, writer))
+            .InTime(command);
+        Assert.True(exitCode == ExitCodes.Success, $"{command} ended with {exitCode}: {printed}");
+        return printed.ToString();
+    }
+}
