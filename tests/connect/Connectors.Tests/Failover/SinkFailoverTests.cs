@@ -135,6 +135,25 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
         Assert.Contains("has reached the offset 180000000000000005", error.Message, StringComparison.Ordinal);
     }
 
+    [SkippableFact]
+    public async Task The_object_source_reads_on_after_the_topic_of_its_objects_was_recreated()
+    {
+        var store = await CreateStoreAsync();
+        var log = new ForkedLog(store.Sink, SettingsOf(store, ("format.class", "JsonFormat")));
+        var source = new S3.TestSource(store);
+        log.Append(2 * FlushSize);
+        await log.RunTaskAsync(committed: 0);
+        var ids = (await source.ReadIdsAsync()).ToList();
+
+        log.Fork(0);
+        log.Append(FlushSize);
+        await log.RunTaskAsync(committed: 0);
+        ids.AddRange(await source.ReadIdsAsync(max: 2));
+        ids.AddRange(await source.ReadIdsAsync());
+
+        Assert.Equal(Enumerable.Range(0, log.Written), ids.Select(id => (int)id));
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
