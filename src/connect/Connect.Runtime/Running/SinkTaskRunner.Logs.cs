@@ -78,8 +78,17 @@ internal sealed partial class SinkTaskRunner
         }
         catch (Exception e) when (e is OperationCanceledException or ClientException { IsRetriable: true })
         {
-            // The check stays due, and the consumer reports a cluster that does not respond.
+            // One slow broker must not delay every batch. The consumer reports a cluster that does not respond.
+            _standby.PostponeChecks(topics);
         }
+    }
+
+    /// <summary>Shows in the task's status when a call hangs, as behind an open transaction of a source.</summary>
+    private async Task WatchHistoryCallAsync(Func<Task> call)
+    {
+        using var watch = WatchForStall(
+            FailureTracker.Hangs, "The task has waited for its topics or the offset topic for a minute or more.");
+        await RetryClusterCallAsync(call, Abandoned);
     }
 
     private async Task RetryClusterCallAsync(Func<Task> call, CancellationToken cancellation)

@@ -452,10 +452,10 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         try
         {
             List<SinkPartition> opened = [.. partitions.Select(ToSinkPartition)];
-            await RetryClusterCallAsync(() => _histories.OpenAsync(opened, Abandoned), Abandoned);
+            await WatchHistoryCallAsync(() => _histories.OpenAsync(opened, Abandoned));
             _positions.Open(opened);
             await WatchPluginCallAsync(CallPluginAsync(() => _task.OpenAsync(opened, Abandoned)));
-            await RetryClusterCallAsync(() => _histories.AdoptLogsAsync(opened, _seeks, Abandoned), Abandoned);
+            await WatchHistoryCallAsync(() => _histories.AdoptLogsAsync(opened, _seeks, Abandoned));
             _consumerControl.ApplyPauseState(partitions);
             ApplyRequestedSeeks();
         }

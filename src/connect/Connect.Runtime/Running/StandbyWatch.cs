@@ -14,7 +14,7 @@ internal sealed class StandbyWatch(TaskRunner task, AdminClient admin, bool isSi
 
     private readonly TimeProvider _time = task.Setup.Parts.Time;
 
-    /// <summary>The timestamp at which each topic was last found active.</summary>
+    /// <summary>The timestamp from which the next check of each topic is timed.</summary>
     private readonly Dictionary<string, long> _checkedAt = [];
 
     public bool IsCheckDue(string topic) =>
@@ -73,11 +73,15 @@ internal sealed class StandbyWatch(TaskRunner task, AdminClient admin, bool isSi
             }
         }
 
+        PostponeChecks(topics);
+        return null;
+    }
+
+    public void PostponeChecks(IEnumerable<string> topics)
+    {
         foreach (var topic in topics)
         {
             _checkedAt[topic] = _time.GetTimestamp();
         }
-
-        return null;
     }
 }
