@@ -9,9 +9,10 @@ internal sealed class SinkLogEndpoints(ConnectRequests requests)
     public async Task GetAsync(HttpContext context)
     {
         var (worker, connector) = await requests.GetConnectorAsync(context);
-        var entries = await new SinkLogStore(worker.Store, connector.Name).ListEntriesAsync(context.RequestAborted);
-        await OffsetEndpoints.RespondWithOffsetsAsync(
-            context, entries.Select(entry => new OffsetEndpoints.OffsetEntry(entry.Partition, entry.Offset)));
+        var logs = await new SinkLogStore(worker.Store, connector.Name).ReadLogsAsync(context.RequestAborted);
+        var entries = logs.Select(log =>
+            new OffsetEndpoints.OffsetEntry(SinkLogStore.FormatPartition(log.Key), SinkLogStore.FormatLog(log.Value)));
+        await OffsetEndpoints.RespondWithOffsetsAsync(context, entries);
     }
 
     public async Task ChangeAsync(HttpContext context)

@@ -37,13 +37,17 @@ internal sealed class SinkHistories(
             topics.ThrowIfFailed();
         }
 
+        // Read the sink's own logs last: another of its tasks stores a log before it commits an offset.
+        var inherited = await FindInheritedLogsAsync(topics.Values, cancellation);
         var stored = await _store.ReadLogsAsync(cancellation);
         var storedByTopic = stored.ToLookup(entry => entry.Key.Topic, entry => entry.Value);
         foreach (var partition in partitions)
         {
             // A new partition is shifted like the others, because their keys may move to it.
             var own = stored.GetValueOrDefault(partition);
-            var known = own ?? storedByTopic[partition.Topic].MaxBy(sibling => sibling.LastForkId);
+            var known = own
+                ?? SelectMostShifted(storedByTopic[partition.Topic])
+                ?? inherited.GetValueOrDefault(partition.Topic);
             var log = new SinkPartitionLog(partition, known, IsStored: own is not null);
             _logs[partition] = topics.Values.TryGetValue(partition.Topic, out var topic)
                 ? log.AdvanceTo(topic, Now)
@@ -162,6 +166,40 @@ internal sealed class SinkHistories(
         return wasReset || !MatchesReadTopic(partition) || records.Any(record => record.LeaderEpoch != epoch);
     }
 
+    /// <summary>
+    /// A new sink may write to the table, index or folder of an earlier connector. So it takes over what the other
+    /// connectors know of recreated topics.
+    /// </summary>
+    private async Task<Dictionary<string, SinkLog>> FindInheritedLogsAsync(
+        IReadOnlyDictionary<string, LogHistory> topics, CancellationToken cancellation)
+    {
+        var inherited = new Dictionary<string, SinkLog>();
+        var otherLogs = await _store.ReadLogsOfOtherSinksAsync(cancellation);
+        foreach (var (name, topic) in topics)
+        {
+            var shiftingLogs = otherLogs[name].Where(other => other.OwnForkId != 0 || !topic.Continues(other.LogId));
+            if (SelectMostShifted(shiftingLogs) is { } log)
+            {
+                inherited[name] = log;
+            }
+        }
+
+        if (inherited.Count == 0)
+        {
+            return inherited;
+        }
+
+        // A sink that has progress but no log comes from Kafka or an earlier release. A shift would repeat its records.
+        var group = SinkGroup.Of(setup.Connector, setup.AllSettings);
+        var committed = await admin.ListGroupOffsetsAsync(group, cancellation);
+        foreach (var (partition, _) in committed.Where(entry => entry.Value.Offset > 0))
+        {
+            inherited.Remove(partition.Topic);
+        }
+
+        return inherited;
+    }
+
     /// <summary>Finds the topics that end before an offset which the sink has stored.</summary>
     private async Task<HashSet<string>> FindRecreatedTopicsAsync(
         List<SinkPartitionLog> logs, IReadOnlyDictionary<SinkPartition, long> seeks, CancellationToken cancellation)
@@ -209,6 +247,9 @@ internal sealed class SinkHistories(
             _logs[log.Partition] = log with { Known = log.Current, IsStored = true };
         }
     }
+
+    private static SinkLog? SelectMostShifted(IEnumerable<SinkLog> logs) =>
+        logs.MaxBy(log => (log.LastForkId, log.OwnForkId));
 
     private static TopicPartition ToTopicPartition(SinkPartition partition) =>
         new(partition.Topic, partition.Partition);

@@ -5,7 +5,8 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>What a sink task knows about the log of one of its partitions. No I/O.</summary>
 /// <param name="Known">
-/// The log that the sink has read before, in this partition or else in another one of the topic. Null for none.
+/// The log that the sink has read before in this partition, else in another one of the topic, else the log that it
+/// inherits from another connector. Null for none.
 /// </param>
 /// <param name="IsStored">Whether <paramref name="Known"/> is stored for this partition.</param>
 internal sealed record SinkPartitionLog(SinkPartition Partition, SinkLog? Known, bool IsStored)

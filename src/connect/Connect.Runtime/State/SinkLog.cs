@@ -4,10 +4,7 @@ using Milena.Model;
 namespace Milena.Connect.Runtime;
 
 /// <summary>The log from which a sink has got the records of one partition.</summary>
-/// <remarks>
-/// When the topic holds another log, the sink gets a fork of its own at offset 0. Other sinks, which never read the
-/// earlier log, keep seeing plain offsets.
-/// </remarks>
+/// <remarks>When the topic holds another log, the sink gets a fork of its own at offset 0.</remarks>
 /// <param name="OwnForkId">The id of the sink's own fork; 0 if it has read no other log.</param>
 /// <param name="LastForkId">The highest fork id by which the sink's offsets have been shifted.</param>
 internal sealed record SinkLog(Guid LogId, long OwnForkId = 0, long LastForkId = 0)

@@ -6,19 +6,19 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>Stores the <see cref="SinkLog"/> of each partition of one sink connector.</summary>
 /// <remarks>
-/// The entries have the form of source offsets, under a name of their own. So workers of all versions tolerate them,
+/// The entries have the form of source offsets, under one name for all sinks. So all workers tolerate them,
 /// and they outlive the connector and a reset of its offsets, as the sink's tables and objects do. Only the owner of a
 /// partition writes its entry.
 /// </remarks>
 internal sealed class SinkLogStore(ISourceOffsets offsets, string connector)
 {
+    private const string Name = "milena.sink.logs";
+    private const string ConnectorKey = "connector";
     private const string TopicKey = "kafka_topic";
     private const string PartitionKey = "kafka_partition";
     private const string LogKey = "log";
     private const string OwnForkKey = "own_fork";
     private const string LastForkKey = "last_fork";
-
-    private readonly string _name = $"milena.sink.logs:{connector}";
 
     /// <exception cref="FormatException">The map does not name a partition.</exception>
     public static SinkPartition ParsePartition(Map map)
@@ -47,13 +47,26 @@ internal sealed class SinkLogStore(ISourceOffsets offsets, string connector)
         throw new FormatException($"A sink's log needs valid '{LogKey}', '{OwnForkKey}' and '{LastForkKey}'.");
     }
 
-    public Task<IReadOnlyList<SourceOffset>> ListEntriesAsync(CancellationToken cancellation) =>
-        offsets.ListAsync(_name, cancellation);
+    public static Dictionary<string, object?> FormatPartition(SinkPartition partition) =>
+        new() { [TopicKey] = partition.Topic, [PartitionKey] = partition.Partition };
+
+    public static Dictionary<string, object?> FormatLog(SinkLog log) =>
+        new() { [LogKey] = Uuid.ToText(log.LogId), [OwnForkKey] = log.OwnForkId, [LastForkKey] = log.LastForkId };
 
     public async Task<Dictionary<SinkPartition, SinkLog>> ReadLogsAsync(CancellationToken cancellation)
     {
-        var entries = await ListEntriesAsync(cancellation);
-        return entries.ToDictionary(entry => ParsePartition(entry.Partition), entry => ParseLog(entry.Offset));
+        var entries = await offsets.ListAsync(Name, cancellation);
+        return entries.Where(IsOwnEntry)
+            .ToDictionary(entry => ParsePartition(entry.Partition), entry => ParseLog(entry.Offset));
+    }
+
+    /// <summary>Reads the logs of the topics that only other connectors have read, including deleted ones.</summary>
+    public async Task<ILookup<string, SinkLog>> ReadLogsOfOtherSinksAsync(CancellationToken cancellation)
+    {
+        var entries = await offsets.ListAsync(Name, cancellation);
+        var ownTopics = entries.Where(IsOwnEntry).Select(GetTopic).ToHashSet();
+        return entries.Where(entry => !ownTopics.Contains(GetTopic(entry)))
+            .ToLookup(GetTopic, entry => ParseLog(entry.Offset));
     }
 
     public Task WriteLogsAsync(IReadOnlyDictionary<SinkPartition, SinkLog> logs, CancellationToken cancellation)
@@ -63,15 +76,17 @@ internal sealed class SinkLogStore(ISourceOffsets offsets, string connector)
             return Task.CompletedTask;
         }
 
-        return offsets.WriteAsync(_name, [.. logs.Select(log => CreateEntry(log.Key, log.Value))], cancellation);
+        return offsets.WriteAsync(Name, [.. logs.Select(log => CreateEntry(log.Key, log.Value))], cancellation);
     }
 
-    private static KeyValuePair<Map, Map?> CreateEntry(SinkPartition partition, SinkLog log) => new(
-        new Dictionary<string, object?> { [TopicKey] = partition.Topic, [PartitionKey] = partition.Partition },
-        new Dictionary<string, object?>
-        {
-            [LogKey] = Uuid.ToText(log.LogId),
-            [OwnForkKey] = log.OwnForkId,
-            [LastForkKey] = log.LastForkId,
-        });
+    private static string GetTopic(SourceOffset entry) => ParsePartition(entry.Partition).Topic;
+
+    private bool IsOwnEntry(SourceOffset entry) => Equals(entry.Partition.GetValueOrDefault(ConnectorKey), connector);
+
+    private KeyValuePair<Map, Map?> CreateEntry(SinkPartition partition, SinkLog log)
+    {
+        var key = FormatPartition(partition);
+        key[ConnectorKey] = connector;
+        return new(key, FormatLog(log));
+    }
 }

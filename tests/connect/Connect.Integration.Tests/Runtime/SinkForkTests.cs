@@ -92,7 +92,7 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     [Fact]
-    public async Task A_running_sink_gets_a_recreated_topic_at_higher_offsets_and_a_new_sink_at_plain_ones()
+    public async Task A_running_sink_gets_a_recreated_topic_at_higher_offsets_and_a_new_sink_at_the_same()
     {
         const string Name = "recreated-running";
         const string Newcomer = "recreated-newcomer";
@@ -101,12 +101,46 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.WhenCommittedAsync(Name, 2);
 
         await RecreateAsync(Name, count: 3);
-        await connect.CreateAsync(Newcomer, ("connector.class", typeof(KeepingSink).FullName!), ("topics", Name));
-
         await connect.WhenCommittedAsync(Name, 3);
+        await StartOnTopicAsync(Newcomer, Name);
+
         await connect.WhenCommittedAsync(Newcomer, 3);
         AssertOffsetsRise(Name, logOffsets: [0, 1, 0, 1, 2]);
-        Assert.Equal([0, 1, 2], KeepingSink.RecordsOf(Newcomer).Select(record => record.Origin.Offset));
+        Assert.Equal(GetSinkOffsets(Name).Skip(2), GetSinkOffsets(Newcomer));
+    }
+
+    [Fact]
+    public async Task A_connector_with_a_new_name_skips_nothing_of_a_recreated_topic_in_the_old_target()
+    {
+        const string Name = "recreated-renamed";
+        const string Successor = "recreated-successor";
+        await WriteAsync(Name, 0, 2);
+        await RunAndDeleteAsync(Name, endOffset: 2);
+        await RecreateAsync(Name, count: 3);
+        KeepingSink.StoredOffsets[Successor] = 2;
+
+        await StartOnTopicAsync(Successor, Name);
+
+        await connect.WhenCommittedAsync(Successor, 3);
+        Assert.Equal(3, GetSinkOffsets(Successor).Count(offset => offset >= 2));
+    }
+
+    [Fact]
+    public async Task A_sink_with_progress_from_an_earlier_release_takes_over_no_shift()
+    {
+        const string Name = "recreated-shared";
+        const string Upgraded = "recreated-upgraded";
+        await WriteAsync(Name, 0, 1);
+        await RunAndDeleteAsync(Name, endOffset: 1);
+        await RecreateAsync(Name, count: 3);
+        KeepingSink.StoredOffsets[Upgraded] = 2;
+        await connect.Client.Admin.AlterGroupOffsetsAsync(
+            $"connect-{Upgraded}", new Dictionary<TopicPartition, CommittedOffset> { [new(Name, 0)] = new(2) });
+
+        await StartOnTopicAsync(Upgraded, Name);
+
+        await connect.WhenCommittedAsync(Upgraded, 3);
+        Assert.Equal([2], GetSinkOffsets(Upgraded));
     }
 
     [Fact]
@@ -160,6 +194,9 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
         AssertOffsetsRise(Name, logOffsets: [0, 1, 2, 3, 3, 4]);
     }
 
+    private static IEnumerable<long> GetSinkOffsets(string name) =>
+        KeepingSink.RecordsOf(name).Select(record => record.Origin.Offset);
+
     private static void AssertOffsetsRise(string name, long[] logOffsets)
     {
         var records = KeepingSink.RecordsOf(name).ToList();
@@ -195,6 +232,9 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
 
     private Task StartAsync(string name, params (string, string)[] settings) =>
         connect.CreateAsync(name, [("connector.class", typeof(KeepingSink).FullName!), ("topics", name), .. settings]);
+
+    private Task StartOnTopicAsync(string name, string topic) =>
+        connect.CreateAsync(name, ("connector.class", typeof(KeepingSink).FullName!), ("topics", topic));
 
     private async Task WriteAsync(string topic, int first, int count)
     {
