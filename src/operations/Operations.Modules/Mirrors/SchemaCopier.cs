@@ -62,6 +62,11 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier,
         }
     }
 
+    /// <summary>Sends the last keys, which have a log of their own.</summary>
+    public Task HandBackAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
+        CopyAsync(context, cancellation);
+
     public void Dispose() => _copying.Dispose();
 
     private async Task<IReadOnlyList<MirrorNote>> RunRoundAsync(MirrorContext context, CancellationToken cancellation)
