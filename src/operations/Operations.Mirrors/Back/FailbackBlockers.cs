@@ -20,6 +20,9 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
 
     private string Name => topic.Name;
 
+    /// <summary>Whether the topic's only reader deletes what it has processed, so the source can do without.</summary>
+    private bool IsPurgedByOwner => StatefulFeatures.FindTopic(Name) is { IsPurgedByOwner: true };
+
     private double CutoverAgeMs => (round.Context.Time.GetUtcNow() - topic.SwitchedAt).TotalMilliseconds;
 
     public string? DeletedTopicError
@@ -89,10 +92,11 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     }
 
     /// <param name="next">The first offset that the source lacks.</param>
-    public string? CheckRetention(TopicPartition partition, long next)
+    /// <param name="isInTransaction">Whether a replayed transaction is open, whose marker may be deleted.</param>
+    public string? CheckRetention(TopicPartition partition, long next, bool isInTransaction = false)
     {
         var start = round.Local.GetStartOffset(partition);
-        if (start <= next)
+        if (start <= next || (IsPurgedByOwner && !isInTransaction))
         {
             return null;
         }

@@ -58,15 +58,28 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
         var resource = ConfigResource.Topic(topic.Name);
         var source = (await round.Source.Admin.DescribeConfigsAsync([resource], cancellation: cancellation))[resource];
         var local = (await round.Local.Admin.DescribeConfigsAsync([resource], cancellation: cancellation))[resource];
-        var changes = TopicSettings.ComputeChanges(source, local);
-        if (changes.Count == 0)
+        var settings = TopicSettings.ComputeChanges(source, local)
+            .ConvertAll(change => $"{change.Name}={local.GetValueOrDefault(change.Name)?.Value}");
+        var sourceHidden = await ReadHiddenSettingsAsync(round.Source, cancellation);
+        settings.AddRange((await ReadHiddenSettingsAsync(round.Local, cancellation)).Except(sourceHidden));
+        if (settings.Count == 0)
         {
             return null;
         }
 
-        var settings = changes.Select(change => $"{change.Name}={local.GetValueOrDefault(change.Name)?.Value}");
-        return "The source's settings replace those made here. To keep them, run at the source: "
+        return "Settings that were changed here have not gone back. To keep them, run at the source: "
             + $"milena config set topic {topic.Name} {string.Join(' ', settings)}";
+    }
+
+    /// <returns>Each setting that has a value, as a quoted argument for a shell.</returns>
+    private async Task<IEnumerable<string>> ReadHiddenSettingsAsync(ClusterSide cluster, CancellationToken cancellation)
+    {
+        var resource = ConfigResource.Topic(topic.Name);
+        var names = StatefulFeatures.HiddenTopicSettings;
+        var described = await cluster.Admin.DescribeConfigsAsync([resource], names, cancellation: cancellation);
+        return described[resource].Values
+            .Where(setting => names.Contains(setting.Name) && !string.IsNullOrEmpty(setting.Value))
+            .Select(setting => $"{setting.Name}='{setting.Value!.Replace("'", @"'\''", StringComparison.Ordinal)}'");
     }
 
     private string? DescribeUndeletedRecords()

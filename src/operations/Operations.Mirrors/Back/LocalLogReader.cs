@@ -63,6 +63,7 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
     /// </summary>
     public async Task<(long Missing, int LargestBytes)> SurveyAsync(long from, long end, CancellationToken cancellation)
     {
+        from = Math.Max(from, _nextFetchOffset);
         var missing = 0L;
         var largest = 0;
         while (from < end && await ReadBatchFromAsync(from, cancellation) is { Header: var header })

@@ -147,6 +147,29 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         }
     }
 
+    /// <summary>Moves the log's end with batches that have no records.</summary>
+    /// <param name="from">The log end offset. The request fails if the log ends elsewhere.</param>
+    /// <exception cref="MirrorRejectedException">The cluster cannot skip offsets.</exception>
+    public async Task SkipOffsetsAsync(long from, long end, CancellationToken cancellation)
+    {
+        const int MaxOffsetsPerBatch = 1 << 30;
+        var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
+
+        // Brokers without this API restore only topics with a key index, or none.
+        if (from < end && connection.VersionOf(ApiKey.PauseCommits) < 0)
+        {
+            throw new MirrorRejectedException(
+                $"{Name}: the records from offset {from} to {end - 1} were deleted here before they flowed back. "
+                + "Only a source that runs a release of Milena after 0.4.0 can skip them.");
+        }
+
+        for (var offset = from; offset < end; offset += MaxOffsetsPerBatch)
+        {
+            var count = (int)Math.Min(end - offset, MaxOffsetsPerBatch);
+            await RestoreBatchAsync(connection, EmptyBatch.Create(offset, count, RecordBatchHeader.None), cancellation);
+        }
+    }
+
     private async Task<long> RestoreBatchAsync(
         IBrokerConnection connection, byte[] batch, CancellationToken cancellation)
     {
@@ -164,7 +187,8 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         var reason = response.Message.ErrorMessage;
         if (error == ErrorCode.TopicAuthorizationFailed)
         {
-            reason = $"Its topic has {KeyIndexes.ConditionalOnlySetting}=true, so the mirror's user needs AlterConfigs on it, besides Write.";
+            var cause = IsConditionalOnly ? $"has {KeyIndexes.ConditionalOnlySetting}=true" : "must skip offsets";
+            reason = $"Its topic {cause}, so the mirror's user needs AlterConfigs on it, besides Write.";
         }
 
         if (error != ErrorCode.None || RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None)

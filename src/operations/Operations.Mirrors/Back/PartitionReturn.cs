@@ -98,6 +98,15 @@ internal sealed class PartitionReturn(
         }
 
         var (check, source, own, transactions) = OpenLinks(round, lane);
+        var start = round.Local.GetStartOffset(name);
+        if (NextOffset < start)
+        {
+            // The owner has purged these records. A batch in which the log starts is still whole.
+            var first = await own.ReadBatchFromAsync(start, cancellation);
+            await source.SkipOffsetsAsync(NextOffset, Math.Min(start, first?.Header.BaseOffset ?? start), cancellation);
+            await check.FollowAsync(TimeSpan.Zero, cancellation);
+        }
+
         pace.BeginTurn();
         await new PartitionReplay(_tail!, check, source, own, transactions, pace, obstacles.CompactionGapError)
             .RunAsync(end, cancellation);

@@ -224,7 +224,8 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             var index = partition.Name.Partition;
             long? finalEnd = index < finalEnds?.Count ? finalEnds[index] : null;
             await partition.CheckAsync(round, lane, finalEnd, cancellation);
-            ThrowIfBlocked(blockers.CheckRetention(partition.Name, partition.NextOffset));
+            var isInTransaction = partition.VerifiedOffset < partition.NextOffset;
+            ThrowIfBlocked(blockers.CheckRetention(partition.Name, partition.NextOffset, isInTransaction));
             if (partition.NextOffset < round.Local.GetEndOffset(partition.Name))
             {
                 ThrowIfBlocked(blockers.TimestampTypeError);

@@ -222,11 +222,12 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await MirrorAndCutOverAsync(Name);
         await Target.Admin.DeleteRecordsAsync(new TopicPartition(Name, 0), before: 2);
         await Target.Admin.AlterConfigAsync(ConfigResource.Topic(Name), "retention.ms", "-1");
+        await Target.Admin.AlterConfigAsync(ConfigResource.Topic(Name), "milena.note", "a b");
 
         var topic = Assert.Single(await Target.Admin.HandBackMirrorTopicsAsync(Name, [Name], Wait.Timeout));
 
         Assert.Contains($"deleted here: {Name}-0 before offset 2", topic.Note, StringComparison.Ordinal);
-        Assert.EndsWith($"config set topic {Name} retention.ms=-1", topic.Note, StringComparison.Ordinal);
+        Assert.EndsWith($"config set topic {Name} retention.ms=-1 milena.note='a b'", topic.Note, StringComparison.Ordinal);
         Assert.Equal(0, (await Source.Admin.ListOffsetsAsync(Name, OffsetSpec.Earliest))[0].Offset);
     }
 
@@ -247,6 +248,25 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         await Target.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["back.without.forks"] = "true" });
         await FinishFailbackAsync(Name);
+    }
+
+    [Theory]
+    [InlineData(4)]
+    [InlineData(6)]
+    public async Task The_source_skips_the_records_that_an_application_has_purged(long purgedEnd)
+    {
+        var name = $"back-purged-{purgedEnd}-repartition";
+        await MirrorAndCutOverAsync(name);
+        await Backlogs.SendAsync(Target.Producer, name, "ours");
+        await Backlogs.SendAsync(Target.Producer, name, "ours", count: 3);
+        await Target.Admin.DeleteRecordsAsync(new TopicPartition(name, 0), purgedEnd);
+
+        await FinishFailbackAsync(name);
+
+        await Backlogs.WriteFinalRecordAsync(Source, name);
+        await clusters.WhenCaughtUpAsync(name);
+        var kept = await Backlogs.ReadAsync(Target, name, end: 7, committed: true);
+        Assert.Equal(kept, (await Backlogs.ReadAsync(Source, name, end: 7, committed: true)).TakeLast(kept.Count));
     }
 
     [Fact]

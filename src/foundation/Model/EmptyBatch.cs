@@ -1,11 +1,9 @@
-using Milena.Model;
-
-namespace Milena.Storage;
+namespace Milena.Model;
 
 /// <summary>
 /// A batch that covers offsets and has no records, like those that compaction leaves. Consumers step over it.
 /// </summary>
-public static class EmptyBatch
+internal static class EmptyBatch
 {
     public static byte[] Create(long baseOffset, int offsets, int leaderEpoch)
     {
