@@ -105,9 +105,11 @@ internal sealed class TopicSetAside(MirrorTopic topic)
 
         var reason = tail.SavedEndOffset == ordered?.SavedEndOffset
             ? "They are compacted or only in tiered storage, or their leader runs an earlier version. "
-                + $"To copy the whole topic instead, run at the source: milena topic delete {topic.Name}; "
+                + "To copy the whole topic instead, stop its writers here, and "
+                + $"run at the source: milena topic delete {topic.Name}; "
                 + $"milena mirror start back --from THIS_CLUSTER --topics {topic.Name} --groups '*'; "
-                + $"milena mirror switch back {topic.Name}. That drops the source's records that have expired here."
+                + $"milena mirror switch back {topic.Name}; milena mirror stop back. "
+                + "That drops the source's records that have expired here. Finish the other topics by name."
             : "A producer still writes there. Stop it, and repeat the command.";
         throw new MirrorRejectedException(
             $"{partition}: the source has kept its records from offset {tail.Offset} on. {reason} "
