@@ -79,7 +79,9 @@ internal static class Matrix
             (topic, sites) => new StreamsTotals(topic, sites))
         {
             StopsAt = [.. Failovers, Column.Partitions, Column.Pause],
-            Remedy = new("`milena group delete` and `milena topic delete`", "`milena group delete .*?`, `milena .*?`"),
+            Remedy = new(
+                "`milena group delete` and `milena topic delete`",
+                "(`milena group delete .*?`, )?`milena topic delete .*?`"),
         },
         new(StatefulFeatures.DelayedDelivery, "schedules", "delayed delivery", ResultKind.Stored,
             (topic, sites) => new Reminders(topic, sites))

@@ -39,11 +39,7 @@ internal sealed class MissingOffsetsCheck(ApplicationSetup setup, ApplicationLog
             return null;
         }
 
-        var topicOptions = firstInputs.Keys.Select(partition => $"--topic {partition.Topic}").Distinct();
-        return StateAdvice.CreateError(
-            setup,
-            "it has state but no offsets, which have expired or were deleted, so it would count records twice",
-            $"{string.Join(' ', topicOptions)} --to TIME_OF_ITS_STOP");
+        return StateAdvice.CreateMissingOffsetsError(setup, firstInputs.Keys.Select(input => input.Topic).Distinct());
     }
 
     /// <summary>
