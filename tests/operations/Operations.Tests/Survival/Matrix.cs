@@ -75,12 +75,12 @@ internal static class Matrix
             Skips = [Column.Retention],
             RefusesPartitions = true,
         },
-        new(StatefulFeatures.Streams, "streams", "Streams aggregation, exactly once", ResultKind.Stored,
+        new(StatefulFeatures.Streams, "streams", "Streams `GroupBy` aggregation, exactly once", ResultKind.Stored,
             (topic, sites) => new StreamsTotals(topic, sites))
         {
-            StopsAt = [.. Failovers, Column.Partitions, Column.Pause],
+            StopsAt = [.. Failovers, Column.Pause],
             Remedy = new(
-                "`milena group delete` and `milena topic delete`",
+                "`milena group delete` and `milena topic delete`, which rebuild its state",
                 "(`milena group delete .*?`, )?`milena topic delete .*?`"),
         },
         new(StatefulFeatures.DelayedDelivery, "schedules", "delayed delivery", ResultKind.Stored,
