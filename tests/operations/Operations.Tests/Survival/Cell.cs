@@ -108,7 +108,10 @@ internal sealed class Cell(Row row, Column column, Deployment deployment)
             if (command.Success && _commands.Add(command.Value))
             {
                 await Workload.ContinueAsync(command.Value);
-                Ledger.AcceptRebuild();
+                if (!_remedy.KeepsState)
+                {
+                    Ledger.AcceptRebuild();
+                }
             }
         }
 

@@ -16,10 +16,10 @@ internal sealed record Column(string Id, string Title, Func<Trial, Task> RunAsyn
 
     public static Column Failover { get; } = new("failover", "Failover", SiteEvents.FailOverAsync, Hazards.MirrorLag);
 
-    public static Column Failback { get; } = new("failback", "Cutover, failback", SiteEvents.FailBackAsync);
+    public static Column Failback { get; } = new("failback", "Cutover, failback", FailbackEvents.FailBackAsync);
 
     public static Column FailbackAfterLoss { get; } =
-        new("return", "Failover, failback", SiteEvents.FailBackAfterLossAsync, Hazards.MirrorLag);
+        new("return", "Failover, failback", FailbackEvents.FailBackAfterLossAsync, Hazards.MirrorLag);
 
     public static Column Recreation { get; } = new("recreation", "Topic created again", TopicEvents.RecreateAsync);
 

@@ -26,8 +26,11 @@ internal static class Matrix
         """;
 
     private static readonly Remedy Rebuild = new("`RESUME … REBUILD`", @"RESUME \S+ REBUILD;");
+    private static readonly Remedy KeepState =
+        new("`RESUME … KEEP STATE`", @"RESUME \S+ KEEP STATE;", KeepsState: true);
 
     private static readonly Column[] Failovers = [Column.Failover, Column.FailbackAfterLoss];
+    private static readonly Column[] Failbacks = [Column.Failback, Column.FailbackAfterLoss];
     private static readonly Column[] OfReaders = [Column.Pause, Column.Retention];
     private static readonly Column[] OfTopics = [.. OfReaders, Column.Recreation, Column.Partitions];
 
@@ -99,9 +102,15 @@ internal static class Matrix
             (topic, sites) => new SqlJob(topic, sites, SumByKey))
         {
             RepeatsAfter = Hazards.Crash,
+            StopsAt = [Column.Retention],
+            Remedy = KeepState,
         },
         new(StatefulFeatures.Queries, "exact", "SQL aggregation by a column, exactly once", ResultKind.Stored,
-            (topic, sites) => new SqlJob(topic, sites, SumByColumn) { IsExactlyOnce = true }),
+            (topic, sites) => new SqlJob(topic, sites, SumByColumn) { IsExactlyOnce = true })
+        {
+            StopsAt = [Column.Retention],
+            Remedy = KeepState,
+        },
         new(StatefulFeatures.Views, "views", "materialized view of a view", ResultKind.Derived,
             (topic, sites) => new SqlJob(topic, sites, ViewOfView))
         {
@@ -137,7 +146,7 @@ internal static class Matrix
         new(StatefulFeatures.Access, "access", "users, ACLs and quotas", ResultKind.Stored,
             (topic, sites) => new AccessGrants(topic, sites))
         {
-            StopsAt = [Column.Failback, Column.FailbackAfterLoss],
+            StopsAt = Failbacks,
             Remedy = new(
                 "`milena user set`, `milena acl allow` and `milena quota set`, for the second site's changes",
                 "'milena user set', 'milena acl allow' or 'milena quota set'"),
@@ -146,6 +155,9 @@ internal static class Matrix
         new(StatefulFeatures.Notes, "notes", "topic notes", ResultKind.Stored,
             (topic, sites) => new NotedOrders(topic, sites))
         {
+            StopsAt = Failbacks,
+            Remedy = new(
+                "`milena config set`, for the second site's changes", @"milena config set topic \S+ milena.note='.*?'"),
             Skips = OfTopics,
         },
     ];

@@ -24,7 +24,8 @@ internal sealed record Row(
 /// <summary>What continues an application that has stopped.</summary>
 /// <param name="Text">As the manual shows it.</param>
 /// <param name="Pattern">Finds the command in the application's error.</param>
-internal sealed record Remedy(string Text, string Pattern);
+/// <param name="KeepsState">Whether the results of deleted orders stay.</param>
+internal sealed record Remedy(string Text, string Pattern, bool KeepsState = false);
 
 /// <summary>Decides what becomes of a result when its order vanishes from the topic.</summary>
 internal enum ResultKind

@@ -9,8 +9,13 @@ namespace Milena.Operations.Tests.Survival;
 
 internal static class SiteCommands
 {
-    /// <summary>Runs a command of <c>milena</c> against the site, which must succeed.</summary>
+    /// <summary>Runs a command as a message has printed it. No argument may contain a space.</summary>
+    public static Task<string> RunLineAsync(this Site site, string line) =>
+        site.RunCommandAsync(line.Replace("'", "", StringComparison.Ordinal).Split(' ')[1..]);
+
+    /// <summary>Runs a command of <c>milena</c> against the site.</summary>
     /// <returns>What it has printed.</returns>
+    /// <exception cref="CommandException">It has failed. The message has its output.</exception>
     public static async Task<string> RunCommandAsync(this Site site, params string[] arguments)
     {
         string[] address = arguments[0] == "connect"
@@ -22,7 +27,11 @@ internal static class SiteCommands
         var exitCode = await new CommandList(NodeModules.All, version: "")
             .RunAsync([.. arguments, .. address], new Terminal(writer, writer))
             .InTime(command);
-        Assert.True(exitCode == ExitCodes.Success, $"{command} ended with {exitCode}: {printed}");
+        if (exitCode != ExitCodes.Success)
+        {
+            throw new CommandException($"{command} ended with {exitCode}: {printed}");
+        }
+
         return printed.ToString();
     }
 }

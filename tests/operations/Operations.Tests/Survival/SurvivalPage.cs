@@ -28,6 +28,8 @@ internal static class SurvivalPage
               copied. Their effects outside the cluster stay.
             - For a [planned cutover](../operate/migrate.md) and a [failback](../operate/failback.md), you stop the
               applications at one site, and they start at the other. The mirror has the options for all services.
+            - After a failover, the failback stops for a topic whose lost records the first site has compacted. It names
+              the commands that copy the whole topic back.
             - After its topic is created again, a view has only the new records. An aggregation adds them to its totals.
             - Partitions are added while the application is stopped.
             - A long pause lasts beyond `offsets.retention.minutes`.

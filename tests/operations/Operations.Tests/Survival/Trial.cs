@@ -171,7 +171,7 @@ internal sealed class Trial : IAsyncDisposable
         }
     }
 
-    private void Note(string text) => Log.Add($"{_elapsed.Elapsed.TotalSeconds:F1} {text}");
+    public void Note(string text) => Log.Add($"{_elapsed.Elapsed.TotalSeconds:F1} {text}");
 
     private MilenaSite CreateSite(string name, params string[] settings)
     {

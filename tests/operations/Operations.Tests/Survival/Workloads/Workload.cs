@@ -49,7 +49,7 @@ internal abstract class Workload(string topic, Deployment deployment) : IAsyncDi
     public virtual Task<string> ReadStatusAsync() => Task.FromResult("");
 
     /// <summary>Runs the command that an error has named.</summary>
-    public virtual Task ContinueAsync(string command) => Site.RunCommandAsync(command.Split(' ')[1..]);
+    public virtual Task ContinueAsync(string command) => Site.RunLineAsync(command);
 
     /// <summary>Waits until the application has stored its position behind all orders.</summary>
     public virtual Task WhenCommittedAsync() => Task.CompletedTask;
