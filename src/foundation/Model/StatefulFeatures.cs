@@ -61,7 +61,12 @@ internal static partial class StatefulFeatures
     {
         Topics =
         [
-            new(CopyStage.Positions, (name, _) => name == "_connect-hub") { IsSynced = true, MayBeMirrored = true },
+            new(CopyStage.Positions, (name, _) => name == "_connect-hub")
+            {
+                IsSynced = true,
+                IsSigned = true,
+                MayBeMirrored = true,
+            },
             new(CopyStage.Definitions, (name, _) => name == "_connect-hub-files")
             {
                 IsSynced = true,

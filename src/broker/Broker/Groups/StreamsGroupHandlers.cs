@@ -104,6 +104,8 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
             failures.Add($"This user lacks the Create permission for the internal topics {names}.");
         }
 
+        failures.AddRange(
+            SignedLogAccess.TakeRejected(context, topics).Select(topic => $"{topic.Name}: {SignedLogAccess.Refusal}"));
         var quota = new MutationQuota(broker, context, strictFrom: 0);
         var overQuota = quota.TakeExceeding(topics, topic => topic.Name, topic => topic.NumPartitions);
         if (overQuota.Count > 0)

@@ -349,6 +349,11 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
             return CreateResourceResult(resource, rejection, RequestAuthorization.Explain(rejection));
         }
 
+        if (!SignedLogAccess.Allows(context, resource.ResourceName, resource.Configs.Select(config => config.Name)))
+        {
+            return CreateResourceResult(resource, ErrorCode.ClusterAuthorizationFailed, SignedLogAccess.Refusal);
+        }
+
         if ((ConfigResourceType)resource.ResourceType == ConfigResourceType.BrokerLogger)
         {
             var (error, message) = LoggerConfigs.Alter(broker, resource, validateOnly);
@@ -405,6 +410,11 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
         if (rejection != ErrorCode.None)
         {
             return CreateResourceResult(resource, rejection, RequestAuthorization.Explain(rejection));
+        }
+
+        if (!SignedLogAccess.Allows(context, resource.ResourceName, resource.Configs.Select(config => config.Name)))
+        {
+            return CreateResourceResult(resource, ErrorCode.ClusterAuthorizationFailed, SignedLogAccess.Refusal);
         }
 
         var settingError = BrokerSettingChecks.Check(broker, context, resource);

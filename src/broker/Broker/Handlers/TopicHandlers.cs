@@ -27,6 +27,7 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
     {
         var rejected = context.TakeRejected(
             request.Topics, Operation.Create, topic => Resource.Topic(topic.Name), elsewhere: Resource.Cluster);
+        var rejectedCopies = SignedLogAccess.TakeRejected(context, request.Topics);
         var quota = new MutationQuota(broker, context, StrictQuotaVersion);
         var overQuota = request.ValidateOnly
             ? []
@@ -37,6 +38,8 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
         response.Topics.AddRange(
             overQuota.Select(
                 topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.ExceededMessage)));
+        response.Topics.AddRange(rejectedCopies.Select(
+            topic => CreateTopicError(topic, ErrorCode.ClusterAuthorizationFailed, SignedLogAccess.Refusal)));
         response.Topics.AddRange(rejected.Select(
             topic => CreateTopicError(
                 topic,

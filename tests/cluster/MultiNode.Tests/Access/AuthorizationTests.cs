@@ -543,6 +543,31 @@ public sealed partial class AuthorizationTests : IDisposable
     }
 
     [Fact]
+    public async Task Permissions_on_topics_do_not_allow_setting_the_log_id_of_the_package_list()
+    {
+        const string topic = "_connect-hub";
+        const string setting = "milena.log.id";
+        const sbyte type = (sbyte)ConfigResourceType.Topic;
+        _rules.Allows = (_, resource) => resource.Type == ResourceType.Topic;
+        var created = await RequestAsync<CreateTopicsResponse>(ApiKey.CreateTopics, 7, new CreateTopicsRequest
+        {
+            Topics = [new() { Name = topic, Configs = [new() { Name = setting }] }],
+        });
+        var replaced = await RequestAsync<AlterConfigsResponse>(ApiKey.AlterConfigs, 2, new AlterConfigsRequest
+        {
+            Resources = [new() { ResourceType = type, ResourceName = topic, Configs = [new() { Name = setting }] }],
+        });
+        var change = new IncrementalAlterConfigsRequest
+        {
+            Resources = [new() { ResourceType = type, ResourceName = topic, Configs = [new() { Name = setting }] }],
+        };
+        var changed = await RequestAsync<IncrementalAlterConfigsResponse>(ApiKey.IncrementalAlterConfigs, 1, change);
+        Assert.Equal(ErrorCode.ClusterAuthorizationFailed, created.Topics.Single().ErrorCode);
+        Assert.Equal(ErrorCode.ClusterAuthorizationFailed, replaced.Responses.Single().ErrorCode);
+        Assert.Equal(ErrorCode.ClusterAuthorizationFailed, changed.Responses.Single().ErrorCode);
+    }
+
+    [Fact]
     public async Task The_authorized_operations_in_a_response_match_the_authorizer()
     {
         _rules.Allows = (operation, _) => operation is Operation.Describe or Operation.Read;
