@@ -92,6 +92,11 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
         }
 
         var kek = KeyChanges.FindKek(state, GetKekName(context), context.GetQueryFlag("deleted"));
+        if (context.GetQueryFlag("expand"))
+        {
+            kek = kek with { Fork = await log.FindNewestForkAsync(context.RequestAborted) };
+        }
+
         await context.WriteJsonAsync(kek, RegistryJson.Relaxed.Kek);
     }
 
@@ -244,6 +249,8 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
     private async Task ChangeDeksAsync(HttpContext context, KeyAction action)
     {
         var path = AuthorizeDekPath(context, Operation.Delete);
+        var recordsErasure = action == KeyAction.DeleteForGood && options.Mirrors().Count > 0;
+
         // WriteAsync may run the callback more than once. The flag tells later runs that they are retries.
         var isRepeated = false;
         var mayBeCached = false;
@@ -251,10 +258,11 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
             state =>
             {
                 var decision = KeyChanges.ChangeDeks(state, path, action, isRepeated, NowMs);
-                mayBeCached |= KeyChanges.FindDeks(state, path, withDeleted: true)
-                    .Any(dek => NowMs - dek.DeletedAtMs < KeyMaxAgeMs);
+                var deks = KeyChanges.FindDeks(state, path, withDeleted: true);
+                mayBeCached |= deks.Any(dek => NowMs - dek.DeletedAtMs < KeyMaxAgeMs);
                 isRepeated = true;
-                return decision;
+                var erasures = recordsErasure ? deks.Select(KeyState.ToErasureRecord) : [];
+                return decision with { Records = [.. erasures, .. decision.Records] };
             },
             context.RequestAborted,
             needsWrittenState: true);

@@ -94,7 +94,7 @@ internal static class KeyChanges
         }
 
         RequireUnshared(request);
-        var kek = request with { Shared = false, Ts = nowMs, Deleted = request.Deleted == true };
+        var kek = request with { Shared = false, Ts = nowMs, Deleted = request.Deleted == true, Fork = null };
         // A copy from another registry reports a deletion or restore by creating the same key again with the Deleted
         // flag changed. Any other duplicate is an error.
         if (state.Keks.GetValueOrDefault(name) is { } existing)

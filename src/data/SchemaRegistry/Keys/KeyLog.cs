@@ -1,3 +1,5 @@
+using Milena.Client;
+
 namespace Milena.SchemaRegistry.Keys;
 
 /// <summary>
@@ -41,6 +43,14 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
         }
 
         return state.Keys;
+    }
+
+    /// <returns>The id of the topic's newest fork, such as that of a restore; null if it has none.</returns>
+    public async Task<long?> FindNewestForkAsync(CancellationToken cancellation)
+    {
+        var client = await schemas.GetClientAsync(cancellation);
+        var histories = await client.Admin.DescribeLogHistoriesAsync([Topic], cancellation);
+        return histories[Topic].Forks.All.LastOrDefault()?.Id;
     }
 
     /// <summary>Writers would otherwise make new keys under the versions with which records are encrypted.</summary>

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -13,6 +15,9 @@ internal sealed record Kek(
     string? Name, string? KmsType, string? KmsKeyId, IReadOnlyDictionary<string, string>? KmsProps,
     string? Doc, bool? Shared, long? Ts, bool? Deleted)
 {
+    /// <summary>The id of the newest fork of the keys' topic. Only responses to mirrors have it.</summary>
+    public long? Fork { get; init; }
+
     [JsonIgnore]
     public RecordKey Key => new(RecordKey.Kek, Name);
 }
@@ -32,7 +37,7 @@ internal sealed record Dek(
     long? Ts,
     bool? Deleted)
 {
-    /// <summary>The source and KEK from which a mirror has the key. Only that source may replace it.</summary>
+    /// <summary>The source, KEK and fork from which a mirror has the key. Only they may replace it.</summary>
     public string? CopiedFrom { get; init; }
 
     /// <summary>When it was deleted softly, in milliseconds since 1970.</summary>
@@ -45,6 +50,13 @@ internal sealed record Dek(
     /// <summary>The subject of the schemas. The key of one owner's data is kept under <c>subject@owner</c>.</summary>
     public static string RemoveOwner(string subject) => subject.Split('@', 2)[0];
 
+    /// <summary>Names the record of the key's permanent deletion. It reveals neither the key nor its owner.</summary>
+    public RecordKey ComputeErasureKey()
+    {
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{Key.Subject} {EncryptedKeyMaterial}"));
+        return new(RecordKey.Erasure, Convert.ToHexString(hash));
+    }
+
     /// <summary>The key without the members that only the topic has.</summary>
     public Dek ToApiForm() => this with { CopiedFrom = null, DeletedAtMs = null };
 }
@@ -54,6 +66,8 @@ internal sealed record KeyState
 {
     private const int DekKeyPartCount = 4;
 
+    private static readonly byte[] ErasureValue = "{}"u8.ToArray();
+
     public static KeyState Empty { get; } = new();
 
     public ImmutableSortedDictionary<string, Kek> Keks { get; private init; } = ImmutableSortedDictionary.Create<string, Kek>(StringComparer.Ordinal);
@@ -62,9 +76,16 @@ internal sealed record KeyState
     public ImmutableDictionary<(string Kek, string Subject), ImmutableList<Dek>> Deks { get; private init; } =
         ImmutableDictionary<(string, string), ImmutableList<Dek>>.Empty;
 
-    /// <summary>The record keys of all KEKs and DEKs.</summary>
-    public IEnumerable<RecordKey> All =>
-        Keks.Values.Select(kek => kek.Key).Concat(Deks.Values.SelectMany(deks => deks).Select(dek => dek.Key));
+    /// <summary>Permanent deletions. They tell a failback an erased key from one that has never arrived.</summary>
+    public ImmutableHashSet<RecordKey> Erasures { get; private init; } = [];
+
+    /// <summary>The record keys of all KEKs, DEKs and erasures.</summary>
+    public IEnumerable<RecordKey> All => Keks.Values.Select(kek => kek.Key)
+        .Concat(Deks.Values.SelectMany(deks => deks).Select(dek => dek.Key))
+        .Concat(Erasures);
+
+    public static KeyValuePair<RecordKey, byte[]?> ToErasureRecord(Dek dek) =>
+        new(dek.ComputeErasureKey(), ErasureValue);
 
     public static KeyValuePair<RecordKey, byte[]?> ToRecord(Kek kek) =>
         new(kek.Key, JsonSerializer.SerializeToUtf8Bytes(kek, RegistryJson.Relaxed.Kek));
@@ -77,9 +98,19 @@ internal sealed record KeyState
     public Dek? FindDek(RecordKey key) =>
         Deks.GetValueOrDefault(ParseKekAndSubject(key))?.Find(candidate => candidate.Key == key);
 
+    /// <summary>Whether this very key was deleted permanently, and not registered again.</summary>
+    public bool IsErased(Dek dek) =>
+        FindDek(dek.Key)?.EncryptedKeyMaterial != dek.EncryptedKeyMaterial
+        && Erasures.Contains(dek.ComputeErasureKey());
+
     /// <inheritdoc cref="RegistryState.SerializeValue"/>
     public byte[]? SerializeValue(RecordKey key)
     {
+        if (key.KeyType == RecordKey.Erasure)
+        {
+            return Erasures.Contains(key) ? ErasureValue : null;
+        }
+
         if (key.KeyType == RecordKey.Kek)
         {
             var kek = Keks.GetValueOrDefault(key.Subject ?? "");
@@ -91,8 +122,12 @@ internal sealed record KeyState
     }
 
     /// <inheritdoc cref="RegistryState.ApplyRecord"/>
-    public KeyState ApplyRecord(RecordKey key, byte[]? value) =>
-        key.KeyType == RecordKey.Kek ? ApplyKekRecord(key, value) : ApplyDekRecord(key, value);
+    public KeyState ApplyRecord(RecordKey key, byte[]? value) => key.KeyType switch
+    {
+        RecordKey.Kek => ApplyKekRecord(key, value),
+        RecordKey.Erasure => this with { Erasures = value is null ? Erasures.Remove(key) : Erasures.Add(key) },
+        _ => ApplyDekRecord(key, value),
+    };
 
     private KeyState ApplyKekRecord(RecordKey key, byte[]? value)
     {

@@ -7,7 +7,7 @@ namespace Milena.SchemaRegistry.Mirroring;
 /// <summary>Copies encryption keys from a mirror's source, and back to it. Data keys stay encrypted.</summary>
 /// <remarks>
 /// Permanent deletions follow too, because they forget a person. They apply only to copies from the same registration
-/// of the KEK, so a source that has lost its keys and begins again deletes none here.
+/// of the KEK and the same fork, so a source that has lost keys, and begins again or is restored, deletes none here.
 /// </remarks>
 /// <param name="sourceName">Tells this source from those of other mirrors.</param>
 internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName)
@@ -53,11 +53,13 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
         }
     }
 
-    /// <summary>Adds the keys that were made here to the source. It changes no key that the source has.</summary>
+    /// <summary>Gives the source the keys that were made here, and erases there those that were erased here.</summary>
     public async Task<List<SchemaNote>> CopyToSourceAsync(Func<string, bool> returns, CancellationToken cancellation)
     {
-        var notes = new List<SchemaNote>();
         var state = await log.ReadAsync(cancellation);
+
+        // Erasures go first, because an owner who has come back has a new key under the same version.
+        var notes = state.Erasures.IsEmpty ? [] : await EraseAtSourceAsync(state, returns, cancellation);
         foreach (var (name, kek) in state.Keks)
         {
             var subjects = state.GetDeks(name).GroupBy(dek => Dek.RemoveOwner(dek.Subject!));
@@ -67,8 +69,7 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
                 {
                     notes.AddRange(await AddAtSourceAsync(state, kek, deks, cancellation));
                 }
-                catch (HttpRequestException e)
-                    when (e.StatusCode is >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError)
+                catch (HttpRequestException e) when (IsRefusal(e))
                 {
                     notes.Add(new(deks.Key, $"Its keys do not go back to the source. {e.Message}", IsConflict: true));
                 }
@@ -76,6 +77,31 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
         }
 
         return notes;
+    }
+
+    private async Task<List<SchemaNote>> EraseAtSourceAsync(
+        KeyState state, Func<string, bool> returns, CancellationToken cancellation)
+    {
+        var notes = new List<SchemaNote>();
+        foreach (var kek in await source.ReadKeksAsync(_ => true, cancellation))
+        {
+            var deks = await source.ListDeksAsync(kek.Name!, name => returns(Dek.RemoveOwner(name)), cancellation);
+            foreach (var dek in deks.Where(state.IsErased))
+            {
+                try
+                {
+                    await source.EraseDekAsync(dek, cancellation);
+                }
+                catch (HttpRequestException e) when (IsRefusal(e))
+                {
+                    var text = $"Version {dek.Version} of the data key of {dek.Subject} was deleted permanently here. "
+                        + $"Delete it at the source too. {e.Message}";
+                    notes.Add(new(Dek.RemoveOwner(dek.Subject!), text, IsConflict: true));
+                }
+            }
+        }
+
+        return [.. notes.DistinctBy(note => note.Subject)];
     }
 
     private async Task<IEnumerable<SchemaNote>> AddAtSourceAsync(
@@ -133,7 +159,7 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
         var isUndeleted = localKek?.Deleted == true && kek.Deleted != true;
         if (localKek is null || isUndeleted)
         {
-            yield return KeyState.ToRecord(kek with { Shared = false });
+            yield return KeyState.ToRecord(kek with { Shared = false, Fork = null });
         }
 
         var origin = GetOrigin(kek);
@@ -160,7 +186,7 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
     private async Task WriteRecordsAsync(Func<KeyState, IEnumerable<KeyRecord>> decide, CancellationToken token) =>
         await log.WriteAsync(state => new WriteDecision<bool>(true, [.. decide(state)]), token);
 
-    private string GetOrigin(Kek sourceKek) => $"{sourceName}/{sourceKek.Ts}";
+    private string GetOrigin(Kek sourceKek) => $"{sourceName}/{sourceKek.Ts}/{sourceKek.Fork}";
 
     /// <returns>At most one note for each subject.</returns>
     private static IEnumerable<SchemaNote> DescribeProblems(KeyState state, Kek sourceKek, List<Dek> sourceDeks)
@@ -189,6 +215,9 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
 
     private static SchemaNote DescribeKekConflict(string subject, Kek kek) => new(
         subject, $"Its keys are not copied: {kek.Name} names another key here than at the source.", IsConflict: true);
+
+    private static bool IsRefusal(HttpRequestException error) =>
+        error.StatusCode is >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError;
 
     private static bool IsSameKek(Kek left, Kek right) =>
         left.KmsType == right.KmsType && left.KmsKeyId == right.KmsKeyId;

@@ -12,7 +12,10 @@ namespace Milena.SchemaRegistry.Mirroring;
 /// <param name="IsConflict">
 /// Whether records with schemas of the subject cannot be read, or are read wrongly, on one side.
 /// </param>
-public sealed record SchemaNote(string Subject, string Text, bool IsConflict = false);
+public sealed record SchemaNote(string Subject, string Text, bool IsConflict = false)
+{
+    internal bool IsAboutKeys { get; init; }
+}
 
 /// <summary>
 /// Copies schemas from a source registry into this registry, preserving their ids, and copies local schemas back.
@@ -103,7 +106,8 @@ public sealed class RegistryMirror
         notes.AddRange(await CopySettingsFromSourceAsync(versions, aliases, follows, cancellation));
         if (CopiesKeys)
         {
-            notes.AddRange(await CopyKeysAsync(versions, follows, returns, cancellation));
+            var keyNotes = await CopyKeysAsync(versions, follows, returns, cancellation);
+            notes.AddRange(keyNotes.Select(note => note with { IsAboutKeys = true }));
         }
 
         notes.AddRange(FindPotentialIdConflicts(versions));

@@ -5,7 +5,7 @@ using Milena.SchemaRegistry.Keys;
 
 namespace Milena.SchemaRegistry.Mirroring;
 
-/// <summary>Reads and adds the encryption keys of a mirror's source, including softly deleted ones.</summary>
+/// <summary>Reads and changes the encryption keys of a mirror's source, including softly deleted ones.</summary>
 /// <remarks>
 /// It asks only for keys that the source has listed. A source that mirrors this registry would pass a request for a
 /// missing key back here.
@@ -23,7 +23,7 @@ internal sealed class RemoteKeys(RemoteRegistry registry)
         var names = await registry.ReadPagesAsync($"{KeksPath}?deleted=true", cancellation) ?? [];
         foreach (var name in names.Select(node => (string)node!).Distinct().Where(isWanted))
         {
-            var json = await registry.FindAsync($"{GetKekPath(name)}?deleted=true", cancellation);
+            var json = await registry.FindAsync($"{GetKekPath(name)}?deleted=true&expand=true", cancellation);
             if (json?.Deserialize(RegistryJson.Relaxed.Kek) is { } kek)
             {
                 keks.Add(kek with { Name = name, Deleted = kek.Deleted == true });
@@ -84,6 +84,17 @@ internal sealed class RemoteKeys(RemoteRegistry registry)
         var request = dek.ToApiForm() with { KekName = null, Ts = null };
         var body = JsonSerializer.SerializeToNode(request, RegistryJson.Relaxed.Dek);
         return registry.SendAsync(HttpMethod.Post, $"{GetKekPath(dek.KekName!)}/deks", body, cancellation);
+    }
+
+    public async Task EraseDekAsync(Dek dek, CancellationToken cancellation)
+    {
+        var path = $"{GetVersionsPath(dek.KekName!, dek.Subject!)}/{dek.Version}?algorithm={dek.Algorithm}";
+        if (dek.Deleted != true)
+        {
+            await registry.SendAsync(HttpMethod.Delete, path, body: null, cancellation);
+        }
+
+        await registry.SendAsync(HttpMethod.Delete, $"{path}&permanent=true", body: null, cancellation);
     }
 
     private async Task<List<int>?> ListVersionsAsync(

@@ -240,6 +240,11 @@ internal sealed class RemoteRegistry(HttpClient http)
                     response.StatusCode);
             }
 
+            if (method == HttpMethod.Delete)
+            {
+                return json;
+            }
+
             return json
                 ?? throw new HttpRequestException(
                     $"{http.BaseAddress} responds with something else than JSON. Is it a schema registry?");

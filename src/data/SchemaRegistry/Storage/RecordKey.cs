@@ -27,6 +27,7 @@ internal sealed record RecordKey(string KeyType, string? Subject = null, int? Ve
     public const string Noop = "NOOP";
     public const string Kek = "KEK";
     public const string Dek = "DEK";
+    public const string Erasure = "ERASURE";
 
     /// <summary>Confluent's registry ignores the value under this key, so it can hold <see cref="UsedIds"/>.</summary>
     public static RecordKey UsedIds { get; } = new(Noop);

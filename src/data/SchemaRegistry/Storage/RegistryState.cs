@@ -142,7 +142,7 @@ internal sealed record RegistryState
         RecordKey.Config when Configs.TryGetValue(key.Subject ?? "", out var config) => ToBytes(config),
         RecordKey.Mode when Modes.TryGetValue(key.Subject ?? "", out var mode) => ToBytes(mode),
         RecordKey.Noop => ToBytes(new UsedIds(HighestIds) { HasDataKeys = HasDataKeys }),
-        RecordKey.Kek or RecordKey.Dek => Keys.SerializeValue(key),
+        RecordKey.Kek or RecordKey.Dek or RecordKey.Erasure => Keys.SerializeValue(key),
         _ => null,
     };
 
@@ -171,7 +171,7 @@ internal sealed record RegistryState
             SoftDeleteVersions(DeserializeValue(value, RegistryJson.Relaxed.DeletedSubject)),
         RecordKey.Noop when value is { Length: > 0 } =>
             RaiseHighestIds(DeserializeValue(value, RegistryJson.Relaxed.UsedIds)),
-        RecordKey.Kek or RecordKey.Dek => this with { Keys = Keys.ApplyRecord(key, value) },
+        RecordKey.Kek or RecordKey.Dek or RecordKey.Erasure => this with { Keys = Keys.ApplyRecord(key, value) },
         _ => this,
     };
 

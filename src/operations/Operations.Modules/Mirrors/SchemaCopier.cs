@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Operations.Mirrors;
 using Milena.Operations.Mirrors.Back;
+using Milena.SchemaRegistry.Mirroring;
 using Milena.Wire;
 
 namespace Milena.Operations.Modules.Mirrors;
@@ -39,15 +40,8 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier,
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        await _copying.WaitAsync(cancellation);
-        try
-        {
-            return await RunRoundAsync(context, cancellation);
-        }
-        finally
-        {
-            _copying.Release();
-        }
+        var notes = await RunRoundAloneAsync(context, cancellation);
+        return [.. notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict))];
     }
 
     public async Task CopyToSourceAsync(MirrorContext context, CancellationToken cancellation)
@@ -63,13 +57,30 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier,
     }
 
     /// <summary>Sends the last keys, which have a log of their own.</summary>
-    public Task HandBackAsync(
-        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
-        CopyAsync(context, cancellation);
+    public async Task HandBackAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        var notes = await RunRoundAloneAsync(context, cancellation);
+        RequireNoConflict(context, topics, notes.Where(note => note.IsAboutKeys));
+    }
 
     public void Dispose() => _copying.Dispose();
 
-    private async Task<IReadOnlyList<MirrorNote>> RunRoundAsync(MirrorContext context, CancellationToken cancellation)
+    private async Task<IReadOnlyList<SchemaNote>> RunRoundAloneAsync(
+        MirrorContext context, CancellationToken cancellation)
+    {
+        await _copying.WaitAsync(cancellation);
+        try
+        {
+            return await RunRoundAsync(context, cancellation);
+        }
+        finally
+        {
+            _copying.Release();
+        }
+    }
+
+    private async Task<IReadOnlyList<SchemaNote>> RunRoundAsync(MirrorContext context, CancellationToken cancellation)
     {
         var began = context.Time.GetTimestamp();
         var returning = context.Topics.Where(IsReturning).Select(topic => topic.Name).ToHashSet();
@@ -86,30 +97,36 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier,
         _previouslySwitchedTopics = [.. context.Topics.Where(topic => !IsFollowing(topic)).Select(topic => topic.Name)];
         Interval = TimeSpan.FromTicks(
             Math.Clamp(PauseFactor * context.Time.GetElapsedTime(began).Ticks, MinPause.Ticks, MaxPause.Ticks));
-        var mirrorNotes = notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict)).ToList();
         if (returning.Count > 0)
         {
-            mirrorNotes.Add(
-                new MirrorNote("way back", "New schemas and keys go back. Deletions and settings do not."));
+            const string text =
+                "New schemas and keys go back, as do permanent deletions of keys. Other deletions and settings do not.";
+            return [.. notes, new SchemaNote("way back", text)];
         }
 
-        return mirrorNotes;
+        return notes;
     }
 
     public async Task FinishAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
-        var names = context.Topics.Select(topic => topic.Name).ToHashSet();
         var notes =
             await registries.GetRegistryMirror(context.Name)
                 .CopyAsync(CreateFollowedSubjectFilter(context), null, cancellation);
-        if (notes.FirstOrDefault(note => note.IsConflict && AffectsCutover(note.Subject)) is { } conflict)
+        RequireNoConflict(context, topics, notes);
+    }
+
+    private static void RequireNoConflict(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, IEnumerable<SchemaNote> notes)
+    {
+        var names = context.Topics.Select(topic => topic.Name).ToHashSet();
+        if (notes.FirstOrDefault(note => note.IsConflict && AffectsTopics(note.Subject)) is { } conflict)
         {
             throw new MirrorRejectedException(
                 $"The subject {conflict.Subject} is in conflict with the source's. {conflict.Text}");
         }
 
-        bool AffectsCutover(string subject) =>
+        bool AffectsTopics(string subject) =>
             FindTopicOfSubject(subject, names) is not { } topic || topics.Any(mirrorTopic => mirrorTopic.Name == topic);
     }
 

@@ -26,6 +26,11 @@ public sealed class MirroredServiceTests : IAsyncLifetime
 {
     private const string Mirror = "old";
 
+    private const string EncryptingSchema = """
+        {"schema":"\"string\"","ruleSet":{"domainRules":[
+          {"name":"r","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT_BY_OWNER"}]}}
+        """;
+
     private static readonly string[] Services =
     [
         "--registry-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
@@ -389,10 +394,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         string[] topics = mirrorsKeyTopic ? ["people", "_schemas_keys"] : ["people"];
         await StartMirrorAsync(string.Join(',', topics), ("schemas.url", $"{sourceRegistry}"));
         await source.Admin.WriteNoteAsync("people", "Our readers.");
-        await PostAsync(sourceRegistry, "subjects/people-value/versions", """
-            {"schema":"\"string\"","ruleSet":{"domainRules":[
-              {"name":"r","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT_BY_OWNER"}]}}
-            """);
+        await PostAsync(sourceRegistry, "subjects/people-value/versions", EncryptingSchema);
         await PostAsync(sourceRegistry, $"{keks}/k/deks/people-value@1", """{"encryptedKeyMaterial":"AAAA"}""");
         await PostAsync(sourceRegistry, $"{keks}/k/deks/others-value@1", """{"encryptedKeyMaterial":"BBBB"}""");
         await _client.Admin.SwitchMirrorAsync(Mirror, topics, now: false, Wait.Timeout);
@@ -412,9 +414,35 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         Assert.Equal(expected, subjects.Body!.AsArray().Select(subject => (string)subject!));
         var registered = await PostAsync(registry, "subjects/new/versions", """{"schema":"\"int\""}""");
         Assert.InRange((int)registered["id"]!, 10_000_000, int.MaxValue);
+    }
 
-        async Task<JsonNode> PostAsync(Uri server, string path, string json) =>
-            (await SendAsync(HttpMethod.Post, server, path, JsonNode.Parse(json)!.AsObject())).Body!;
+    [Fact]
+    public async Task A_failback_does_not_finish_while_the_sites_have_different_keys_of_one_version()
+    {
+        const string keks = "dek-registry/v1/keks";
+        const string dek = $"{keks}/k/deks/people-value@1";
+        var there = _source[1].AddressOf(RegistryModule.Port)!;
+        var here = _target[1].AddressOf(RegistryModule.Port)!;
+        await using var source = MilenaClient.Connect(_source.BootstrapServers);
+        await source.Admin.CreateTopicAsync("people", partitions: 1);
+        await PostAsync(there, "subjects/people-value/versions", EncryptingSchema);
+        await StartMirrorAsync("people", ("schemas.url", $"{there}"));
+        await SwitchAsync("people");
+        foreach (var (registry, material) in new[] { (here, "BBBB"), (there, "AAAA") })
+        {
+            await PostAsync(registry, keks, """{"name":"k","kmsType":"local-kms","kmsKeyId":"k"}""");
+            await PostAsync(registry, dek, $$"""{"encryptedKeyMaterial":"{{material}}"}""");
+        }
+
+        var refused = await Assert.ThrowsAsync<MirrorRejectedException>(FailBackAsync);
+        Assert.Contains("people-value@1 differs", refused.Message);
+
+        await SendAsync(HttpMethod.Delete, there, dek);
+        await SendAsync(HttpMethod.Delete, there, $"{dek}?permanent=true");
+        await FailBackAsync();
+        Assert.Equal("BBBB", (string?)(await SendAsync(HttpMethod.Get, there, dek)).Body!["encryptedKeyMaterial"]);
+
+        Task FailBackAsync() => _client.Admin.HandBackMirrorTopicsAsync(Mirror, ["people"], Wait.Timeout);
     }
 
     public async Task InitializeAsync()
@@ -528,4 +556,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         Assert.True(response.IsSuccessStatusCode || !succeeds, text);
         return (response.StatusCode, text.Length == 0 ? null : JsonNode.Parse(text));
     }
+
+    private async Task<JsonNode> PostAsync(Uri server, string path, string json) =>
+        (await SendAsync(HttpMethod.Post, server, path, JsonNode.Parse(json)!.AsObject())).Body!;
 }

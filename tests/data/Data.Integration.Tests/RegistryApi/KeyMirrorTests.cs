@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Milena.Client;
 using Milena.SchemaRegistry.Mirroring;
 using Milena.Testing;
 using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
@@ -96,6 +97,50 @@ public sealed class KeyMirrorTests(MilenaFixture milena) : IClassFixture<MilenaF
         await AddKekAsync(_source);
         await CopyAsync();
         Assert.Equal("AAAA", await FindMaterialAsync(_target, new("a-value")));
+    }
+
+    [Fact]
+    public async Task Copies_stay_if_the_source_is_restored_without_them_and_later_deletions_follow()
+    {
+        await RegisterRuleAsync();
+        KeyName[] keys = [new("a-value@saved"), new("a-value@lost"), new("a-value@replaced")];
+        await Task.WhenAll(keys.Select(key => AddAsync(_source, key, "AAAA")));
+        await CopyAsync();
+
+        await milena.Broker.Client.Admin.AlterConfigAsync(
+            ConfigResource.Topic($"{_source.Topic}_keys"), "milena.forks", "1800000000:2");
+        await ForgetAsync(_source, keys[1]);
+        await ForgetAsync(_source, keys[2]);
+        await AddAsync(_source, keys[2], "BBBB");
+        Assert.True(Assert.Single(await CopyAsync()).IsConflict);
+
+        await ForgetAsync(_source, keys[0]);
+        await CopyAsync();
+        Assert.Null(await FindMaterialAsync(_target, keys[0]));
+        Assert.Equal("AAAA", await FindMaterialAsync(_target, keys[1]));
+        Assert.Equal("AAAA", await FindMaterialAsync(_target, keys[2]));
+    }
+
+    [Fact]
+    public async Task A_failback_erases_at_the_source_exactly_the_keys_that_were_erased_here()
+    {
+        await RegisterRuleAsync();
+        KeyName[] keys = [new("a-value@gone"), new("a-value@back"), new("a-value@imported"), new("a-value@late")];
+        await Task.WhenAll(keys[..3].Select(key => AddAsync(_source, key, "AAAA")));
+        await CopyAsync();
+
+        _isFollowing = false;
+        await AddAsync(_source, keys[3], "AAAA");
+        await Task.WhenAll(keys[..3].Select(key => ForgetAsync(_target, key)));
+        await AddAsync(_target, keys[1], "BBBB");
+        await AddAsync(_target, keys[2], "AAAA");
+        Assert.Empty(await _mirror.CopyAsync(_ => false, _ => true, default));
+
+        _isFollowing = true;
+        Assert.Empty(await CopyAsync());
+        List<string?> expected = [null, "BBBB", "AAAA", "AAAA"];
+        Assert.Equal(expected, await Task.WhenAll(keys.Select(key => FindMaterialAsync(_source, key))));
+        Assert.Equal(expected, await Task.WhenAll(keys.Select(key => FindMaterialAsync(_target, key))));
     }
 
     [Fact]
