@@ -6,8 +6,8 @@ internal sealed class BackupReport(Action<long, long>? progress)
 {
     public const string SplitTransactions =
         "The backup may have only a part of the transactions that ended during it. After a restore, exactly-once "
-        + "applications then process some records twice. To prevent this, stop them during the backup; on Milena, "
-        + "it suffices that the backup's user has Describe on all transactional ids and Alter on the cluster.";
+        + "applications then process some records twice. To prevent this, stop them during the backup. Or, on Milena, "
+        + "back up without --no-pause, as a user with Describe on all transactional ids and Alter on the cluster.";
 
     private long _offsetsDone;
 

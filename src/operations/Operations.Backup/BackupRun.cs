@@ -10,7 +10,12 @@ namespace Milena.Operations.Backup;
 /// <param name="previous">The manifest of the last run; null if there is none.</param>
 /// <param name="time">The start of the run.</param>
 internal sealed class BackupRun(
-    MilenaClient client, IBackupStore store, BackupManifest? previous, DateTimeOffset time, BackupReport report)
+    MilenaClient client,
+    IBackupStore store,
+    TransactionBarrier barrier,
+    BackupManifest? previous,
+    DateTimeOffset time,
+    BackupReport report)
 {
     private const int MaxRounds = 20;
 
@@ -18,7 +23,6 @@ internal sealed class BackupRun(
     private const int MaxListings = 3;
 
     private readonly AdminClient _admin = client.Admin;
-    private readonly TransactionBarrier _barrier = new(client.Admin);
     private readonly ILookup<string, BackupTopic> _saved =
         (previous?.AllGenerations ?? []).ToLookup(topic => topic.Name);
 
@@ -58,7 +62,7 @@ internal sealed class BackupRun(
         var topics = await SourceTopic.DescribeAllAsync(_admin, isWanted, time, cancellation).ConfigureAwait(false);
         for (var listing = 1; ; listing++)
         {
-            var moment = await _barrier.FindMomentAsync(ReadMomentAsync, cancellation).ConfigureAwait(false);
+            var moment = await barrier.FindMomentAsync(ReadMomentAsync, cancellation).ConfigureAwait(false);
             topics = await SourceTopic.DescribeAllAsync(_admin, isWanted, time, cancellation).ConfigureAwait(false);
             if (listing == MaxListings || topics.TrueForAll(moment.HasOffsets))
             {

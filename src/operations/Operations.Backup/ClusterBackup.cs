@@ -11,6 +11,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <summary>Whether the hashes of the users' passwords are read. Otherwise those of earlier runs stay.</summary>
     public bool IncludesPasswords { get; init; } = true;
 
+    /// <summary>Whether brokers may delay commits, so that a busy cluster's transactions are saved whole.</summary>
+    public bool PausesCommits { get; init; } = true;
+
     /// <summary>Copies everything, or what is new since the last run into this store.</summary>
     /// <param name="isWanted">Selects topics by name. The store's copies of other topics stay unchanged.</param>
     /// <param name="progress">Receives the number of offsets done and their total.</param>
@@ -33,7 +36,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
 
         var report = new BackupReport(progress);
-        var run = new BackupRun(client, store, previous, time, report);
+        var run = new BackupRun(client, store, new TransactionBarrier(_admin, PausesCommits), previous, time, report);
         await run.CopyTopicsAsync(isWanted, cancellation).ConfigureAwait(false);
 
         var manifest = CreateManifest(cluster.Id, time, run.CopiedTopics, previous);

@@ -10,14 +10,18 @@ namespace Milena.Operations.Backup;
 /// The proof is that the coordinators describe the same transactions before and after the offsets are read, and that
 /// none is writing its markers. A busy cluster has no such moment by chance, so Milena's brokers pause their commits.
 /// </remarks>
-internal sealed class TransactionBarrier(AdminClient admin)
+internal sealed class TransactionBarrier(AdminClient admin, bool pausesCommits)
 {
     private const int MaxPauses = 4;
     private const string OpenState = "Ongoing";
 
     private static readonly TimeSpan MaxPauseDuration = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MaxTotalPauseDuration = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan TimeBetweenPauses = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>Adds up the pauses of all moments of the run.</summary>
+    private readonly Stopwatch _pauses = new();
 
     /// <summary>Once all pauses were in vain, the run does not disturb the producers again.</summary>
     private bool _hasGivenUp;
@@ -27,6 +31,8 @@ internal sealed class TransactionBarrier(AdminClient admin)
         public bool IsEnding => State.StartsWith("Prepare", StringComparison.Ordinal);
     }
 
+    private bool MayPause => pausesCommits && _pauses.Elapsed + MaxPauseDuration <= MaxTotalPauseDuration;
+
     /// <param name="read">Reads the offsets. It may be called many times.</param>
     public async Task<BackupMoment> FindMomentAsync(Func<Task<BackupMoment>> read, CancellationToken cancellation)
     {
@@ -34,7 +40,9 @@ internal sealed class TransactionBarrier(AdminClient admin)
         for (var pause = 0; moment is null && !_hasGivenUp && pause < MaxPauses; pause++)
         {
             await Task.Delay(pause == 0 ? TimeSpan.Zero : TimeBetweenPauses, cancellation).ConfigureAwait(false);
-            moment = await TryReadDuringPauseAsync(read, cancellation).ConfigureAwait(false);
+            moment = MayPause
+                ? await TryReadDuringPauseAsync(read, cancellation).ConfigureAwait(false)
+                : await TryReadRepeatedlyAsync(read, cancellation).ConfigureAwait(false);
         }
 
         if (moment is not null)
@@ -50,18 +58,23 @@ internal sealed class TransactionBarrier(AdminClient admin)
     private async Task<BackupMoment?> TryReadDuringPauseAsync(
         Func<Task<BackupMoment>> read, CancellationToken cancellation)
     {
-        var isPaused = await TryPauseCommitsAsync(MaxPauseDuration, cancellation).ConfigureAwait(false);
+        _pauses.Start();
+        await PauseCommitsAsync(MaxPauseDuration, cancellation).ConfigureAwait(false);
+        var moment = await TryReadRepeatedlyAsync(read, cancellation).ConfigureAwait(false);
+        await PauseCommitsAsync(TimeSpan.Zero, cancellation).ConfigureAwait(false);
+        _pauses.Stop();
+        return moment;
+    }
+
+    private async Task<BackupMoment?> TryReadRepeatedlyAsync(
+        Func<Task<BackupMoment>> read, CancellationToken cancellation)
+    {
         var startedAt = Stopwatch.GetTimestamp();
         var moment = await TryReadMomentAsync(read, cancellation).ConfigureAwait(false);
-        while (moment is null && Stopwatch.GetElapsedTime(startedAt) < MaxPauseDuration)
+        while (moment is null && !_hasGivenUp && Stopwatch.GetElapsedTime(startedAt) < MaxPauseDuration)
         {
             await Task.Delay(RetryInterval, cancellation).ConfigureAwait(false);
             moment = await TryReadMomentAsync(read, cancellation).ConfigureAwait(false);
-        }
-
-        if (isPaused)
-        {
-            await TryPauseCommitsAsync(TimeSpan.Zero, cancellation).ConfigureAwait(false);
         }
 
         return moment;
@@ -114,23 +127,29 @@ internal sealed class TransactionBarrier(AdminClient admin)
         }
     }
 
-    /// <returns>Whether any broker has agreed. Kafka cannot, and the user may lack the permission.</returns>
-    private async Task<bool> TryPauseCommitsAsync(TimeSpan duration, CancellationToken cancellation)
+    /// <remarks>Kafka cannot pause, and the user may lack the permission. The moment is checked in any case.</remarks>
+    private async Task PauseCommitsAsync(TimeSpan duration, CancellationToken cancellation)
     {
         var pause = new PauseCommitsRequest { DurationMs = (int)duration.TotalMilliseconds };
-        var errors = await admin.Calls.GatherAsync<ErrorCode>(
-            "pause the commits of broker",
-            async request =>
-            {
-                var error = ErrorCode.UnsupportedVersion;
-                if (request.VersionOf(ApiKey.PauseCommits) >= 0)
-                {
-                    error = (await request.RequestAsync(pause).ConfigureAwait(false)).ErrorCode;
-                }
+        try
+        {
+            await admin.Calls.GatherAsync<int>("pause the commits of broker", SendAsync, cancellation)
+                .ConfigureAwait(false);
+        }
+        catch (ClientException)
+        {
+            // Without one broker, further pauses would delay the commits of the others in vain.
+            _hasGivenUp = true;
+        }
 
-                request.SetResult(request.Broker, ErrorCode.None, message: null, [error]);
-            },
-            cancellation).ConfigureAwait(false);
-        return errors.Contains(ErrorCode.None);
+        async Task SendAsync(AdminRequest<int, List<int>> request)
+        {
+            if (request.VersionOf(ApiKey.PauseCommits) >= 0)
+            {
+                await request.RequestAsync(pause).ConfigureAwait(false);
+            }
+
+            request.SetResult(request.Broker, ErrorCode.None, message: null, []);
+        }
     }
 }

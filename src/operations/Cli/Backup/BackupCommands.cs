@@ -13,6 +13,10 @@ internal static class BackupCommands
         var target =
             new BackupLocation("TARGET", "where the backup is, or is to be; a later run adds what is new since");
         var topics = CreateTopicPatternOption();
+        var noPause = new Option<bool>("--no-pause")
+        {
+            Description = "never delay commits; the backup of a busy cluster may then have parts of transactions",
+        };
         var command = new ClusterCommand(
             "backup",
             "copy topics, groups, users, ACLs and quotas into a folder or an object store",
@@ -20,7 +24,12 @@ internal static class BackupCommands
         {
             using var store = target.Open(session);
             using var progress = new LateProgress(session, "Copying");
-            var result = await new ClusterBackup(session.Client, store) { IncludesPasswords = !session.Has(topics) }
+            var backup = new ClusterBackup(session.Client, store)
+            {
+                IncludesPasswords = !session.Has(topics),
+                PausesCommits = !session.Get(noPause),
+            };
+            var result = await backup
                 .RunAsync(TopicCommands.CreateNameMatcher(session.Get(topics)), progress.Report, session.Stopped)
                 .ConfigureAwait(false);
             progress.Dispose();
@@ -41,7 +50,10 @@ internal static class BackupCommands
                     $"The backup lacks up to {ErrorText.Count(result.SkippedOffsets, "record")} that the cluster has deleted during the run.",
                     ExitCodes.Failure);
             }
-        }), "The backup is of one moment: the records that were committed then, and the groups' offsets.") { topics };
+        }), "The backup is of one moment: the records that were committed then, and the groups' offsets.")
+        {
+            topics, noPause,
+        };
         target.AddTo(command);
         return command;
     }

@@ -33,7 +33,7 @@ public sealed class BackupMomentTests(TwoClusters clusters) : BackupTest(cluster
         await Source.Admin.CreateTopicAsync(Name, 1);
         await Source.Admin.CreateTopicAsync(Output, 1);
         await Source.Admin.CreateTopicAsync(
-            Changelog, 1, configs: new Dictionary<string, string>(EagerCompaction) { ["segment.ms"] = "500" });
+            Changelog, 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         using var stop = new CancellationTokenSource();
         var firstCommits = Enumerable.Range(0, 3).ToDictionary(
             number => $"{Name}-{number}",
@@ -158,6 +158,30 @@ public sealed class BackupMomentTests(TwoClusters clusters) : BackupTest(cluster
 
         Assert.Equal(ErrorCode.None, response.Message.ErrorCode);
         Assert.Single(await ReadRecordsAsync(Source, Name));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_commit_during_a_moment_leads_to_a_pause_only_if_pauses_are_allowed(bool pausesCommits)
+    {
+        await Source.Admin.CreateTopicAsync(Name, 1);
+        await using var producer = CreateTransactionalProducer(Name);
+        await using var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync(Name, "key"u8.ToArray(), []);
+        var commit = new Lazy<Task>(() => transaction.CommitAsync());
+        var pauses = 0;
+        var transport = new WatchedTransport
+        {
+            Asking = (key, _) => Interlocked.Add(ref pauses, key == ApiKey.PauseCommits ? 1 : 0),
+            Responded = (key, _) => key == ApiKey.ListOffsets ? commit.Value : Task.CompletedTask,
+        };
+        await using var client = MilenaClient.Connect(transport, Clusters.Source.BootstrapServers);
+
+        var result = await BackUpAsync(client, pausesCommits);
+
+        Assert.Equal(pausesCommits, pauses > 0);
+        Assert.Equal(1, result.Records);
     }
 
     /// <summary>The request for the last stable offsets is the last one of a moment.</summary>

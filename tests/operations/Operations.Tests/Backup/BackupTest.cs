@@ -28,10 +28,10 @@ public abstract class BackupTest(TwoClusters clusters) : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    protected async Task<BackupResult> BackUpAsync(MilenaClient? client = null)
+    protected async Task<BackupResult> BackUpAsync(MilenaClient? client = null, bool pausesCommits = true)
     {
         using var store = new FolderStore(_folder.FullName);
-        return await new ClusterBackup(client ?? Source, store)
+        return await new ClusterBackup(client ?? Source, store) { PausesCommits = pausesCommits }
             .RunAsync(topic => topic.StartsWith(Name, StringComparison.Ordinal), cancellation: Wait.Token());
     }
 
