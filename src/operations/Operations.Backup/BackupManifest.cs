@@ -108,6 +108,7 @@ public sealed record BackupManifest(
         return store.ReplaceManifestAsync(
             Encoding.UTF8.GetBytes(
                 $$"""{"format":{{format}},"sha256":"{{ComputeSha256(text)}}","backup":{{text}}}{{"\n"}}"""),
+            hasSecrets: UserKeys.Count > 0,
             cancellation);
     }
 

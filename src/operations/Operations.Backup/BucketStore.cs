@@ -30,7 +30,7 @@ public sealed partial class BucketStore(Bucket bucket, string name) : IBackupSto
         return _manifest?.Bytes;
     }
 
-    public async Task ReplaceManifestAsync(byte[] text, CancellationToken cancellation)
+    public async Task ReplaceManifestAsync(byte[] text, bool hasSecrets, CancellationToken cancellation)
     {
         if (!await bucket.TryReplaceAsync(BackupManifest.FileName, text, _manifest, cancellation).ConfigureAwait(false))
         {

@@ -46,10 +46,10 @@ public sealed class FolderStore(string folder) : IBackupStore
         return await File.ReadAllBytesAsync(path, cancellation).ConfigureAwait(false);
     }
 
-    public async Task ReplaceManifestAsync(byte[] text, CancellationToken cancellation)
+    public async Task ReplaceManifestAsync(byte[] text, bool hasSecrets, CancellationToken cancellation)
     {
         var path = PathOf(BackupManifest.FileName);
-        await using (var file = new FileStream($"{path}.new", FileMode.Create))
+        await using (var file = CreateManifestFile($"{path}.new", hasSecrets))
         {
             await file.WriteAsync(text, cancellation).ConfigureAwait(false);
             DiskSync.SyncFile(file);
@@ -97,6 +97,20 @@ public sealed class FolderStore(string folder) : IBackupStore
     public void Dispose()
     {
         // Nothing is held between calls.
+    }
+
+    private static FileStream CreateManifestFile(string path, bool hasSecrets)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (hasSecrets && !OperatingSystem.IsWindows())
+        {
+            // The group lets another account archive or restore the backup.
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
+        }
+
+        // The file of an interrupted run would keep its mode.
+        File.Delete(path);
+        return new FileStream(path, options);
     }
 
     private sealed class FileOfFolder(FileStream file) : IBackupFile

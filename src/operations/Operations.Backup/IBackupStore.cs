@@ -26,8 +26,9 @@ public interface IBackupStore : IDisposable
     Task<byte[]?> FindManifestAsync(CancellationToken cancellation);
 
     /// <summary>Atomically replaces the manifest that was read last.</summary>
+    /// <param name="hasSecrets">Whether to hide it from other users, if the store has permissions for files.</param>
     /// <exception cref="BackupException">Another run has replaced it meanwhile.</exception>
-    Task ReplaceManifestAsync(byte[] text, CancellationToken cancellation);
+    Task ReplaceManifestAsync(byte[] text, bool hasSecrets, CancellationToken cancellation);
 
     /// <summary>Creates a file, replacing any file of that name.</summary>
     IBackupFile Create(string file);

@@ -69,6 +69,11 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
             (await target.Client.Admin.DescribeConfigsAsync(
                 ConfigResource.Topic("orders")))["message.timestamp.type"].Source);
         Assert.Equal(await ReadPasswordHashesAsync(Client), await ReadPasswordHashesAsync(target.Client));
+        if (!OperatingSystem.IsWindows())
+        {
+            Assert.False(File.GetUnixFileMode(Path.Combine(_folder, "manifest.json")).HasFlag(UnixFileMode.OtherRead));
+        }
+
         Assert.Equal(await Client.Admin.DescribeAclsAsync(), await target.Client.Admin.DescribeAclsAsync());
         Assert.Equal(
             1e6, (await target.Client.Admin.DescribeQuotasAsync())[new QuotaEntity("alice")]["producer_byte_rate"]);
