@@ -6,7 +6,7 @@ namespace Milena.Operations.Backup;
 /// <summary>Writes what <see cref="ClusterBackup"/> has copied into a cluster.</summary>
 /// <remarks>
 /// Records keep their offsets where the cluster allows it, and each log forks at the backup's end. The progress is in
-/// the topics themselves, so that the same call continues an interrupted restore.
+/// the cluster itself, so that the same call continues an interrupted restore.
 /// </remarks>
 public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 {
@@ -59,6 +59,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 _admin, manifest.Settings ?? [], cluster.Brokers.Count, notes, cancellation).ConfigureAwait(false);
         }
 
+        var marks = new AppendMarks(_admin, topics, notes);
+        plans = await marks.SetMarksAsync(plans, cancellation).ConfigureAwait(false);
         await _settings.PrepareTopicsAsync(plans, DateTimeOffset.UtcNow, cancellation).ConfigureAwait(false);
         var data = plans.FindAll(plan => plan.Saved.Stage != CopyStage.Jobs);
         var records = await RestoreTopicsAsync(data, reader, groups, cancellation).ConfigureAwait(false);
@@ -70,6 +72,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         // A running service starts a job as soon as it reads it, so everything that jobs need comes first.
         var jobs = plans.FindAll(plan => plan.Saved.Stage == CopyStage.Jobs);
         records += await RestoreTopicsAsync(jobs, reader, groups, cancellation).ConfigureAwait(false);
+        await marks.RemoveMarksAsync(cancellation).ConfigureAwait(false);
         return CreateResult(records);
 
         RestoreResult CreateResult(long recordCount)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Records;
@@ -56,7 +57,9 @@ internal sealed class PartitionRestore(MilenaClient client, TopicRestorePlan pla
     {
         var pendingGroups = new Queue<GroupPlace>(_saved.Places.OrderBy(group => group.Offset));
         var alreadyWritten = plan.IsResumed ? _existingEnd : 0;
-        var firstOffset = _existingEnd - alreadyWritten;
+        var appendStart = Math.Min(plan.AppendStarts.GetValueOrDefault(_name, _existingEnd), _existingEnd);
+        await using var appended = ReadExistingAsync(appendStart, cancellation).GetAsyncEnumerator(cancellation);
+        var firstOffset = appendStart - alreadyWritten;
         var count = 0L;
         await foreach (var record in records.ConfigureAwait(false))
         {
@@ -67,6 +70,11 @@ internal sealed class PartitionRestore(MilenaClient client, TopicRestorePlan pla
             }
 
             count++;
+            if (await TryAdvanceToAsync(appended, record).ConfigureAwait(false))
+            {
+                continue;
+            }
+
             if (count > alreadyWritten)
             {
                 await producer.PostAsync(
@@ -103,14 +111,46 @@ internal sealed class PartitionRestore(MilenaClient client, TopicRestorePlan pla
     /// <summary>Checks that no other producer has written since the interruption, which Kafka allows.</summary>
     private async Task CheckLastRecordAsync(SavedRecord expected, CancellationToken cancellation)
     {
-        await using var reader = new WindowReader(client, plan.Name, partitions: 1);
-        var window = new Dictionary<int, (long, long)> { [number] = (_existingEnd - 1, _existingEnd) };
-        await foreach (var (found, _) in reader.StreamAsync(window, _ => { }, cancellation).ConfigureAwait(false))
+        await foreach (var found in ReadExistingAsync(_existingEnd - 1, cancellation).ConfigureAwait(false))
         {
-            if (!found.Key.AsSpan().SequenceEqual(expected.Key) || !found.Value.AsSpan().SequenceEqual(expected.Value))
+            if (!HasSameContent(found, expected))
             {
                 throw CreateForeignRecordsError();
             }
+        }
+    }
+
+    /// <summary>Looks for a record of the backup, passing over those of other producers.</summary>
+    private static async ValueTask<bool> TryAdvanceToAsync(IAsyncEnumerator<SavedRecord> existing, SavedRecord record)
+    {
+        while (await existing.MoveNextAsync().ConfigureAwait(false))
+        {
+            if (existing.Current.Timestamp == record.Timestamp && HasSameContent(existing.Current, record))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static bool HasSameContent(SavedRecord found, SavedRecord expected) =>
+        found.Key.AsSpan().SequenceEqual(expected.Key) && found.Value.AsSpan().SequenceEqual(expected.Value);
+
+    /// <summary>Reads the records that the partition had before this run.</summary>
+    private async IAsyncEnumerable<SavedRecord> ReadExistingAsync(
+        long from, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (from == _existingEnd)
+        {
+            yield break;
+        }
+
+        await using var reader = new WindowReader(client, plan.Name, partitions: 1);
+        var window = new Dictionary<int, (long, long)> { [number] = (from, _existingEnd) };
+        await foreach (var (found, _) in reader.StreamAsync(window, _ => { }, cancellation).ConfigureAwait(false))
+        {
+            yield return found;
         }
     }
 

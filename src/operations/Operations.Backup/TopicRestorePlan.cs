@@ -23,6 +23,12 @@ internal sealed record TopicRestorePlan(BackupTopic Saved, ExistingTopic? Existi
     /// <summary>Whether the topic's records are the first ones of the backup, from an interrupted restore.</summary>
     public bool IsResumed { get; init; }
 
+    /// <summary>Whether the records get new offsets in a topic that no restore has created.</summary>
+    public bool IsAppended => Existing is not null && !KeepsOffsets && !IsResumed;
+
+    /// <summary>Where an interrupted restore began to append, from its <see cref="AppendMarks"/>.</summary>
+    public Dictionary<TopicPartition, long> AppendStarts { get; init; } = [];
+
     /// <summary>Whether the records below the source's log start offsets are left out.</summary>
     public bool OmitsDeleted { get; init; }
 

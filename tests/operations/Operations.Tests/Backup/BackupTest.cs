@@ -35,10 +35,11 @@ public abstract class BackupTest(TwoClusters clusters) : IDisposable
             .RunAsync(topic => topic.StartsWith(Name, StringComparison.Ordinal), cancellation: Wait.Token());
     }
 
-    protected async Task<RestoreResult> RestoreAsync(MilenaClient? client = null, int? generation = null)
+    protected async Task<RestoreResult> RestoreAsync(
+        MilenaClient? client = null, int? generation = null, bool append = false)
     {
         using var store = new FolderStore(_folder.FullName);
-        var options = new RestoreOptions(_ => true, new Dictionary<string, string>(), TopicsOnly: true)
+        var options = new RestoreOptions(_ => true, new Dictionary<string, string>(), append, TopicsOnly: true)
         {
             Generation = generation,
         };

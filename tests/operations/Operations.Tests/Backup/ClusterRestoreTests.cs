@@ -137,6 +137,37 @@ public sealed class ClusterRestoreTests(TwoClusters clusters) : BackupTest(clust
     }
 
     [Fact]
+    public async Task An_interrupted_append_writes_each_record_once_among_those_of_other_producers()
+    {
+        var time = DateTimeOffset.UtcNow.AddMinutes(-1);
+        await Source.Admin.CreateTopicAsync(Name, 1);
+        await Source.SendAsync(Name, "first", "value", timestamp: time);
+        await Source.SendAsync(Name, "second", "value", timestamp: time);
+        await BackUpAsync();
+        await Target.Admin.CreateTopicAsync(Name, 1);
+        await Target.SendAsync(Name, "own", "value");
+        var transport = new WatchedTransport
+        {
+            Responded = (key, _) =>
+                key == ApiKey.OffsetCommit ? throw new InvalidOperationException("Interrupted.") : Task.CompletedTask,
+        };
+        await using var client = MilenaClient.Connect(transport, Clusters.Target.BootstrapServers);
+        await Assert.ThrowsAnyAsync<Exception>(() => RestoreAsync(client, append: true));
+        // One record of the restore, between two of an application. Only its timestamp sets the last one apart.
+        await Target.SendAsync(Name, "foreign", "value");
+        await Target.SendAsync(Name, "first", "value", timestamp: time);
+        await Target.SendAsync(Name, "second", "value");
+
+        await RestoreAsync(append: true);
+
+        var records = await ReadRecordsAsync(Target, Name);
+        Assert.Equal(["own", "foreign", "first", "second", "second"], records.Select(record => record.Key));
+
+        await RestoreAsync(append: true);
+        Assert.Equal(records.Count + 2, (await ReadRecordsAsync(Target, Name)).Count);
+    }
+
+    [Fact]
     public async Task Each_generation_of_a_topic_that_was_created_again_can_be_restored()
     {
         int[] generations = [1, 2, 3];
