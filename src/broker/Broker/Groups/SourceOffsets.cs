@@ -8,15 +8,18 @@ public interface ISourceOffsets
 {
     /// <summary>Refreshes the group's offsets. The task completes within seconds and never faults.</summary>
     /// <param name="partitions">Partitions of the mirror's topics.</param>
-    /// <param name="unstored">Gets the offsets that are only for this consumer.</param>
     /// <returns>False if the consumer has to ask again.</returns>
+    Task<bool> TryRefreshAsync(string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions);
+
+    /// <summary>Refreshes the offsets, and adds those that are only for this consumer to the given set.</summary>
     Task<bool> TryRefreshAsync(
-        string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions, UnstoredOffsets unstored);
+        string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions, UnstoredOffsets unstored)
+        => TryRefreshAsync(mirror, group, isShare, partitions);
 }
 
 internal static class SourceOffsets
 {
-    /// <inheritdoc cref="ISourceOffsets.TryRefreshAsync"/>
+    /// <returns>False if the consumer has to ask again.</returns>
     /// <param name="partitions">Any partitions. Only those whose mirror copies this group are refreshed.</param>
     public static async Task<bool> TryRefreshOffsetsAsync(
         this BrokerContext broker,

@@ -28,14 +28,19 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Mirror, string Group), (long First, long Last)> _failures = [];
 
-    /// <param name="respond">Takes the offsets that the consumer gets although they are not stored.</param>
     /// <returns>False if the consumer has to ask again.</returns>
-    public async Task<bool> TryAsync(
+    public Task<bool> TryAsync(
+        MirrorContext context, string group, bool isShare, IReadOnlyList<TopicPartition> partitions) =>
+        TryAsync(context, group, isShare, partitions, respond: null);
+
+    /// <param name="respond">Takes the offsets that are only for this consumer; null to store all.</param>
+    /// <returns>False if the consumer has to ask again.</returns>
+    internal async Task<bool> TryAsync(
         MirrorContext context,
         string group,
         bool isShare,
         IReadOnlyList<TopicPartition> partitions,
-        Action<TopicPartition, CommittedOffset> respond)
+        Action<TopicPartition, CommittedOffset>? respond)
     {
         if (!OffsetCopier.ShouldCopyGroup(context.Settings, group))
         {
@@ -87,7 +92,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         string id,
         bool isShare,
         IReadOnlyList<TopicPartition> partitions,
-        Action<TopicPartition, CommittedOffset> respond,
+        Action<TopicPartition, CommittedOffset>? respond,
         CancellationToken cancellation)
     {
         if (topics.Find(topic => topic.IsBeingForced()) is { } sealing)
@@ -121,7 +126,8 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         // The source is reachable, so output still in transit will arrive. Hold offsets back only for lost output.
         var heldBack = await new GroupPositions()
             .HoldAsync(context, localGroups, source, outputs: null, onlyLost: true, cancellation);
-        var storesNoProgress = heldBack.Count == 0 && MayOnlyBeInspected(context, localGroups[0]);
+        var storesNoProgress =
+            respond is not null && heldBack.Count == 0 && MayOnlyBeInspected(context, localGroups[0]);
         if (storesNoProgress)
         {
             heldBack[id] = new Dictionary<TopicPartition, CommittedOffset>();
@@ -131,7 +137,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
             await transfer.WriteAsync(localGroups, source, heldBack, cancellation).ConfigureAwait(false);
         if (storesNoProgress)
         {
-            await RespondWithSourceOffsetsAsync(transfer, id, source[id], respond, cancellation);
+            await RespondWithSourceOffsetsAsync(transfer, id, source[id], respond!, cancellation);
         }
 
         transfer.ThrowIfFailed();

@@ -69,6 +69,10 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
     }
 
     public async Task<bool> TryRefreshAsync(
+        string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions) =>
+        FindContext(mirror) is { } context && await _offsets.TryAsync(context, group, isShare, partitions);
+
+    public async Task<bool> TryRefreshAsync(
         string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions, UnstoredOffsets unstored)
     {
         if (FindContext(mirror) is not { } context)
