@@ -110,6 +110,9 @@ public sealed class MirrorContext
     /// <summary>Returns the current state of the topics, which may be newer than this snapshot.</summary>
     internal IReadOnlyList<MirrorTopic> FindLatestTopics() => _link.Host.Find(Name)?.Topics ?? [];
 
+    /// <returns>Null if the mirror has been removed.</returns>
+    internal MirrorSettings? FindLatestSettings() => _link.Host.Find(Name)?.Settings;
+
     internal static AlterMirrorRequest.AlteredTopic ToAlteredTopic(MirrorTopic topic, string? note = null) =>
         new() { Name = topic.Name, TopicId = topic.Id, Epoch = topic.Epoch, Note = note };
 

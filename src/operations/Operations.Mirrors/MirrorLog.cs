@@ -24,4 +24,9 @@ internal static partial class MirrorLog
     [LoggerMessage(
         Level = LogLevel.Warning, Message = "Mirror {Mirror} was interrupted, and continues in {Pause}: {Reason}")]
     public static partial void Interrupted(ILogger log, string mirror, TimeSpan pause, string reason);
+
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "Mirror {Mirror} could not reset milena.standby at its source, which may wait at each start: {Reason}")]
+    public static partial void SourceStillWaits(ILogger log, string mirror, string reason);
 }

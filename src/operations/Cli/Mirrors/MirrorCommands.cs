@@ -407,7 +407,7 @@ internal static class MirrorCommands
                 DescribeStop(mirror, deleted, session.Get(dryRun)),
                 ("mirror", mirror), ("deleted", deleted), ("dry run", session.Get(dryRun)));
         }, """
-            Topics that are cut over stay, as ordinary topics. Nothing changes at the source.
+            Topics that are cut over stay, as ordinary topics. The source keeps its records.
             Offsets of groups are no longer copied, so move all consumers first.
             """) { name, delete, dryRun, yes };
     }

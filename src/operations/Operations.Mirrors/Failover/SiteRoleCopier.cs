@@ -3,7 +3,7 @@ using Milena.Client;
 namespace Milena.Operations.Mirrors.Failover;
 
 /// <summary>Moves the role of the active site with each topic, and with it the delivery of schedules.</summary>
-internal sealed class SiteRoleCopier : IMirrorCopier
+internal sealed class SiteRoleCopier : IMirrorCopier, IAsyncDisposable
 {
     public const string Roles = "roles";
 
@@ -35,12 +35,9 @@ internal sealed class SiteRoleCopier : IMirrorCopier
         await _source.UpdateAsync(context, cancellation);
     }
 
-    public async Task FinishAloneAsync(
-        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
-    {
-        await SourceStandby.SupersedeLaterAsync(context, topics, cancellation);
-        await LostDeliveries.MarkTargetsAsync(context, topics, cancellation);
-    }
+    public Task FinishAloneAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
+        LostDeliveries.MarkTargetsAsync(context, topics, cancellation);
 
     public async Task<IReadOnlyList<MirrorNote>> TakeOverAsync(MirrorContext context, CancellationToken cancellation)
     {
@@ -55,4 +52,6 @@ internal sealed class SiteRoleCopier : IMirrorCopier
 
         return notes;
     }
+
+    public async ValueTask DisposeAsync() => await _source.WithdrawIfEndedAsync();
 }

@@ -6,8 +6,8 @@ namespace Milena.Operations.Mirrors.Failover;
 
 /// <summary>Keeps <see cref="Standby.Setting"/> current at a source that has this setting. Not thread-safe.</summary>
 /// <remarks>
-/// A topic is superseded once per cutover, so an operator can overrule it at the source. A forced cutover beside a
-/// source that responds supersedes nothing, unless it is a failover: it may be a test, or keep a stopped topic.
+/// A topic is superseded once per cutover, so an operator can overrule it at the source. A forced cutover supersedes
+/// nothing unless it is a failover: it may be a rehearsal, also with the network to the source cut.
 /// </remarks>
 internal sealed class SourceStandby
 {
@@ -23,25 +23,26 @@ internal sealed class SourceStandby
     /// <summary>Keeps a mirror without the permission from filling the source's audit log.</summary>
     private static readonly TimeSpan DenialBackoff = TimeSpan.FromMinutes(10);
 
+    /// <summary>Short, because changes of other mirrors wait meanwhile.</summary>
+    private static readonly TimeSpan WithdrawalTimeout = TimeSpan.FromSeconds(3);
+
     private readonly Dictionary<string, long> _deniedAt = [];
 
-    /// <summary>Has the topics superseded as soon as the source responds again.</summary>
-    public static Task SupersedeLaterAsync(
-        MirrorContext context, IEnumerable<MirrorTopic> topics, CancellationToken cancellation) =>
-        context.MarkTopicsAsync(topics, Mark, Due, cancellation);
+    /// <summary>The context of the last round in which the source had the setting.</summary>
+    private MirrorContext? _lastContext;
 
     /// <returns>False if the source lacks the setting, or the mirror may not change it.</returns>
     public static async Task<bool> TrySupersedeAsync(
         MirrorContext context, MirrorTopic topic, CancellationToken cancellation)
     {
         var roles = await context.Source.Admin.DescribeStandbyAsync([topic.Name], brokerId: null, cancellation);
-        if (!IsEnabled(context) || roles.Count == 0)
+        if (!IsEnabled(context.Settings) || roles.Count == 0)
         {
             return false;
         }
 
         // The mark comes first, so that a cutover that fails at any point makes the source active again.
-        await SupersedeLaterAsync(context, [topic], cancellation);
+        await context.MarkTopicsAsync([topic], Mark, Due, cancellation);
         var denied = await WriteRoleAsync(context, [topic.Name], new(SiteRole.Superseded), cancellation);
         await context.MarkTopicsAsync([topic], Mark, denied.Count == 0 ? Done : null, cancellation);
         return denied.Count == 0;
@@ -49,7 +50,7 @@ internal sealed class SourceStandby
 
     public async Task<List<MirrorNote>> UpdateAsync(MirrorContext context, CancellationToken cancellation)
     {
-        if (!IsEnabled(context))
+        if (!IsEnabled(context.Settings))
         {
             return [];
         }
@@ -62,6 +63,7 @@ internal sealed class SourceStandby
             return [];
         }
 
+        _lastContext = context;
         ForgetOldDenials(context.Time);
         var due = topics.FindAll(IsDue);
         var superseded = await SetRoleAsync(context, due, new(SiteRole.Superseded), cancellation);
@@ -77,7 +79,32 @@ internal sealed class SourceStandby
         return DescribeDenials(isUrgent: superseded.Count < due.Count);
     }
 
-    private static bool IsEnabled(MirrorContext context) => context.Settings.Find(EnabledSetting) != "false";
+    /// <summary>Ends the source's wait at each start if the mirror is removed, or no longer reports.</summary>
+    /// <remarks>Another mirror of the same topics sets the role again in its next round.</remarks>
+    public async Task WithdrawIfEndedAsync()
+    {
+        if (_lastContext is not { } context || (context.FindLatestSettings() is { } latest && IsEnabled(latest)))
+        {
+            return;
+        }
+
+        using var timeout = new CancellationTokenSource(WithdrawalTimeout);
+        try
+        {
+            await context.CheckSourceAsync(timeout.Token);
+            var roles = await context.Source.Admin.DescribeStandbyAsync(
+                context.Topics.Select(topic => topic.Name), brokerId: null, timeout.Token);
+            var followed = context.Topics.Where(
+                topic => roles.GetValueOrDefault(topic.Name).Role is SiteRole.Followed or SiteRole.Unconfirmed);
+            await SetRoleAsync(context, followed, new(SiteRole.Active), timeout.Token);
+        }
+        catch (Exception e) when (e is ClientException or MirrorRejectedException or OperationCanceledException)
+        {
+            MirrorLog.SourceStillWaits(context.Log, context.Name, context.Settings.Hide(e.Message));
+        }
+    }
+
+    private static bool IsEnabled(MirrorSettings settings) => settings.Find(EnabledSetting) != "false";
 
     private static bool IsDue(MirrorTopic topic)
     {
@@ -90,7 +117,9 @@ internal sealed class SourceStandby
     private static async Task<List<string>> WriteRoleAsync(
         MirrorContext context, IEnumerable<string> topics, Standby role, CancellationToken cancellation)
     {
-        IReadOnlyCollection<ConfigChange> change = [ConfigChange.Set(Standby.Setting, role.ToString())];
+        IReadOnlyCollection<ConfigChange> change = role.Role == SiteRole.Active
+            ? [ConfigChange.Reset(Standby.Setting)]
+            : [ConfigChange.Set(Standby.Setting, role.ToString())];
         var denied = new List<string>();
         foreach (var chunk in topics.Chunk(TopicsPerRequest))
         {

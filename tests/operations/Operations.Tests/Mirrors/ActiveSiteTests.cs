@@ -14,6 +14,7 @@ public sealed class ActiveSiteTests(TwoClusters clusters) : IAsyncLifetime
 {
     private MilenaTestBroker _source = clusters.Source;
     private string _name = "";
+    private bool _isStopped;
 
     private MilenaClient Source => _source.Client;
 
@@ -23,7 +24,8 @@ public sealed class ActiveSiteTests(TwoClusters clusters) : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public Task DisposeAsync() => Target.Admin.StopMirrorAsync(_name, deleteTopics: true);
+    public Task DisposeAsync() =>
+        _isStopped ? Task.CompletedTask : Target.Admin.StopMirrorAsync(_name, deleteTopics: true);
 
     [Fact]
     public async Task Deliveries_move_with_a_planned_cutover_and_return_with_a_failback()
@@ -86,8 +88,15 @@ public sealed class ActiveSiteTests(TwoClusters clusters) : IAsyncLifetime
         await source.KillAsync();
         await Target.Admin.SwitchMirrorAsync(_name, [_name, Later], now: true, Wait.Timeout);
         await source.RestartAsync();
-        await RunRolesRoundAsync();
+        await clusters.Target.WhenRoundsYieldAsync(
+            _name, SiteRoleCopier.Roles, () => ReadRoleAsync(Source), role => role != SiteRole.Unconfirmed);
+        Assert.Equal(SiteRole.Followed, await ReadRoleAsync(Source));
+
+        await source.KillAsync();
+        await MirrorFailover.RunAsync(Target.Admin, _name, [_name, Later], Wait.Token());
+        await source.RestartAsync();
         await WhenSourceWaitsAsync("has taken over");
+        await RunRolesRoundAsync();
 
         await Source.Admin.AlterConfigsAsync(ConfigResource.Topic(Later), [ConfigChange.Reset(Standby.Setting)]);
         await RunRolesRoundAsync();
@@ -116,6 +125,19 @@ public sealed class ActiveSiteTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(["same", "same", "other", "new"], await ReadKeysAsync(Target, 4));
         await RunRolesRoundAsync();
         Assert.Equal(SiteRole.Superseded, await ReadRoleAsync(Source));
+    }
+
+    [SkippableFact]
+    public async Task A_source_no_longer_waits_for_a_mirror_that_is_stopped()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "The mirror gives its source only seconds to respond.");
+        await StartAsync("site-stopped");
+        Assert.Equal(SiteRole.Followed, await ReadRoleAsync(Source));
+
+        await Target.Admin.StopMirrorAsync(_name, deleteTopics: true);
+        _isStopped = true;
+
+        await Wait.UntilAsync(() => ReadRoleAsync(Source), role => role == SiteRole.Active);
     }
 
     private async Task StartAsync(string name, params (string Name, string Value)[] settings)
