@@ -44,6 +44,10 @@ internal static partial class GroupOutputs
     public static bool IsRepartition(string group, string topic) =>
         topic.StartsWith($"{group}-", StringComparison.Ordinal) && RepartitionSuffix().IsMatch(topic);
 
+    public static bool IsChangelog(string group, string topic) =>
+        topic.StartsWith($"{group}-", StringComparison.Ordinal)
+        && topic.EndsWith("-changelog", StringComparison.Ordinal);
+
     [GeneratedRegex(
         "-(repartition|subscription-(registration|response)-topic|SUBSCRIPTION-(REGISTRATION|RESPONSE)-[0-9]+-topic)$")]
     private static partial Regex RepartitionSuffix();

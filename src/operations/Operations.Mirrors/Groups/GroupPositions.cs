@@ -129,8 +129,9 @@ internal sealed class GroupPositions
             : $"Its newest offsets are pending until records that may be its results have arrived: {results}.";
         if (tracked.PurgedTopic is { } topic)
         {
-            text += " Without these results it reads its inputs again from their start, because records were "
-                + $"deleted from {topic}. Its state then counts them twice, unless the application is reset.";
+            text += tracked.SkipsPurgedRecords
+                ? $" Without these results it skips records that the source has deleted from {topic}, unless it is reset."
+                : $" Without these results it reads all its input again, because records were deleted from {topic}.";
         }
 
         return (text, tracked.WaitsForLostRecords);
@@ -160,7 +161,7 @@ internal sealed class GroupPositions
         {
             group.Positions.Postpone(compacted);
             group.Release(arrived);
-            group.RewindIfPurged(repartitions[group], starts, arrived);
+            group.RewindIfPurged(context.Topics, repartitions[group], starts, arrived);
         }
     }
 

@@ -28,6 +28,9 @@ internal sealed class TrackedGroup(string id, bool isShare)
     /// </summary>
     public string? PurgedTopic { get; private set; }
 
+    /// <summary>Whether the inputs are not rewound in spite of <see cref="PurgedTopic"/>.</summary>
+    public bool SkipsPurgedRecords { get; private set; }
+
     public IEnumerable<string> RepartitionTopics =>
         Released.Keys.Select(partition => partition.Topic)
             .Distinct()
@@ -68,6 +71,7 @@ internal sealed class TrackedGroup(string id, bool isShare)
     /// </summary>
     /// <param name="repartitions">All partitions of its repartition topics that follow the source.</param>
     public void RewindIfPurged(
+        IReadOnlyList<MirrorTopic> topics,
         List<TopicPartition> repartitions,
         IReadOnlyDictionary<TopicPartition, long> starts,
         Dictionary<TopicPartition, LogEnds> ends)
@@ -86,15 +90,22 @@ internal sealed class TrackedGroup(string id, bool isShare)
             return;
         }
 
+        var inputs = Released.Where(input => !GroupOutputs.IsRepartition(id, input.Key.Topic)).ToList();
         var safe = _rewindPoints.SafePosition;
         if (safe is null)
         {
-            // Only the start of the inputs is sure to produce the purged records again.
-            safe = new Dictionary<TopicPartition, CommittedOffset>();
             PurgedTopic = purged[0].Topic;
+            var hasState = topics.Any(topic => GroupOutputs.IsChangelog(id, topic.Name));
+            SkipsPurgedRecords = hasState && inputs.Exists(input => input.Value.Offset > 0);
+            if (SkipsPurgedRecords)
+            {
+                // From the start of its inputs, the application would add their whole history to its state again.
+                return;
+            }
+
+            safe = new Dictionary<TopicPartition, CommittedOffset>();
         }
 
-        var inputs = Released.Where(input => !GroupOutputs.IsRepartition(id, input.Key.Topic)).ToList();
         foreach (var (partition, offset) in inputs)
         {
             var earlier = safe.GetValueOrDefault(partition, new(0));

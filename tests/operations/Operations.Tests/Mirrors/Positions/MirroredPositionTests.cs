@@ -362,12 +362,18 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
+    [InlineData(true, true, 2)]
+    [InlineData(false, false, 0)]
+    [InlineData(false, true, 10)]
     public async Task Input_is_reread_if_repartition_records_were_purged_before_their_output_was_mirrored(
-        bool isPointKnown)
+        bool isPointKnown, bool hasState, long expected)
     {
-        await StartAsync($"p-purged-{isPointKnown}");
+        await StartAsync($"p-purged-{isPointKnown}-{hasState}");
+        if (hasState)
+        {
+            await AddTopicAsync("s-changelog");
+        }
+
         var repartition = await AddTopicAsync("r-repartition");
         if (isPointKnown)
         {
@@ -387,10 +393,10 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
         await ForceCutoverAsync(_name, Output, repartition.Topic);
 
-        Assert.Equal(isPointKnown ? 2 : 0, await GetOffsetAsync(Target));
-        Assert.Equal(
-            !isPointKnown,
-            notes.Any(note => note.Note.Text.Contains($"deleted from {repartition.Topic}", StringComparison.Ordinal)));
+        Assert.Equal(expected, await GetOffsetAsync(Target));
+        var text = string.Join('\n', notes.Select(note => note.Note.Text));
+        var namesPurge = text.Contains($"deleted from {repartition.Topic}", StringComparison.Ordinal);
+        Assert.True(namesPurge != isPointKnown, text);
 
         async Task RepartitionAsync(int records, long input, long read)
         {
@@ -529,7 +535,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await Source.Admin.CreateTopicAsync(topic, partitions: 1);
         await Target.Admin.ChangeMirrorAsync(
             _name, new Dictionary<string, string?> { ["topics"] = $"{_name},{Output},{topic}" });
-        await clusters.Target.WhenReportedAsync(_name, RoundKinds.Topics, status => status.Topics.Count == 3);
+        await clusters.Target.WhenReportedAsync(
+            _name, RoundKinds.Topics, status => status.Topics.Any(found => found.Name == topic));
         await clusters.Target.WhenCopiedAsync(topic, end: 0);
         return new(topic, 0);
     }
