@@ -24,6 +24,11 @@ internal static class HandoverNotes
         return null;
     }
 
+    public static StatementNote? FindIdleNote(Plan query, IReadOnlyDictionary<string, MirroredSqlTopic> topics) =>
+        topics[query.Sink.Topic].IdleQueries.Contains(query.Id)
+            ? new(query.Id, $"It was paused at the source, and stays so. Start it with: {FormatResume(query)}")
+            : null;
+
     public static StatementNote CreateMissingStateNote(Plan query, bool isCutOver) => new(
         query.Id,
         $"The query has state, which is not copied, and stays paused. After the cutover of {query.Sink.Topic}, "

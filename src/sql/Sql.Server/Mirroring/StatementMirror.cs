@@ -24,6 +24,9 @@ public sealed record MirroredSqlTopic(bool IsWritable)
 {
     /// <summary>By partition, where the records that both clusters share end; null while the topic follows.</summary>
     public IReadOnlyList<long>? CommonEnds { get; init; }
+
+    /// <summary>The ids of the topic's queries that were paused at the source before a failover.</summary>
+    public IReadOnlyList<string> IdleQueries { get; init; } = [];
 }
 
 /// <summary>Commits a paused query's offsets in this cluster. The mirror may hold some offsets back.</summary>
@@ -163,6 +166,11 @@ public sealed class StatementMirror(
         return running;
     }
 
+    /// <summary>The ids of the source's paused queries at the last call, by the topic that they write.</summary>
+    public ILookup<string, string> ListPausedQueries() => (_sourceReplay?.Catalog.Queries ?? [])
+        .Where(query => query.IsPaused)
+        .ToLookup(query => query.Sink.Topic, query => query.Id);
+
     /// <summary>Copies the state of the queries that write to the topics of a planned cutover.</summary>
     /// <remarks>Call it while those topics are read-only, so that no user can resume the queries meanwhile.</remarks>
     /// <exception cref="SqlException">A query's state is not ready yet.</exception>
@@ -232,7 +240,11 @@ public sealed class StatementMirror(
             .Where(query => topics.GetValueOrDefault(query.Sink.Topic) is { IsWritable: true });
         foreach (var query in copies)
         {
-            if (FindObstacle(query, topics) is { } obstacle)
+            if (FindIdleNote(query, topics) is { } idle)
+            {
+                notes.Add(idle);
+            }
+            else if (FindObstacle(query, topics) is { } obstacle)
             {
                 notes.Add(obstacle with { NeedsUser = true });
             }
@@ -417,7 +429,7 @@ public sealed class StatementMirror(
     {
         var id = query.Id;
         var resume = FormatResume(query);
-        if (FindObstacle(query, topics) is { } obstacle)
+        if ((FindObstacle(query, topics) ?? FindIdleNote(query, topics)) is { } obstacle)
         {
             return obstacle;
         }

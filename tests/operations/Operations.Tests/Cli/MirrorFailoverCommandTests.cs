@@ -25,6 +25,8 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
         await StartSitesAsync();
         await CreateSinkAsync("busy", "RUNNING");
         await CreateSinkAsync("idle", "STOPPED");
+        await ExecuteAsync(_source, "INSERT INTO big WITH (QUERY_ID='IDLE') SELECT n FROM numbers WHERE n < 0;");
+        await ExecuteAsync(_source, "PAUSE IDLE;");
         await StartMirrorAsync();
         await _source.KillAsync();
         Assert.Contains("Would cut over", await RunAsync("failover", "--dry-run"), StringComparison.Ordinal);
@@ -34,10 +36,12 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
         var output = await RunAsync("failover");
 
         Assert.Contains("connector busy: It is started.", output, StringComparison.Ordinal);
+        Assert.Contains("query IDLE: It was paused at the source", output, StringComparison.Ordinal);
         Assert.Contains("connector idle: It did not run at the source", output, StringComparison.Ordinal);
         await AssertQueriesContinueAsync(_target, number: 4, total: 7);
         var file = Path.Combine(_folder.FullName, "busy");
         await Wait.UntilAsync(async () => File.Exists(file) && (await File.ReadAllTextAsync(file)).Contains('4'));
+        await ExecuteAsync(_target, "RESUME IDLE;");
         Assert.DoesNotMatch("connector|query", await RunAsync("failover"));
         await _target.SendAsync(ConnectModule.Port, HttpMethod.Put, "connectors/idle/resume");
     }
