@@ -111,7 +111,10 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
         catch (ClientException e)
             when (e.Code is ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed)
         {
-            throw new MirrorRejectedException($"The source refuses the state of a query. {e.Message}");
+            throw new MirrorRejectedException(
+                "The source refuses the state of a query, which would repeat its results there. Allow the mirror Read "
+                + "and Delete on the query's group, and Create, Delete and Write on its internal topics. Or TERMINATE "
+                + $"the query here, to finish without its state. {e.Message}");
         }
     }
 
