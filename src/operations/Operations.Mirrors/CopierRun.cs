@@ -13,6 +13,7 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
     private long _lastCompletedRound;
     private volatile Outcome _lastOutcome = new(At: null, Error: null, Notes: [], Topics: []);
     private volatile TaskCompletionSource _interrupted = new();
+    private volatile bool _isInterrupting;
 
     /// <param name="At">The timestamp of the last round that succeeded.</param>
     /// <param name="Topics">The state of the topics during the last successful round.</param>
@@ -100,15 +101,23 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
 
     /// <summary>Waits for the current round to end, and blocks new rounds until <see cref="Release"/>.</summary>
     /// <param name="interrupt">Cancels the round that runs.</param>
-    public Task HoldAsync(bool interrupt, CancellationToken cancellation)
+    public async Task HoldAsync(bool interrupt, CancellationToken cancellation)
     {
         var acquired = _mutex.WaitAsync(cancellation);
         if (interrupt)
         {
+            Interlocked.Exchange(ref _isInterrupting, true);
             _interrupted.TrySetResult();
         }
 
-        return acquired;
+        try
+        {
+            await acquired;
+        }
+        finally
+        {
+            _isInterrupting = false;
+        }
     }
 
     public void Release() => _mutex.Release();
@@ -121,7 +130,13 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
         using var roundCancellation = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         var began = link.Time.GetTimestamp();
         var interrupted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _interrupted = interrupted;
+        Interlocked.Exchange(ref _interrupted, interrupted);
+        if (_isInterrupting)
+        {
+            // The interruption came after this round got the mutex, and has reached only the previous round.
+            return TimeSpan.Zero;
+        }
+
         var copying = CheckAndCopyAsync(context, roundCancellation.Token);
         if (await Task.WhenAny(copying, interrupted.Task) != copying)
         {
