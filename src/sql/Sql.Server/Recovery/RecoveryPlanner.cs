@@ -12,14 +12,13 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
 {
     private const string CleanupPolicy = "cleanup.policy";
 
-    // A reader could apply the tombstone in a key's old partition after the row in its new one.
-    private const string GrownSinkObstacle = "its own topic must first be deleted and created again";
-
     private readonly Plan _query = check.Query;
 
     private string? MissingTopic => _query.Sources.Append(_query.Sink)
         .Select(source => source.Topic)
         .FirstOrDefault(topic => !check.Logs.ContainsKey(topic));
+
+    private IEnumerable<MarkedLog> GrownInputs => check.ResizedInputs.Where(log => !log.IsAnotherLog);
 
     /// <summary>Whether the query can bring the records of a key together from any partitions.</summary>
     private bool CanRepartition => _query is { View: null, Query.GroupBy.Count: > 0, Sources: [{ IsTable: false }] };
@@ -52,12 +51,7 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
             return $"the topic {missing} must first be created again";
         }
 
-        if (check.HasSinkGrown)
-        {
-            return GrownSinkObstacle;
-        }
-
-        var obstacle = FindQueryObstacle();
+        var obstacle = FindGrownTableObstacle() ?? FindQueryObstacle();
         foreach (var input in check.Inputs)
         {
             obstacle ??= await FindInputObstacleAsync(input, cancellation);
@@ -71,7 +65,7 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
         // Random, because a backup or a mirror may have brought the group of another site's rebuild.
         NewGroup = $"{_query.Id}_{RandomNumberGenerator.GetHexString(12, lowercase: true)}",
         Logs = check.Inputs.Union([check.Sink!]).ToDictionary(log => log.Name, log => log.CreateMark(check.LogStarts)),
-        AlwaysRepartitions = CanRepartition && check.FindResizedInput() is not null,
+        AlwaysRepartitions = CanRepartition && check.ResizedInputs.Any(),
     };
 
     /// <summary>Creates the step that a user has chosen.</summary>
@@ -94,9 +88,9 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
             throw new SqlException(standby);
         }
 
-        if (choice == RecoveryChoice.Rebuild && check.HasSinkGrown)
+        if (choice == RecoveryChoice.Rebuild && FindGrownTableObstacle() is { } obstacle)
         {
-            throw new SqlException($"The query {_query.Id} cannot be rebuilt: {GrownSinkObstacle}.");
+            throw new SqlException($"The query {_query.Id} cannot be rebuilt: {obstacle}.");
         }
 
         if (choice == RecoveryChoice.Rebuild)
@@ -121,6 +115,24 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
         IsIncomplete = log.Mark.IsIncomplete || log.IsAnotherLog || log.HasLostStart(check.LogStarts),
     };
 
+    /// <summary>No rebuild helps if a key has rows in two partitions, because those have no order.</summary>
+    private string? FindGrownTableObstacle()
+    {
+        if (check.HasSinkGrown)
+        {
+            return "its own topic must first be deleted and created again";
+        }
+
+        var tables = _query.Sources.Where(source => source.IsTable).Select(source => source.Topic);
+        if (_query.IsCumulative && GrownInputs.Any(log => tables.Contains(log.Name)))
+        {
+            return "a table that it reads has got more partitions, so a key could count twice. "
+                + "That table's topic must first be created and filled again";
+        }
+
+        return null;
+    }
+
     private string? FindQueryObstacle()
     {
         var sink = _query.Sink;
@@ -141,13 +153,12 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
             return "a table may no longer have the rows that its join has looked up";
         }
 
-        if (check.FindResizedInput() is not { IsAnotherLog: false } resized)
+        if (GrownInputs.FirstOrDefault() is not { } resized)
         {
             return null;
         }
 
-        var isTable = _query.Sources.Any(source => source.Topic == resized.Name && source.IsTable);
-        var dependsOnPartitions = isTable || (_query.View is null && !CanRepartition);
+        var dependsOnPartitions = _query.View is null && !CanRepartition;
         return dependsOnPartitions ? $"a key that is in two partitions of {resized.Name} would count as two" : null;
     }
 

@@ -40,6 +40,9 @@ internal sealed class StateCheck(
 
     public IEnumerable<MarkedLog> Inputs => logs.Values.Where(log => query.Reads(log.Name));
 
+    /// <summary>The inputs whose partitions no longer match those of the state that is kept for them.</summary>
+    public IEnumerable<MarkedLog> ResizedInputs => Inputs.Where(IsResized);
+
     public IEnumerable<MarkedLog> RepartitionTopics => FindLogs(query.ListRepartitionTopics(group));
 
     private bool AreOnlyInputsNew => Inputs.All(log => log.IsAnotherLog) && Sink is not { IsAnotherLog: true };
@@ -107,28 +110,6 @@ internal sealed class StateCheck(
         return gaps.FirstOrDefault(gap => gap is not null);
     }
 
-    /// <summary>Finds an input whose partitions no longer match those of the state that is kept for it.</summary>
-    public MarkedLog? FindResizedInput()
-    {
-        if (query.View is { } view)
-        {
-            return Inputs.FirstOrDefault(
-                log => query.HasState && log.Topic.Partitions.Count != view.Partitions.GetValueOrDefault(log.Name, 1));
-        }
-
-        var names = query.Topology.CreateTopicNames(group);
-        var resized =
-            from subtopology in Subtopology.SplitTopology(query.Topology)
-            from store in subtopology.Stores.Where(name => query.Topology.Stores[name].IsLogged)
-            from input in Inputs
-            where subtopology.Sources.Any(source => source.Reads(input.Name, names))
-            let changelog = logs.GetValueOrDefault(names.GetChangelogTopic(store))
-            let expectedCount = changelog?.Topic.Partitions.Count ?? input.Mark.Starts.Count
-            where expectedCount > 0 && expectedCount != input.Topic.Partitions.Count
-            select input;
-        return resized.FirstOrDefault();
-    }
-
     /// <summary>
     /// Whether the results stand for what a topic holds. In contrast, ksqlDB's aggregates count all records that a
     /// stream has ever had, so they continue when its topic is created again.
@@ -137,6 +118,36 @@ internal sealed class StateCheck(
 
     private IEnumerable<MarkedLog> FindLogs(IEnumerable<string> topics) =>
         topics.Where(logs.ContainsKey).Select(topic => logs[topic]);
+
+    private bool IsResized(MarkedLog input)
+    {
+        var count = input.Topic.Partitions.Count;
+        if (query.View is not { } view)
+        {
+            return ListChangelogsOf(input)
+                .Select(topic => logs.GetValueOrDefault(topic)?.Topic.Partitions.Count ?? input.Mark.Starts.Count)
+                .Any(expectedCount => expectedCount > 0 && expectedCount != count);
+        }
+
+        if (!query.HasState || count == view.Partitions.GetValueOrDefault(input.Name, 1))
+        {
+            return false;
+        }
+
+        // State behind a repartition topic takes rows from any partitions, but watermarks only from the planned ones.
+        return view.Grace is not null || ListChangelogsOf(input).Any();
+    }
+
+    /// <summary>Lists the changelogs of the tasks that read an input.</summary>
+    private IEnumerable<string> ListChangelogsOf(MarkedLog input)
+    {
+        var names = query.Topology.CreateTopicNames(group);
+        return Subtopology.SplitTopology(query.Topology)
+            .Where(subtopology => subtopology.Sources.Any(source => source.Reads(input.Name, names)))
+            .SelectMany(subtopology => subtopology.Stores)
+            .Where(store => query.Topology.Stores[store].IsLogged)
+            .Select(store => names.GetChangelogTopic(store));
+    }
 
     private Mismatch? FindRewrittenInput()
     {
@@ -158,7 +169,7 @@ internal sealed class StateCheck(
 
     private Mismatch? FindChangedPartitions()
     {
-        if (FindResizedInput() is not { } input)
+        if (ResizedInputs.FirstOrDefault() is not { } input)
         {
             return null;
         }

@@ -192,6 +192,38 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
     }
 
     [Fact]
+    public async Task A_view_that_repartitions_keeps_its_totals_when_its_stream_grows()
+    {
+        _partitions = 2;
+        await using var sql = await CreateAsync(View);
+        await SellAsync("a", "b");
+        await AssertTotalsAsync(sql);
+        var query = await PauseAsync(sql);
+        await Admin.DeleteRecordsAsync(new TopicPartition(Input, 1), 2);
+        await CauseAsync(Event.AddedPartition, query);
+        await SellAsync("a");
+
+        await sql.RunAsync("RESUME ALL;");
+
+        await AssertTotalsAsync(sql);
+    }
+
+    [Fact]
+    public async Task A_view_of_a_table_that_has_grown_refuses_a_rebuild()
+    {
+        await using var sql = await CreateAsync($"""
+            CREATE TABLE shops (shop STRING PRIMARY KEY, price INT) WITH (KAFKA_TOPIC='{Input}', VALUE_FORMAT='JSON');
+            CREATE MATERIALIZED VIEW totals AS SELECT price, count(*) AS n FROM shops GROUP BY price;
+            REFRESH MATERIALIZED VIEW totals;
+            """);
+        var query = await PauseAsync(sql);
+        await CauseAsync(Event.AddedPartition, query);
+
+        await ResumeAndExpectFailureAsync(sql, "a key could count twice");
+        await sql.AssertRejectedAsync($"RESUME {query.Id} REBUILD;", 40001);
+    }
+
+    [Fact]
     public async Task A_filter_from_ksqlDB_skips_no_remaining_record_and_no_new_partition()
     {
         await using var sql = await CreateAsync("");
@@ -246,7 +278,7 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
         var sql = await SqlInTest.StartAsync(broker, _service, Options);
         await sql.RunAsync($"""
             CREATE STREAM sales (shop STRING KEY, price INT)
-              WITH (KAFKA_TOPIC='{Input}', VALUE_FORMAT='JSON', PARTITIONS=1);
+              WITH (KAFKA_TOPIC='{Input}', VALUE_FORMAT='JSON', PARTITIONS={_partitions});
             {statements}
             """);
         return sql;
