@@ -177,6 +177,11 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
 
         var policy = await FindCleanupPolicyAsync(input, cancellation);
         var isStream = StateCheck.NeedsAllRecords(_query, input.Name);
+        if (isStream && policy is null)
+        {
+            return $"the server needs DescribeConfigs on {input.Name} to rule out compaction";
+        }
+
         if (isStream && IsCompacted(policy))
         {
             return $"compaction may have removed records from {input.Name}";
