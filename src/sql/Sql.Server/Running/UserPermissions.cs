@@ -87,8 +87,15 @@ internal sealed class UserPermissions(HttpCaller? caller)
             case PauseQuery { Id: { } id }:
                 CheckMayChange(FindSink(id, catalog), id);
                 break;
-            case ResumeQuery { Id: { } id }:
-                CheckMayChange(FindSink(id, catalog), id);
+            case ResumeQuery { Id: { } id } resume:
+                var sink = FindSink(id, catalog);
+                CheckMayChange(sink, id);
+                if (resume.Choice == RecoveryChoice.Rebuild && sink is { IsTable: false })
+                {
+                    // Write suffices for a table's tombstones, but not to delete the records of a stream.
+                    Require(Operation.Delete, sink, id);
+                }
+
                 break;
             case ReadOnlyStatement:
                 RequireCluster(Operation.Describe);

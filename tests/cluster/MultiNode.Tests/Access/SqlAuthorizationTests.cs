@@ -61,6 +61,9 @@ public sealed class SqlAuthorizationTests
         }
 
         var id = (string)JsonNode.Parse(created)![0]!["commandStatus"]!["queryId"]!;
+        Assert.Equal(
+            "403 40301 Authorization denied to Delete on topic(s): [LARGE]",
+            await GetErrorAsync("alice", "ksql", $"RESUME {id} REBUILD;"));
         foreach (var change in new[] { $"TERMINATE {id};", $"PAUSE {id};", $"RESUME {id};", "DROP STREAM large;" })
         {
             Assert.Equal(
