@@ -93,16 +93,24 @@ internal sealed partial class QueryGuard(
         return !hasMismatch;
     }
 
+    /// <summary>Finds the inputs in which a gap stops the query; null if there are none.</summary>
+    public HashSet<string>? FindGaplessTopics()
+    {
+        var topics = query.Sources.Select(source => source.Topic).Where(StopsAtGap).ToHashSet();
+        return topics.Count > 0 ? topics : null;
+    }
+
     /// <summary>Called before the query's consumer skips records that were deleted.</summary>
     /// <exception cref="SqlException">The results would lack those records for ever.</exception>
     public void CheckSkip(TopicPartition partition, long offset, long nextOffset)
     {
-        var mustStop = catalog.CanRecover && StateCheck.NeedsAllRecords(query, partition.Topic);
-        if (mustStop && StateCheck.FindGap(query, partition, offset, nextOffset) is { } gap)
+        if (StopsAtGap(partition.Topic) && StateCheck.FindGap(query, partition, offset, nextOffset) is { } gap)
         {
             throw RecoveryPlanner.CreateStopError(query, gap);
         }
     }
+
+    private bool StopsAtGap(string topic) => catalog.CanRecover && StateCheck.NeedsAllRecords(query, topic);
 
     private void PublishStatus(WorkHealth? hold, bool isChecking)
     {

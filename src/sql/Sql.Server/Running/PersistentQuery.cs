@@ -164,6 +164,7 @@ internal sealed partial class PersistentQuery(
             StateDirectory = options.StateDirectory,
             FirstOffsets = FindStartOffsetsAsync,
             Consumer = baseOptions.Consumer with { OnSkipped = guard.CheckSkip },
+            TopicsCommittedPastMarkers = guard.FindGaplessTopics(),
         };
         Drops.ListenToRows(() => TaskContext.Current);
         await using var application = plan.Topology.Start(client, ApplicationId, Drops.AddHandlers(streamsOptions));

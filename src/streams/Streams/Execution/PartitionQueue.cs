@@ -48,6 +48,9 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// <summary>The offset after the last record that the task has processed; null before the first.</summary>
     public long? ProcessedEndOffset { get; protected set; }
 
+    /// <summary>The consumer's position after the last queued read; null if it is unknown or not tracked.</summary>
+    public long? ReadEndOffset { get; set; }
+
     /// <summary>The leader epoch of the last processed record.</summary>
     public int ProcessedLeaderEpoch { get; protected set; } = -1;
 
@@ -70,6 +73,19 @@ internal abstract class PartitionQueue(TopicPartition partition)
 
     /// <summary>Marks all offsets below this one as processed.</summary>
     public void BeginAt(long offset) => ProcessedEndOffset = offset;
+
+    /// <summary>Marks the offsets up to <see cref="ReadEndOffset"/> as processed, if no record waits.</summary>
+    /// <param name="startOffset">Stands in for <see cref="ProcessedEndOffset"/> before the first record.</param>
+    public void SkipMarkers(long startOffset)
+    {
+        if (Count == 0 && ReadEndOffset > (ProcessedEndOffset ?? startOffset) + 1)
+        {
+            ProcessedEndOffset = ReadEndOffset;
+
+            // A later leader may have written the markers, and the record's epoch would then suggest a truncation.
+            ProcessedLeaderEpoch = -1;
+        }
+    }
 
     public void Add(ConsumedRecord<byte[], byte[]> record)
     {

@@ -113,6 +113,15 @@ internal sealed class RunningTask
 
     public void SetStartOffset(TopicPartition partition, long committed) => _startOffsets[partition] = committed;
 
+    /// <summary>Call it only after a turn without a failure, because a failed record has left its queue too.</summary>
+    public void SkipMarkers()
+    {
+        foreach (var queue in Task.Queues)
+        {
+            queue.SkipMarkers(_startOffsets.GetValueOrDefault(queue.Partition));
+        }
+    }
+
     /// <summary>
     /// For each partition, the offset up to which all records have reached all stores, inclusive. Call it between two
     /// records.

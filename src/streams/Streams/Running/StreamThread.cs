@@ -277,7 +277,9 @@ internal sealed class StreamThread(
             if (_pendingRead is null)
             {
                 _bytes.Reuse();
-                _pendingRead = _consumer!.NextBatchAsync(reading).AsTask();
+                _pendingRead = setup.Options.TopicsCommittedPastMarkers is null
+                    ? _consumer!.NextBatchAsync(reading).AsTask()
+                    : _consumer!.PollAsync(reading).AsTask();
             }
 
             var read = _pendingRead;

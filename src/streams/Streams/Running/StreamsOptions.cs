@@ -191,6 +191,12 @@ public sealed record StreamsOptions
     internal Func<CancellationToken, Task<IReadOnlyDictionary<Model.TopicPartition, long>>>? FirstOffsets { get; init; }
 
     /// <summary>
+    /// The topics whose committed offsets also pass trailing markers and aborted records. Once those are deleted,
+    /// nobody could tell them from unread records. A single marker is not worth a commit.
+    /// </summary>
+    internal IReadOnlySet<string>? TopicsCommittedPastMarkers { get; init; }
+
+    /// <summary>
     /// Maps each table topic to the stores that hold its rows under the same keys. These stores are protected by
     /// <see cref="MissedTombstones"/>. Null for none. Requires exactly-once.
     /// </summary>

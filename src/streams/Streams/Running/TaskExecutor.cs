@@ -36,6 +36,11 @@ internal sealed partial class TaskExecutor(
             queue.AddBorrowed(record);
             queue.ReceivedCount++;
         }
+
+        if (setup.Options.TopicsCommittedPastMarkers is { } topics)
+        {
+            RecordReadEnds(topics);
+        }
     }
 
     /// <summary>Gives each restored task one turn.</summary>
@@ -62,6 +67,7 @@ internal sealed partial class TaskExecutor(
             // Handle finished service calls even while the task may not take a record.
             running.Task.CompleteCalls();
             var count = await ProcessRecordsAsync(running, read);
+            running.SkipMarkers();
             RunScheduledActions(running);
             await _commits.EnsureCapacityAsync(running);
             if (count > 0)
@@ -127,6 +133,21 @@ internal sealed partial class TaskExecutor(
         if (CanCommitAtFailure(error))
         {
             await CommitAtFailureAsync();
+        }
+    }
+
+    /// <summary>Call it between two reads, when all records before the consumer's positions are queued.</summary>
+    private void RecordReadEnds(IReadOnlySet<string> topics)
+    {
+        foreach (var running in tasks.All)
+        {
+            foreach (var queue in running.Task.Queues)
+            {
+                if (topics.Contains(queue.Partition.Topic))
+                {
+                    queue.ReadEndOffset = clients.Consumer.Position(queue.Partition);
+                }
+            }
         }
     }
 

@@ -223,6 +223,29 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
         await sql.AssertRejectedAsync($"RESUME {query.Id} REBUILD;", 40001);
     }
 
+    [Theory]
+    [InlineData(View)]
+    [InlineData(Table)]
+    public async Task A_query_continues_after_a_trailing_aborted_transaction_is_deleted(string statement)
+    {
+        await using var sql = await CreateAsync(statement);
+        await SellAsync("a");
+        await AssertTotalsAsync(sql);
+        await using var writer = broker.Client.CreateProducer(new ProducerOptions { TransactionalId = _service });
+        await using (await writer.BeginTransactionAsync())
+        {
+            await writer.SendAsync(Input, "aborted"u8.ToArray(), "{}"u8.ToArray());
+        }
+
+        await sql.WhenCommittedAsync(GetGroup(await FindQueryAsync(sql)), Input);
+        await PauseAsync(sql);
+        await Admin.DeleteRecordsAsync(new TopicPartition(Input, 0), 3);
+        await SellAsync("a");
+        await sql.RunAsync("RESUME ALL;");
+
+        await AssertTotalsAsync(sql);
+    }
+
     [Fact]
     public async Task A_filter_from_ksqlDB_skips_no_remaining_record_and_no_new_partition()
     {
