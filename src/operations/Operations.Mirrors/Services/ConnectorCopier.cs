@@ -39,7 +39,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<string, ConnectorOffsetCopy> _offsets = [];
-    private readonly Dictionary<string, (string Hash, long At, ServiceException Error)> _rejected = [];
+    private readonly Dictionary<string, (string Hash, JsonNode? Plugins, long At, ServiceException Error)> _rejected = [];
     private HttpClient? _sourceClient;
     private HttpClient? _localClient;
 
@@ -160,6 +160,12 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             {
                 notes.Add(new(subject, $"It is not started. {HideSecrets(e, copy.Settings)}", IsWarning: true));
             }
+        }
+
+        foreach (var name in _rejected.Keys.Except(connectors.Keys))
+        {
+            var text = $"It was not copied: this cluster rejected its settings. Create it: milena connect apply {name}";
+            notes.Add(new($"connector {name}", text, IsWarning: true));
         }
 
         return notes;
@@ -367,13 +373,17 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
                 403, "The source's worker hides its passwords. The mirror's user there needs Alter on the cluster.");
         }
 
+        // A connector can arrive before the mirrored package that it needs.
+        var plugins = await localWorker.GetAsync("connector-plugins?connectorsOnly=false", cancellation);
         if (_rejected.TryGetValue(original.Name, out var last)
             && last.Hash == original.Hash
+            && JsonNode.DeepEquals(last.Plugins, plugins)
             && context.Time.GetElapsedTime(last.At) < RetryBackoff)
         {
             throw last.Error;
         }
 
+        _rejected.Remove(original.Name);
         var settings = original.ToJson($"{Held}:{original.Hash}:{context.Name}");
         try
         {
@@ -401,7 +411,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
         catch (ServiceException e) when (e.Code == 400)
         {
-            _rejected[original.Name] = (original.Hash, context.Time.GetTimestamp(), e);
+            _rejected[original.Name] = (original.Hash, plugins, context.Time.GetTimestamp(), e);
             throw;
         }
     }
