@@ -11,7 +11,7 @@ internal sealed class Cell(Row row, Column column, Deployment deployment)
     /// <summary>Results cannot announce a change, and some twenty cells read theirs at once.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly Remedy? _remedy = row.StopsAt.Contains(column) ? row.Remedy : null;
+    private readonly Remedy? _remedy = row.StopsAt.Concat(row.MayStopAt).Contains(column) ? row.Remedy : null;
     private readonly HashSet<string> _commands = [];
 
     public Row Row => row;
@@ -72,9 +72,9 @@ internal sealed class Cell(Row row, Column column, Deployment deployment)
 
     public void CheckThatItStoppedAsPromised()
     {
-        if (_remedy is not null && _commands.Count == 0)
+        if (row.StopsAt.Contains(column) && _commands.Count == 0)
         {
-            Fail($"It did not stop and name this: {_remedy.Text}");
+            Fail($"It did not stop and name this: {_remedy?.Text}");
         }
     }
 

@@ -81,7 +81,8 @@ internal static class Matrix
         new(StatefulFeatures.Streams, "streams", "Streams `GroupBy` aggregation, exactly once", ResultKind.Stored,
             (topic, sites) => new StreamsTotals(topic, sites))
         {
-            StopsAt = [.. Failovers, Column.Pause],
+            StopsAt = [Column.Pause],
+            MayStopAt = Failovers,
             Remedy = new(
                 "`milena group delete` and `milena topic delete`, which rebuild its state",
                 "(`milena group delete .*?`, )?`milena topic delete .*?`"),

@@ -18,6 +18,9 @@ internal sealed record Row(
 
     public Column[] StopsAt { get; init; } = [];
 
+    /// <summary>The events at which it depends on what was lost whether the application stops.</summary>
+    public Column[] MayStopAt { get; init; } = [];
+
     public Remedy? Remedy { get; init; }
 }
 

@@ -13,7 +13,7 @@ internal static class SiteCommands
     public static Task<string> RunLineAsync(this Site site, string line) =>
         site.RunCommandAsync(line.Replace("'", "", StringComparison.Ordinal).Split(' ')[1..]);
 
-    /// <summary>Runs a command of <c>milena</c> against the site.</summary>
+    /// <summary>Runs a command of <c>milena</c> against the site, and confirms what it asks.</summary>
     /// <returns>What it has printed.</returns>
     /// <exception cref="CommandException">It has failed. The message has its output.</exception>
     public static async Task<string> RunCommandAsync(this Site site, params string[] arguments)
@@ -25,7 +25,7 @@ internal static class SiteCommands
         using var writer = TextWriter.Synchronized(printed);
         var command = $"milena {string.Join(' ', arguments)}";
         var exitCode = await new CommandList(NodeModules.All, version: "")
-            .RunAsync([.. arguments, .. address], new Terminal(writer, writer))
+            .RunAsync([.. arguments, .. address], new Terminal(writer, writer) { ReadLine = () => "yes" })
             .InTime(command);
         if (exitCode != ExitCodes.Success)
         {

@@ -19,6 +19,7 @@ internal static class SurvivalPage
             - **may repeat**: it continues and skips nothing, but may process records again: those since its last
               commit, since the backup began, or since the mirror was in sync. After a long pause, it repeats all.
             - **stops**: its error, or the event's command, names [what continues it](#after-a-stop).
+            - **may stop**: it stops if its state and its offsets were copied up to different points.
             - **refused**: the cluster rejects the change, and the feature continues.
             - An empty cell means that the event does not concern the feature.
             """)
@@ -51,6 +52,11 @@ internal static class SurvivalPage
         if (row.StopsAt.Contains(column))
         {
             return "**stops**";
+        }
+
+        if (row.MayStopAt.Contains(column))
+        {
+            return "**may stop**";
         }
 
         if (row.RefusesPartitions && column == Column.Partitions)

@@ -23,7 +23,9 @@ public sealed class SurvivalTests(ITestOutputHelper output)
     public Task A_sample_of_the_matrix_holds_with_seed_1()
     {
         Column[] columns = [Column.Restore, Column.Failover, Column.Recreation];
-        var rows = Matrix.Rows.ToArray();
+
+        // Compiling the plug-in costs as much as a column.
+        var rows = Matrix.Rows.Where(row => row.Feature != StatefulFeatures.PluginPackages).ToArray();
         new Random(SampleSeed).Shuffle(rows);
         return RunAsync(columns.Select(
             (column, index) => (column, rows.Where((_, place) => place % columns.Length == index), SampleSeed)));

@@ -62,6 +62,7 @@ internal static class SiteEvents
             .. sqlOption,
         ];
         await trial.RunMirrorCommandAsync("start", options);
+        await trial.ForEachAsync("copy jobs", cell => cell.Workload.WhenCopiedAsync(trial.Second));
         await trial.Mirror.SyncAsync();
     }
 

@@ -3,6 +3,7 @@ using Milena.Client;
 using Milena.Connect.Modules;
 using Milena.Operations.Tests.Mirrors.Failover;
 using Milena.Operations.Tests.Mirrors.Failover.Applications;
+using Milena.Operations.Tests.Mirrors.Failover.Sites;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Survival.Workloads;
@@ -23,6 +24,10 @@ internal abstract class ConnectorJob(string topic, Deployment deployment) : Work
         (await CallWorkerAsync(HttpMethod.Get, "status"))!.ToJsonString();
 
     public override Task WhenCommittedAsync() => WhenGroupHasCommittedAsync($"connect-{Topic}");
+
+    public override Task WhenCopiedAsync(Site target) => Wait.UntilAsync(
+        () => target.SendAsync(ConnectModule.Port, HttpMethod.Get, "connectors"),
+        names => names!.AsArray().GetValues<string>().Contains(Topic));
 
     public override async Task StopJobAsync()
     {

@@ -54,6 +54,9 @@ internal abstract class Workload(string topic, Deployment deployment) : IAsyncDi
     /// <summary>Waits until the application has stored its position behind all orders.</summary>
     public virtual Task WhenCommittedAsync() => Task.CompletedTask;
 
+    /// <summary>Waits until the mirror has created the job at its site.</summary>
+    public virtual Task WhenCopiedAsync(Site target) => Task.CompletedTask;
+
     public virtual Task StartClientAsync() => Task.CompletedTask;
 
     public virtual Task StopClientAsync() => Task.CompletedTask;
