@@ -67,6 +67,32 @@ public sealed class StateCheckTests(BrokerFixture milena) : IClassFixture<Broker
         await CountAsync(added: 1, expected: 1);
     }
 
+    [Fact]
+    public async Task A_reset_to_the_start_is_accepted_after_a_fork()
+    {
+        await CountAsync(added: 3, expected: 3);
+        await ForkAsync();
+
+        await RewindInputAsync();
+
+        await CountAsync(added: 0, expected: 6);
+    }
+
+    [Fact]
+    public async Task The_offsets_of_a_former_input_do_not_stop_it_after_a_reset()
+    {
+        await CountAsync(added: 3, expected: 3);
+        var former = new TopicPartition($"{_id}-former", 0);
+        await Admin.CreateTopicAsync(former.Topic, partitions: 1);
+        var leftBehind = (await ReadOffsetsAsync()).ToDictionary(_ => former, offset => offset.Value);
+        (await Admin.AlterGroupOffsetsAsync(_id, leftBehind)).ThrowIfFailed();
+
+        await RewindInputAsync();
+        await Admin.DeleteTopicAsync(Changelog);
+
+        await CountAsync(added: 0, expected: 3);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -174,7 +200,7 @@ public sealed class StateCheckTests(BrokerFixture milena) : IClassFixture<Broker
         }
 
         // The group lists a partition only when the first transaction with its offset is complete.
-        await milena.Broker.WhenAsync(async () => (await ReadOffsetsAsync()).Count == (_repartitions ? 2 : 1));
+        await milena.Broker.WhenAsync(async () => (await ReadOffsetsAsync()).Count >= (_repartitions ? 2 : 1));
     }
 
     private async Task<string> AssertStopsAsync(string reason)
@@ -194,6 +220,12 @@ public sealed class StateCheckTests(BrokerFixture milena) : IClassFixture<Broker
     {
         var offsets = (await ReadOffsetsAsync()).ToDictionary(offset => offset.Key, offset => offset.Value.Offset);
         (await Admin.AlterGroupOffsetsAsync(_id, offsets)).ThrowIfFailed();
+    }
+
+    private async Task RewindInputAsync()
+    {
+        var start = new Dictionary<TopicPartition, long> { [new(_id, 0)] = 0 };
+        (await Admin.AlterGroupOffsetsAsync(_id, start)).ThrowIfFailed();
     }
 
     private async Task ForkAsync()

@@ -94,6 +94,10 @@ internal sealed class ApplicationSetup(
     public IEnumerable<string> GetSourceTopics(Subtopology subtopology, IEnumerable<string> existing) =>
         existing.Where(topic => subtopology.Sources.Any(source => source.Reads(topic, Names)));
 
+    /// <summary>False for the topics of global tables, and for those of an earlier topology.</summary>
+    public bool IsTaskSource(string topic) =>
+        Subtopologies.Any(subtopology => GetSourceTopics(subtopology, [topic]).Any());
+
     /// <summary>The task that reads a partition.</summary>
     /// <exception cref="StreamsException">Several sources read the partition's topic.</exception>
     public TaskId GetTaskId(TopicPartition partition) =>

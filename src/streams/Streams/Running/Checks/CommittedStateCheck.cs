@@ -8,14 +8,14 @@ namespace Milena.Streams;
 /// A mirror copies offsets and partitions at different times, and so may a backup. At a fork, the internal topics can
 /// therefore be ahead of the offsets or behind them.
 /// </remarks>
+/// <param name="offsets">Only those of topics that the tasks read.</param>
 internal sealed class CommittedStateCheck(
     ApplicationSetup setup, ApplicationLogs logs, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
 {
     private readonly StateMarks _marks = StateMarks.Read(offsets, setup.Names);
 
     /// <summary>Whether an operator has reset the offsets, which removes their metadata.</summary>
-    public bool IsAccepted =>
-        offsets.Values.All(offset => offset.Metadata.Length == 0) && offsets.Values.Any(offset => offset.Offset > 0);
+    public bool IsAccepted => offsets.Values.All(offset => offset.Metadata.Length == 0);
 
     /// <returns>Which state is missing; null if none is.</returns>
     public string? FindLostState()
@@ -60,7 +60,7 @@ internal sealed class CommittedStateCheck(
         }
 
         // Offsets without marks may be newer than the fork. Only unread input below a fork shows that they are not.
-        var inputs = logs.GetPartitions(logs.Histories.Keys.Where(IsSource))
+        var inputs = logs.GetPartitions(logs.Histories.Keys.Where(setup.IsTaskSource))
             .Where(partition => _marks.ForkId is not null || HasForked(partition));
         var unread = await logs.FindFirstRecordsAsync(inputs, GetUncommittedRange, cancellation);
 
@@ -79,16 +79,11 @@ internal sealed class CommittedStateCheck(
     private async Task<bool> AreWaitingRecordsCommittedAsync(
         List<TopicPartition> repartitions, CancellationToken cancellation)
     {
-        var expected = offsets.Where(offset => IsSource(offset.Key.Topic))
-            .GroupBy(offset => setup.GetTaskId(offset.Key), offset => offset.Value)
+        var expected = offsets.GroupBy(offset => setup.GetTaskId(offset.Key), offset => offset.Value)
             .Select(RepartitionCounts.Read)
             .Sum(counts => counts.Sent - counts.Processed);
         return await logs.CountRecordsAsync(repartitions, GetUncommittedRange, cancellation) == expected;
     }
-
-    /// <summary>False for the topics of global tables, and for those of an earlier topology.</summary>
-    private bool IsSource(string topic) =>
-        setup.Subtopologies.Any(subtopology => setup.GetSourceTopics(subtopology, [topic]).Any());
 
     private (long From, long End) GetUncommittedRange(TopicPartition partition) =>
         (GetCommittedOffset(partition), FindForkStart(partition) ?? long.MaxValue);

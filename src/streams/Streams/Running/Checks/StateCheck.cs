@@ -80,7 +80,9 @@ internal sealed partial class StateCheck(ApplicationSetup setup, InternalTopics 
             return await CheckFirstStartAsync(new MissingOffsetsCheck(setup, logs), cancellation);
         }
 
-        var check = new CommittedStateCheck(setup, logs, offsets);
+        // A reset leaves the offsets of former inputs behind, with their outdated marks.
+        var current = offsets.Where(offset => setup.IsTaskSource(offset.Key.Topic)).ToDictionary();
+        var check = new CommittedStateCheck(setup, logs, current);
         if (check.FindLostState() is { } loss)
         {
             return StateAdvice.CreateError(setup, loss);
