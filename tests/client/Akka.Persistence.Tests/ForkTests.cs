@@ -59,6 +59,22 @@ public sealed class ForkTests(MilenaFixture milena)
     }
 
     [Fact]
+    public async Task A_deletion_mark_of_an_earlier_release_hides_no_events_behind_the_surviving_snapshot()
+    {
+        await using var app = await StartAsync();
+        var state = $"{app.Topic}-state";
+        var writer = await app.WriteAsync("a", JournalTests.Events(1, 2));
+        await writer.SaveSnapshotAsync(new Booked(2));
+        await writer.PersistEachAsync(JournalTests.Events(3, 4));
+        await Client.Keys.AppendAsync(state, "deleted/a", KeyVersion.None, "4");
+        await ForkAsync(state, _ => int.MaxValue);
+
+        await using var restarted = await StartAsync(app.Topic);
+
+        Assert.Equal(JournalTests.Events(3, 4), (await restarted.RecoverAsync("a")).Replayed);
+    }
+
+    [Fact]
     public async Task A_running_application_continues_without_its_outdated_incarnations()
     {
         await using var app = await StartAsync();

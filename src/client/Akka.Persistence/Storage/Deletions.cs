@@ -12,10 +12,16 @@ namespace Milena.Akka.Persistence.Storage;
 /// <param name="Version">The key version of the stored mark.</param>
 internal sealed record DeletionMark(long SequenceNr, long? DiscardedTo, long Version)
 {
-    public bool ReliesOnSnapshot => DiscardedTo < SequenceNr;
-
     public bool IsCoveredBy(IEnumerable<Snapshots.Entry> snapshots) =>
         snapshots.Any(snapshot => snapshot.SequenceNr >= SequenceNr);
+
+    /// <summary>Whether the snapshot that replaced the deleted events is missing.</summary>
+    public bool LacksSnapshot(Snapshots.Entry[] snapshots)
+    {
+        // A mark of release 0.4.0 does not say whether there was one. An older snapshot shows that the actor uses them.
+        var needsSnapshot = DiscardedTo is null ? snapshots.Length > 0 : DiscardedTo < SequenceNr;
+        return needsSnapshot && !IsCoveredBy(snapshots);
+    }
 }
 
 /// <summary>
@@ -72,7 +78,7 @@ internal sealed class Deletions(Topics topics)
         string persistenceId, Snapshots.Entry[] remaining, CancellationToken cancellation)
     {
         var mark = await ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false);
-        if (!mark.ReliesOnSnapshot || mark.IsCoveredBy(remaining))
+        if (!mark.LacksSnapshot(remaining))
         {
             return true;
         }

@@ -91,7 +91,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
             var mark = await deletions.ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false);
             var (entries, _) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
             var lost = await FindLostAsync(persistenceId, entries, incomplete, cancellation).ConfigureAwait(false);
-            var isMarkUncovered = topics.HasForked && mark.ReliesOnSnapshot && !mark.IsCoveredBy(entries);
+            var isMarkUncovered = topics.HasForked && mark.LacksSnapshot(entries);
             if (lost is not null || isMarkUncovered)
             {
                 await RepairAsync(persistenceId, mark, entries, lost, cancellation).ConfigureAwait(false);
