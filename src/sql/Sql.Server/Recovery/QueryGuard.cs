@@ -203,8 +203,8 @@ internal sealed partial class QueryGuard(
                     + $"{query.Sink.Topic} and the group {_group} with its topics, and start them again.");
         }
 
-        var planner = new RecoveryPlanner(client.Admin, catalog, check);
-        if (await planner.FindObstacleAsync(cancellation) is { } obstacle)
+        var planner = new RecoveryPlanner(client, catalog, check);
+        if (await planner.FindObstacleAsync(options, cancellation) is { } obstacle)
         {
             throw RecoveryPlanner.CreateStopError(query, mismatch, obstacle);
         }

@@ -8,7 +8,7 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Recovery;
 
 /// <summary>Decides whether a query may rebuild by itself, and creates the steps that continue it.</summary>
-internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, StateCheck check)
+internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog, StateCheck check)
 {
     private const string CleanupPolicy = "cleanup.policy";
 
@@ -44,7 +44,7 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
     }
 
     /// <returns>Why a rebuild could lose or double results; null if it cannot.</returns>
-    public async Task<string?> FindObstacleAsync(CancellationToken cancellation)
+    public async Task<string?> FindObstacleAsync(SqlOptions options, CancellationToken cancellation)
     {
         if (MissingTopic is { } missing)
         {
@@ -57,7 +57,9 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
             obstacle ??= await FindInputObstacleAsync(input, cancellation);
         }
 
-        return obstacle ?? await FindSinkObstacleAsync(check.Sink!, cancellation);
+        return obstacle
+            ?? await FindSinkObstacleAsync(check.Sink!, cancellation)
+            ?? await FindForeignRowsAsync(check.Sink!, options, cancellation);
     }
 
     public RecoverQuery CreateRebuild() => new(_query.Id, _query.Group, RecoveryStep.Rebuild)
@@ -83,7 +85,8 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
             throw new SqlException($"A topic of the query {_query.Id} does not exist. Create it first.");
         }
 
-        if (await admin.FindStandbyReasonAsync([_query.Sink.Topic], isRunning: true, cancellation) is { } standby)
+        var standby = await client.Admin.FindStandbyReasonAsync([_query.Sink.Topic], isRunning: true, cancellation);
+        if (standby is not null)
         {
             throw new SqlException(standby);
         }
@@ -110,10 +113,17 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
         };
     }
 
-    private LogMark CreateKeptMark(MarkedLog log) => log.CreateMark(check.LogStarts) with
+    private LogMark CreateKeptMark(MarkedLog log)
     {
-        IsIncomplete = log.Mark.IsIncomplete || log.IsAnotherLog || log.HasLostStart(check.LogStarts),
-    };
+        var mark = log.CreateMark(check.LogStarts) with
+        {
+            IsIncomplete = log.Mark.IsIncomplete || log.IsAnotherLog || log.HasLostStart(check.LogStarts),
+        };
+
+        // Keeping the state does not make a table's earlier rows the query's own.
+        var mayHaveForeignRows = _query.View is null && !_query.Reads(log.Name) && log.Name == _query.Sink.Topic;
+        return mayHaveForeignRows && log.Mark.Starts.Count == 0 ? mark with { Starts = [] } : mark;
+    }
 
     /// <summary>No rebuild helps if a key has rows in two partitions, because those have no order.</summary>
     private string? FindGrownTableObstacle()
@@ -189,7 +199,37 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
 
         var keepsAllRows = !isStream && policy == "compact";
         var hasLostRecords = input.Mark.IsIncomplete || input.HasLostStart(check.LogStarts);
-        return hasLostRecords && !keepsAllRows ? $"the topic {input.Name} no longer has all records" : null;
+        if (hasLostRecords && !keepsAllRows)
+        {
+            return $"the topic {input.Name} no longer has all records";
+        }
+
+        // An incremental backup lacks what was deleted between two of its runs.
+        var mayBeRestored = !input.History.Forks.All.IsEmpty && !check.HasOnlyCopiedResults;
+        if (!mayBeRestored || IsCompacted(policy))
+        {
+            return null;
+        }
+
+        var hasGap = await new LogScanner(client, cancellation).HasGapBeforeForkAsync(input);
+        return hasGap ? $"the copied topic {input.Name} has a gap, where records may be missing" : null;
+    }
+
+    /// <remarks>A view always begins in an empty topic.</remarks>
+    private async Task<string?> FindForeignRowsAsync(MarkedLog sink, SqlOptions options, CancellationToken cancellation)
+    {
+        if (_query.View is not null || sink.IsAnotherLog)
+        {
+            return null;
+        }
+
+        if (sink.Mark.Starts.Count == 0)
+        {
+            return $"it has not saved where it began in {sink.Name}, which may have rows of others";
+        }
+
+        var isShared = await new LogScanner(client, cancellation).HasEarlierRowsAsync(sink, options);
+        return isShared ? $"{sink.Name} had rows before the query began, so others may write to it too" : null;
     }
 
     /// <remarks>A topic that was created again, perhaps by the first write to it, lacks a table's settings.</remarks>
@@ -211,7 +251,7 @@ internal sealed class RecoveryPlanner(AdminClient admin, SharedCatalog catalog, 
     {
         try
         {
-            var settings = await admin.DescribeConfigsAsync(ConfigResource.Topic(log.Name), cancellation);
+            var settings = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(log.Name), cancellation);
             return settings.GetValueOrDefault(CleanupPolicy)?.Value;
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)

@@ -111,7 +111,8 @@ internal sealed class ResultClearing(
         foreach (var (partition, (from, end)) in await FixRangesAsync())
         {
             using var memory = new MemoryAccount(options.Memory, $"To be rebuilt, the table in the topic {_topic}");
-            var keys = await ReadKeysAsync(partition, Math.Max(from, sink.FindStart(partition) ?? 0), end, memory);
+            var start = Math.Max(from, sink.FindStart(partition) ?? 0);
+            var keys = await new LogScanner(client, cancellation).ReadKeysAsync(partition, start, end, memory);
             foreach (var chunk in keys.Chunk(TombstonesPerTransaction))
             {
                 await using var transaction = await producer.BeginTransactionAsync(cancellation);
@@ -124,32 +125,5 @@ internal sealed class ResultClearing(
                 await transaction.CommitAsync(cancellation);
             }
         }
-    }
-
-    /// <summary>Reads the keys that have a row. Waits for the open transactions in the range.</summary>
-    private async Task<HashSet<byte[]>> ReadKeysAsync(
-        TopicPartition partition, long from, long end, MemoryAccount memory)
-    {
-        var keys = new HashSet<byte[]>(RecordKeyComparer.Instance);
-        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
-        consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = from });
-        while ((consumer.Position(partition) ?? from) < end)
-        {
-            var records = await consumer.PollAsync(cancellation);
-            foreach (var record in records.Where(record => record.Offset < end && record.Key is not null))
-            {
-                var key = record.Key!;
-                if (record.Value is not null && keys.Add(key))
-                {
-                    memory.Add(Sizes.Entry + key.Length);
-                }
-                else if (record.Value is null && keys.Remove(key))
-                {
-                    memory.Add(-Sizes.Entry - key.Length);
-                }
-            }
-        }
-
-        return keys;
     }
 }

@@ -45,6 +45,10 @@ internal sealed class StateCheck(
 
     public IEnumerable<MarkedLog> RepartitionTopics => FindLogs(query.ListRepartitionTopics(group));
 
+    /// <summary>Whether the results were copied without offsets and state, as by a forced cutover.</summary>
+    public bool HasOnlyCopiedResults =>
+        Sink is { HasDiverged: true } && !HasOffsets && !FindLogs(query.ListInternalTopics(group)).Any();
+
     private bool AreOnlyInputsNew => Inputs.All(log => log.IsAnotherLog) && Sink is not { IsAnotherLog: true };
 
     public static async Task<StateCheck> ReadAsync(

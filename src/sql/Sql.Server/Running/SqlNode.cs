@@ -480,7 +480,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         var query = Engine.Queries.FirstOrDefault(plan => plan.Id == id)
             ?? throw new SqlException($"The query {id} was terminated meanwhile.");
         var check = await StateCheck.ReadAsync(_client, query, _options.GroupOf(query), cancellation);
-        var step = await new RecoveryPlanner(_client.Admin, _catalog, check).CreateStepAsync(choice, cancellation);
+        var step = await new RecoveryPlanner(_client, _catalog, check).CreateStepAsync(choice, cancellation);
         await _catalog.WriteStepAsync(query, step, cancellation);
     }
 

@@ -158,6 +158,53 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
     }
 
     [Fact]
+    public async Task A_table_that_began_among_foreign_rows_does_not_rebuild_by_itself()
+    {
+        await Admin.CreateTopicAsync(
+            Output, 1, null, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        await broker.Client.SendAsync(Output, "earlier", """{"N":1}""");
+        await using var sql = await CreateAsync(Table);
+        await broker.Client.SendAsync(Output, "later", """{"N":1}""");
+        _counts["earlier"] = 1;
+        _counts["later"] = 1;
+        await SellAsync("a");
+        await AssertTotalsAsync(sql);
+
+        await CauseAsync(Event.LostState, await PauseAsync(sql));
+
+        await ResumeAndExpectFailureAsync(sql, "had rows before the query began");
+        Assert.Contains("later", await SelectTextAsync(sql), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_view_with_a_gap_in_its_restored_input_does_not_rebuild_by_itself()
+    {
+        await using var sql = await CreateAsync(View);
+
+        // Two markers in a row leave offsets without records, as a restore does where its backup has a gap.
+        await using var first = broker.Client.CreateProducer(new ProducerOptions { TransactionalId = $"{_service}1" });
+        await using var second = broker.Client.CreateProducer(new ProducerOptions { TransactionalId = $"{_service}2" });
+        await using (await first.BeginTransactionAsync())
+        await using (await second.BeginTransactionAsync())
+        {
+            await first.SendAsync(Input, "aborted"u8.ToArray(), "{}"u8.ToArray());
+            await second.SendAsync(Input, "aborted"u8.ToArray(), "{}"u8.ToArray());
+        }
+
+        await sql.WhenAsync(() => Admin.ListOffsetsAsync(Input, OffsetSpec.Latest), ends => ends[0].Offset == 4);
+        await SellAsync("a");
+        await AssertTotalsAsync(sql);
+        var query = await PauseAsync(sql);
+        await Admin.AlterConfigAsync(ConfigResource.Topic(Input), "milena.forks", "2000000000:5");
+        await Admin.AlterConfigAsync(ConfigResource.Topic(Output), "milena.forks", "2000000000:1");
+
+        await ResumeAndExpectFailureAsync(sql, "has a gap");
+        await sql.RunAsync($"RESUME `{query.Id}` KEEP STATE;");
+        await SellAsync("a");
+        await AssertTotalsAsync(sql);
+    }
+
+    [Fact]
     public async Task A_running_view_stops_before_it_skips_deleted_records()
     {
         await using var sql = await CreateAsync(View);

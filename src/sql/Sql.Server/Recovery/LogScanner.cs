@@ -1,0 +1,96 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Server.Recovery;
+
+/// <summary>Reads a query's topics to learn what their offsets alone do not tell.</summary>
+internal sealed class LogScanner(MilenaClient client, CancellationToken cancellation)
+{
+    /// <summary>Whether the query's part of a log lacks consecutive offsets before its last fork.</summary>
+    public async Task<bool> HasGapBeforeForkAsync(MarkedLog log)
+    {
+        foreach (var (partition, (from, end)) in await FetchRangesAsync(log))
+        {
+            var start = Math.Max(from, log.FindStart(partition) ?? 0);
+            var forkStarts = log.History.Forks.All.Select(fork => fork.GetStartOffset(partition.Partition));
+            var copiedEnd = Math.Min(end, forkStarts.DefaultIfEmpty().Max());
+            if (start < copiedEnd && await HasGapAsync(partition, start, copiedEnd))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether a table had rows where the query's part starts. A rebuild leaves none of its own.</summary>
+    public async Task<bool> HasEarlierRowsAsync(MarkedLog sink, SqlOptions options)
+    {
+        foreach (var (partition, (from, end)) in await FetchRangesAsync(sink))
+        {
+            var start = Math.Min(end, sink.FindStart(partition) ?? 0);
+            using var memory = new MemoryAccount(options.Memory, $"To be rebuilt, the table in the topic {sink.Name}");
+            if (from < start && await ReadKeysAsync(partition, from, start, memory) is { Count: > 0 })
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Reads the keys that have a row. Waits for the open transactions in the range.</summary>
+    public async Task<HashSet<byte[]>> ReadKeysAsync(
+        TopicPartition partition, long from, long end, MemoryAccount memory)
+    {
+        var keys = new HashSet<byte[]>(RecordKeyComparer.Instance);
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
+        consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = from });
+        while ((consumer.Position(partition) ?? from) < end)
+        {
+            var records = await consumer.PollAsync(cancellation);
+            foreach (var record in records.Where(record => record.Offset < end && record.Key is not null))
+            {
+                var key = record.Key!;
+                if (record.Value is not null && keys.Add(key))
+                {
+                    memory.Add(Sizes.Entry + key.Length);
+                }
+                else if (record.Value is null && keys.Remove(key))
+                {
+                    memory.Add(-Sizes.Entry - key.Length);
+                }
+            }
+        }
+
+        return keys;
+    }
+
+    private Task<Dictionary<TopicPartition, (long From, long End)>> FetchRangesAsync(MarkedLog log) =>
+        new ViewTopics(client).FetchOffsetRangesAsync([log.Name], isStable: false, cancellation);
+
+    /// <remarks>A single unused offset is taken for the marker of a transaction.</remarks>
+    private async Task<bool> HasGapAsync(TopicPartition partition, long from, long end)
+    {
+        await using var consumer =
+            client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading with { ReadCommitted = false });
+        consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = from });
+        var expected = from;
+        while ((consumer.Position(partition) ?? from) < end)
+        {
+            var records = await consumer.PollAsync(cancellation);
+            foreach (var record in records.Where(record => record.Offset < end))
+            {
+                if (record.Offset > expected + 1)
+                {
+                    return true;
+                }
+
+                expected = record.Offset + 1;
+            }
+        }
+
+        return end > expected + 1;
+    }
+}
