@@ -35,9 +35,14 @@ internal sealed class SiteRoleCopier : IMirrorCopier, IAsyncDisposable
         await _source.UpdateAsync(context, cancellation);
     }
 
-    public Task FinishAloneAsync(
-        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
-        LostDeliveries.MarkTargetsAsync(context, topics, cancellation);
+    public async Task FinishAloneAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        var schedules = await ScheduleHandover.FindScheduleTopicsAsync(context, cancellation);
+        var moving = topics.IntersectBy(schedules.Select(entry => entry.Topic.Name), topic => topic.Name);
+        await SourceStandby.SupersedeLaterAsync(context, moving, cancellation);
+        await LostDeliveries.MarkTargetsAsync(context, topics, cancellation);
+    }
 
     public async Task<IReadOnlyList<MirrorNote>> TakeOverAsync(MirrorContext context, CancellationToken cancellation)
     {

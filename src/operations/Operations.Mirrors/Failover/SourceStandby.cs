@@ -6,8 +6,8 @@ namespace Milena.Operations.Mirrors.Failover;
 
 /// <summary>Keeps <see cref="Standby.Setting"/> current at a source that has this setting. Not thread-safe.</summary>
 /// <remarks>
-/// A topic is superseded once per cutover, so an operator can overrule it at the source. A forced cutover supersedes
-/// nothing unless it is a failover: it may be a rehearsal, also with the network to the source cut.
+/// A topic is superseded once per cutover, so an operator can overrule it at the source. A forced cutover that is no
+/// failover may be a rehearsal. So it supersedes only schedule topics, and only if the source does not respond.
 /// </remarks>
 internal sealed class SourceStandby
 {
@@ -31,6 +31,11 @@ internal sealed class SourceStandby
     /// <summary>The context of the last round in which the source had the setting.</summary>
     private MirrorContext? _lastContext;
 
+    /// <summary>Has the topics superseded as soon as the source responds again.</summary>
+    public static Task SupersedeLaterAsync(
+        MirrorContext context, IEnumerable<MirrorTopic> topics, CancellationToken cancellation) =>
+        context.MarkTopicsAsync(topics, Mark, Due, cancellation);
+
     /// <returns>False if the source lacks the setting, or the mirror may not change it.</returns>
     public static async Task<bool> TrySupersedeAsync(
         MirrorContext context, MirrorTopic topic, CancellationToken cancellation)
@@ -42,7 +47,7 @@ internal sealed class SourceStandby
         }
 
         // The mark comes first, so that a cutover that fails at any point makes the source active again.
-        await context.MarkTopicsAsync([topic], Mark, Due, cancellation);
+        await SupersedeLaterAsync(context, [topic], cancellation);
         var denied = await WriteRoleAsync(context, [topic.Name], new(SiteRole.Superseded), cancellation);
         await context.MarkTopicsAsync([topic], Mark, denied.Count == 0 ? Done : null, cancellation);
         return denied.Count == 0;

@@ -72,7 +72,7 @@ public sealed class ActiveSiteTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_source_that_restarts_waits_for_its_mirror_and_yields_only_to_a_failover()
+    public async Task A_source_that_restarts_waits_for_its_mirror_and_yields_only_its_schedules_without_a_failover()
     {
         await using var source = await MilenaTestBroker.StartAsync();
         _source = source;
@@ -88,15 +88,13 @@ public sealed class ActiveSiteTests(TwoClusters clusters) : IAsyncLifetime
         await source.KillAsync();
         await Target.Admin.SwitchMirrorAsync(_name, [_name, Later], now: true, Wait.Timeout);
         await source.RestartAsync();
-        await clusters.Target.WhenRoundsYieldAsync(
-            _name, SiteRoleCopier.Roles, () => ReadRoleAsync(Source), role => role != SiteRole.Unconfirmed);
-        Assert.Equal(SiteRole.Followed, await ReadRoleAsync(Source));
+        await WhenSourceWaitsAsync("has taken over");
+        await WhenSourceHasRoleAsync(_name, SiteRole.Followed);
 
         await source.KillAsync();
         await MirrorFailover.RunAsync(Target.Admin, _name, [_name, Later], Wait.Token());
         await source.RestartAsync();
-        await WhenSourceWaitsAsync("has taken over");
-        await RunRolesRoundAsync();
+        await WhenSourceHasRoleAsync(_name, SiteRole.Superseded);
 
         await Source.Admin.AlterConfigsAsync(ConfigResource.Topic(Later), [ConfigChange.Reset(Standby.Setting)]);
         await RunRolesRoundAsync();
@@ -173,9 +171,13 @@ public sealed class ActiveSiteTests(TwoClusters clusters) : IAsyncLifetime
         async () => await TopicSchedules.ReadAsync(Source.Admin, await TopicDetails.LoadAsync(Source.Admin, Later)),
         found => found?.Partitions is [{ Problem: { } problem }] && problem.Contains(reason, StringComparison.Ordinal));
 
-    private async Task<SiteRole> ReadRoleAsync(MilenaClient site)
+    private Task<SiteRole> WhenSourceHasRoleAsync(string topic, SiteRole expected) =>
+        clusters.Target.WhenRoundsYieldAsync(
+            _name, SiteRoleCopier.Roles, () => ReadRoleAsync(Source, topic), role => role == expected);
+
+    private async Task<SiteRole> ReadRoleAsync(MilenaClient site, string? name = null)
     {
-        var topic = ConfigResource.Topic(Later);
+        var topic = ConfigResource.Topic(name ?? Later);
         var settings = await site.Admin.DescribeConfigsAsync([topic], [Standby.Setting]);
         return Standby.Parse(settings[topic][Standby.Setting].Value).Role;
     }
