@@ -137,6 +137,16 @@ internal sealed class GroupPositions
         return (text, tracked.WaitsForLostRecords);
     }
 
+    /// <summary>The groups that a forced cutover would make skip records, by the topic that has lost them.</summary>
+    public ILookup<string, string> ListSkippingGroups() => _groups
+        .Where(group => LacksPurgedRecords(group.Key) && group.Value.SkipsPurgedRecords)
+        .ToLookup(group => group.Value.PurgedTopic!, group => group.Key);
+
+    public bool LacksPurgedRecords(string group) =>
+        _groups.GetValueOrDefault(group) is { Positions.IsPending: true, PurgedTopic: not null };
+
+    public bool HasReleasedOffsets(string group) => _groups.GetValueOrDefault(group)?.Positions.Released is not null;
+
     /// <summary>Forgets all other groups.</summary>
     public void Retain(IEnumerable<string> groups) =>
         _groups.Keys.Except(groups).ToList().ForEach(group => _groups.Remove(group));

@@ -52,13 +52,16 @@ internal sealed class OffsetCopier : IMirrorCopier
                 await _positions.HoldAsync(context, localGroups, source, outputs: null, onlyLost: false, cancellation);
             await transfer.WriteAsync(localGroups, source, heldBack, cancellation).ConfigureAwait(false);
             pending.AddRange(
-                localGroups.Where(group => heldBack.ContainsKey(group.Id) && HasPendingOffset(group, source[group.Id]))
+                localGroups.Where(group => heldBack.ContainsKey(group.Id))
+                    .Where(
+                        group => HasPendingOffset(group, source[group.Id]) || _positions.LacksPurgedRecords(group.Id))
                     .Select(CreatePendingNote));
             readOnBothSides.UnionWith(
                 await FindReadOnBothSidesAsync(context, chunk, localGroups, cancellation).ConfigureAwait(false));
         }
 
         _positions.Retain(listed.Select(group => group.Id));
+        await SkippedRecords.UpdateMarksAsync(context, _positions, cancellation);
         TrackCommitsOnBothSides(transfer.CommittedOnBothSides, context.Time);
         return
         [
@@ -76,12 +79,19 @@ internal sealed class OffsetCopier : IMirrorCopier
         ];
     }
 
-    public async Task CopyAloneAsync(MirrorContext context, CancellationToken cancellation) =>
-        (await OffsetCut.RunAsync(context, [], _positions, cancellation)).ThrowIfIncomplete();
+    public Task CopyAloneAsync(MirrorContext context, CancellationToken cancellation) =>
+        FinishAloneAsync(context, [], cancellation);
 
     public async Task FinishAloneAsync(
-        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
-        (await OffsetCut.RunAsync(context, topics, _positions, cancellation)).ThrowIfIncomplete();
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        var transfer = await OffsetCut.RunAsync(context, topics, _positions, cancellation);
+        await SkippedRecords.UpdateMarksAsync(context, _positions, cancellation);
+        transfer.ThrowIfIncomplete();
+    }
+
+    public Task<IReadOnlyList<MirrorNote>> TakeOverAsync(MirrorContext context, CancellationToken cancellation) =>
+        SkippedRecords.DescribeAsync(context, cancellation);
 
     /// <remarks>Also copies offsets in other topics, which may have waited for output in the cut-over topics.</remarks>
     public async Task FinishAsync(
@@ -100,6 +110,7 @@ internal sealed class OffsetCopier : IMirrorCopier
                 cancellation);
         }
 
+        await SkippedRecords.UpdateMarksAsync(context, _positions, cancellation);
         transfer.ThrowIfFailed();
 
         async Task<List<string>> CopyFinalAsync(List<LocalGroup> localGroups, bool areShare)

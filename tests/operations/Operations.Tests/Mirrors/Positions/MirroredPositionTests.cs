@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Mirrors;
+using Milena.Operations.Mirrors.Failover;
 using Milena.Operations.Mirrors.Groups;
 using Milena.Operations.Modules.Mirrors;
 using Milena.Streams;
@@ -389,14 +390,28 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await SendAsync(Source, repartition.Topic, 1);
         await clusters.Target.WhenLeaderHasAsync(repartition.Topic, leader => leader.StartOffset == 10);
         await RunGroupsRoundAsync();
+
+        // The note must outlast the round that raises the stored offset to the log's start.
+        await RunGroupsRoundAsync();
         var notes = (await RunDrillAsync()).Notes;
 
-        await ForceCutoverAsync(_name, Output, repartition.Topic);
+        Assert.Equal(hasState && !isPointKnown, await FailoverWarnsAsync());
 
         Assert.Equal(expected, await GetOffsetAsync(Target));
         var text = string.Join('\n', notes.Select(note => note.Note.Text));
         var namesPurge = text.Contains($"deleted from {repartition.Topic}", StringComparison.Ordinal);
         Assert.True(namesPurge != isPointKnown, text);
+
+        var current = await Target.Admin.ListGroupOffsetsAsync(_name);
+        (await Target.Admin.AlterGroupOffsetsAsync(_name, current)).ThrowIfFailed();
+        Assert.False(await FailoverWarnsAsync());
+
+        async Task<bool> FailoverWarnsAsync()
+        {
+            string[] topics = [_name, Output, repartition.Topic];
+            var report = await MirrorFailover.RunAsync(Target.Admin, _name, topics, Wait.Token());
+            return report.Notes.Any(note => note.IsWarning && note.Subject == $"group {_name}");
+        }
 
         async Task RepartitionAsync(int records, long input, long read)
         {
