@@ -45,8 +45,8 @@ internal static partial class GroupOutputs
         topic.StartsWith($"{group}-", StringComparison.Ordinal) && RepartitionSuffix().IsMatch(topic);
 
     public static bool IsChangelog(string group, string topic) =>
-        topic.StartsWith($"{group}-", StringComparison.Ordinal)
-        && topic.EndsWith("-changelog", StringComparison.Ordinal);
+        topic.EndsWith("-changelog", StringComparison.Ordinal)
+        && topic.StartsWith($"{group}-", StringComparison.Ordinal);
 
     [GeneratedRegex(
         "-(repartition|subscription-(registration|response)-topic|SUBSCRIPTION-(REGISTRATION|RESPONSE)-[0-9]+-topic)$")]

@@ -51,7 +51,7 @@ internal sealed class GroupPositions
 
             var tracked = _groups.GetValueOrDefault(group.Id) ?? new(group.Id, group.IsShare);
             _groups[group.Id] = tracked;
-            tracked.AdoptStoredOffsets(group, offsets.Keys);
+            tracked.AdoptStoredOffsets(group, offsets.Keys, context.Topics);
             if (tracked.Positions.IsReleased(offsets))
             {
                 continue;

@@ -8,6 +8,12 @@ namespace Milena.Operations.Mirrors.Groups;
 /// <summary>What <see cref="GroupPositions"/> remembers of one group. No I/O.</summary>
 internal sealed class TrackedGroup(string id, bool isShare)
 {
+    /// <summary>
+    /// Kafka Streams' metadata for an unknown stream time. Without any metadata, an application takes an offset for an
+    /// operator's reset, and accepts state that is ahead of it.
+    /// </summary>
+    private const string UnknownStreamTime = "Af//////////";
+
     private readonly RewindPoints _rewindPoints = new();
 
     public bool IsShare => isShare;
@@ -40,14 +46,15 @@ internal sealed class TrackedGroup(string id, bool isShare)
     /// Treats stored local offsets as safe if they predate tracking or were committed by a client. Later copied
     /// offsets are ignored, because <see cref="OffsetRefresh"/> stores offsets whose output may not have arrived.
     /// </summary>
-    public void AdoptStoredOffsets(LocalGroup here, IEnumerable<TopicPartition> partitions)
+    public void AdoptStoredOffsets(
+        LocalGroup here, IEnumerable<TopicPartition> partitions, IReadOnlyList<MirrorTopic> topics)
     {
         foreach (var partition in partitions)
         {
             var stored = here.Offsets.GetValueOrDefault(partition);
             if (stored is { IsCopied: false } || !Released.ContainsKey(partition))
             {
-                Released[partition] = new(stored?.Offset ?? 0, stored?.Metadata ?? "");
+                Released[partition] = new(stored?.Offset ?? 0, stored?.Metadata ?? GetStartMetadata(topics));
             }
         }
     }
@@ -95,8 +102,7 @@ internal sealed class TrackedGroup(string id, bool isShare)
         if (safe is null)
         {
             PurgedTopic = purged[0].Topic;
-            var hasState = topics.Any(topic => GroupOutputs.IsChangelog(id, topic.Name));
-            SkipsPurgedRecords = hasState && inputs.Exists(input => input.Value.Offset > 0);
+            SkipsPurgedRecords = HasState(topics) && inputs.Exists(input => input.Value.Offset > 0);
             if (SkipsPurgedRecords)
             {
                 // From the start of its inputs, the application would add their whole history to its state again.
@@ -111,5 +117,14 @@ internal sealed class TrackedGroup(string id, bool isShare)
             var earlier = safe.GetValueOrDefault(partition, new(0));
             Released[partition] = earlier.Offset < offset.Offset ? earlier : offset;
         }
+    }
+
+    private bool HasState(IReadOnlyList<MirrorTopic> topics) =>
+        topics.Any(topic => GroupOutputs.IsChangelog(id, topic.Name));
+
+    private string GetStartMetadata(IReadOnlyList<MirrorTopic> topics)
+    {
+        var isQuery = id.StartsWith(GroupOutputs.SqlPrefix, StringComparison.Ordinal);
+        return !isQuery && HasState(topics) ? UnknownStreamTime : "";
     }
 }

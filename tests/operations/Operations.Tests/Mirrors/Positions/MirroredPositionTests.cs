@@ -423,6 +423,23 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Input_is_reread_with_metadata_so_that_an_application_with_state_sees_no_reset()
+    {
+        await StartAsync("p-unreleased");
+        await AddTopicAsync("s-changelog");
+        await PauseTopicAsync(Output);
+        await SendAsync(Source, Output, 1);
+        await CommitAsync(Source, 7);
+        await RunGroupsRoundAsync();
+
+        await ForceCutoverAsync(_name, Output);
+
+        var offset = (await Target.Admin.ListGroupOffsetsAsync(_name))[Input];
+        Assert.Equal(0, offset.Offset);
+        Assert.NotEmpty(offset.Metadata);
+    }
+
+    [Fact]
     public async Task Failback_copies_offsets_only_after_their_output()
     {
         await StartAsync("p-returns", ("groups.writers", "p-returns"));
