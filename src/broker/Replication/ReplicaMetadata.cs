@@ -61,6 +61,9 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
     internal PartitionTruncation? FindTruncation(ReplicaId id) =>
         MirrorRecords.FindTruncation(store.Current, id.TopicId, id.Partition);
 
+    internal bool IsOrderedToTruncate(ReplicaId id) =>
+        MirrorRecords.IsTruncatingLeader(store.Current, id.TopicId, id.Partition, id.BrokerId);
+
     public bool AllowsUncleanElection(string topic) =>
         bool.Parse(configs.TopicValue(store.Current, topic, "unclean.leader.election.enable")!);
 

@@ -608,8 +608,13 @@ public sealed partial class Log : IDisposable
     public long CompactedOffset => Math.Max(Compaction.CleanedOffset, PurgedOffset);
 
     /// <summary>Whether a cleaner may have removed records below an offset in favor of records from it on.</summary>
-    public bool IsCompactedAcross(long offset) =>
-        LogStartOffset < offset && offset < Math.Max(CompactedOffset, Compaction.PassEndOffset);
+    /// <remarks>Every sealed segment counts, because a pass that runs or was interrupted is recorded nowhere.</remarks>
+    public bool MayBeCompactedAcross(long offset)
+    {
+        var hasCleaner = Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
+        var cleanableEnd = hasCleaner ? Segments.Active.BaseOffset : 0;
+        return LogStartOffset < offset && offset < Math.Max(CompactedOffset, cleanableEnd);
+    }
 
     /// <summary>
     /// Tombstones and transaction markers may be missing below this offset, and only there. Durable and thread-safe.

@@ -43,16 +43,33 @@ internal static class TruncationDecision
             }
 
             // Another leader may have other records at the saved offsets.
-            if (truncation.LeaderEpoch != partition.LeaderEpoch)
+            if (truncation.LeaderEpoch != partition.LeaderEpoch || partition.Leader == PartitionRegistration.NoLeader)
             {
                 return Reject(ErrorCode.InvalidUpdateVersion, $"The leader of {topic.Name}-{index} has changed.");
             }
 
-            records.Add(MirrorRecords.WriteTruncation(topic.Id, index, truncation));
-            records.Add(
-                new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index, Leader = partition.Leader });
+            records.AddRange(MirrorRecords.WriteTruncation(topic.Id, index, truncation, partition.Leader));
+            records.Add(BeginEpochWithoutFollowers(topic.Id, index, partition));
         }
 
         return Accept(request.ValidateOnly ? [] : records, topics: []);
+    }
+
+    /// <summary>
+    /// No follower may be elected until it has caught up again. It still has the removed records, or has compacted them
+    /// and must copy the whole log.
+    /// </summary>
+    private static PartitionChangeRecord BeginEpochWithoutFollowers(
+        Guid topicId, int index, PartitionRegistration partition)
+    {
+        return new PartitionChangeRecord
+        {
+            TopicId = topicId,
+            PartitionId = index,
+            Leader = partition.Leader,
+            Isr = [partition.Leader],
+            EligibleLeaderReplicas = partition.EligibleLeaderReplicas.IsEmpty ? null : [],
+            LastKnownElr = partition.LastKnownElr.IsEmpty ? null : [],
+        };
     }
 }

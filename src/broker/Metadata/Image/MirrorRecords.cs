@@ -21,6 +21,7 @@ internal static class MirrorRecords
     private const string SettingPrefix = "setting.";
     private const string DeletedPrefix = "deleted.";
     private const string MarkPrefix = "mark.";
+    private const string LeaderPrefix = "leader.";
     private const string OffsetsPrefix = "offsets.";
 
     /// <summary>Offset lists are split into chunks, because a config value is limited to 32,767 bytes.</summary>
@@ -110,8 +111,20 @@ internal static class MirrorRecords
         PartitionTruncation.TryParse(
             image.ConfigOf(GetTruncationsResource(topicId)).GetValueOrDefault(FormatNumber(partition)));
 
-    public static IMessage WriteTruncation(Guid topicId, int partition, PartitionTruncation truncation) =>
-        CreateConfigRecord(GetTruncationsResource(topicId), FormatNumber(partition), truncation.ToString());
+    /// <summary>Whether a broker led the partition when its last truncation was ordered.</summary>
+    public static bool IsTruncatingLeader(MetadataImage image, Guid topicId, int partition, int brokerId) =>
+        image.ConfigOf(GetTruncationsResource(topicId)).GetValueOrDefault(LeaderPrefix + FormatNumber(partition))
+        == FormatNumber(brokerId);
+
+    public static IMessage[] WriteTruncation(Guid topicId, int partition, PartitionTruncation truncation, int leader)
+    {
+        var resource = GetTruncationsResource(topicId);
+        return
+        [
+            CreateConfigRecord(resource, FormatNumber(partition), truncation.ToString()),
+            CreateConfigRecord(resource, LeaderPrefix + FormatNumber(partition), FormatNumber(leader)),
+        ];
+    }
 
     public static IEnumerable<IMessage> RemoveTruncations(MetadataImage image, Guid topicId) =>
         CreateChangeRecords(image, GetTruncationsResource(topicId), []);

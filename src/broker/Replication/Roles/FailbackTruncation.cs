@@ -9,7 +9,7 @@ namespace Milena.Replication;
 
 /// <summary>
 /// Carries out a <see cref="PartitionTruncation"/> before the replica leads in a later epoch. Followers then truncate
-/// as they do wherever their log diverges from the leader's.
+/// as they do wherever their log diverges from the leader's, and rejoin the ISR.
 /// </summary>
 /// <remarks>
 /// No append comes between the check and the truncation, so only saved records are removed. A leader that declines
@@ -30,7 +30,11 @@ internal sealed class FailbackTruncation(
     /// <summary>The role that this replica takes after the truncation; null if none waits.</summary>
     public Assign? DeferredAssignment { get; private set; }
 
-    public bool IsNeeded(PartitionRegistration registration) => FindDueTruncation(registration.LeaderEpoch) is not null;
+    /// <remarks>The order stays in the metadata. If its leader has declined it, no later one must follow it.</remarks>
+    public bool IsNeeded(PartitionRegistration registration) =>
+        registration.Isr.Length == 1
+        && host.Metadata.IsOrderedToTruncate(replica.Id)
+        && FindDueTruncation(registration.LeaderEpoch) is not null;
 
     public void Begin(Assign assign)
     {
@@ -104,7 +108,7 @@ internal sealed class FailbackTruncation(
             && log.LogEndOffset <= truncation.SavedEndOffset;
 
         // Compaction may have removed earlier values in favor of the saved ones. Their keys would have none.
-        var isCompacted = log.IsCompactedAcross(truncation.Offset);
+        var isCompacted = log.MayBeCompactedAcross(truncation.Offset);
         var isOnlyInTier = log.Settings.RemoteStorageEnable && truncation.Offset < log.LogStartOffset;
         return endsWithSavedRecords && !isCompacted && !isOnlyInTier ? truncation : null;
     }

@@ -203,7 +203,9 @@ internal sealed class FollowerAppends(
 
         // Copy the whole log again if the truncation goes below the cleaned offset. Compaction may have removed older
         // records here because of newer records that the leader has lost, and only the leader still has the older ones.
-        if (log.LogStartOffset < offset && offset < log.CleanedOffset)
+        var isCompacted = log.LogStartOffset < offset && offset < log.CleanedOffset;
+        var isFailback = IsFailbackTruncation(offset);
+        if (isCompacted || (isFailback && log.MayBeCompactedAcross(offset)))
         {
             await host.Logs.TruncateAsync(log, _ => log.TruncateFullyAndStartAt(log.LogStartOffset));
         }
@@ -219,7 +221,6 @@ internal sealed class FollowerAppends(
                 replica.TopicPartition, log.LogEndOffset, leaderEpoch);
         }
 
-        var isFailback = host.Metadata.FindTruncation(replica.Id)?.Offset == offset;
         if (log.LogEndOffset < highWatermark && !isFailback)
         {
             // This happens only after an unclean election, or if too many in-sync replicas lost unflushed records.
@@ -230,6 +231,11 @@ internal sealed class FollowerAppends(
                 replica.TopicPartition, leaderEpoch, log.LogEndOffset, highWatermark);
         }
     }
+
+    private bool IsFailbackTruncation(long offset) =>
+        host.Metadata.FindTruncation(replica.Id) is { } truncation
+        && truncation.Offset == offset
+        && replica.History.Epochs.Latest <= truncation.LeaderEpoch;
 
     private async Task ChangeLogUnlessStaleAsync(
         FetchPosition position, TaskCompletionSource<FollowResult> reply, Func<Task> change)

@@ -60,7 +60,6 @@ internal sealed class CompactionPass(
         }
 
         var compactedEnd = map.LatestOffset + 1;
-        log.Compaction.PassEndOffset = compactedEnd;
         // Remove a tombstone at least one pass after the records that it deletes. Otherwise a replica that starts
         // copying during a pass could get those records without the tombstone.
         var purgesBelow = Math.Min(cleanable.DirtyFrom, copiedOffset);

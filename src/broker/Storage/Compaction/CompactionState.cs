@@ -29,17 +29,9 @@ internal sealed class CompactionState(
     // A cleaned offset above the log's end refers to records that a crash removed. To be safe, compact the whole log
     // again.
     private long _cleanedOffset = cleanedOffset <= offsets.End ? cleanedOffset : 0;
-    private long _passEndOffset;
 
     /// <summary>The offset below which the log is compacted; may be below the log start offset.</summary>
     public long CleanedOffset => Volatile.Read(ref _cleanedOffset);
-
-    /// <summary>The end of the records by which the last pass, finished or not, has removed earlier ones.</summary>
-    public long PassEndOffset
-    {
-        get => Volatile.Read(ref _passEndOffset);
-        set => Volatile.Write(ref _passEndOffset, value);
-    }
 
     public PurgedOffsetFile Purged { get; } = new(folder, offsets.End);
 

@@ -104,7 +104,7 @@ internal sealed class TopicSetAside(MirrorTopic topic)
         }
 
         var reason = tail.SavedEndOffset == ordered?.SavedEndOffset
-            ? "They are compacted or only in tiered storage, or their leader runs an earlier version. "
+            ? "They may be compacted or only in tiered storage, or their leader runs an earlier version. "
                 + "To copy the whole topic instead, stop its writers here, and "
                 + $"run at the source: milena topic delete {topic.Name}; "
                 + $"milena mirror start back --from THIS_CLUSTER --topics {topic.Name} --groups '*'; "

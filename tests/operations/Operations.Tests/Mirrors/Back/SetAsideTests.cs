@@ -96,23 +96,26 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_source_keeps_records_for_which_compaction_has_removed_earlier_ones()
+    public async Task The_source_keeps_records_for_which_compaction_may_have_removed_earlier_ones()
     {
         await MirrorAndCutOverAsync();
         await Source.Admin.AlterConfigsAsync(
             ConfigResource.Topic(_name),
-            [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("segment.ms", "300000")]);
+            [
+                ConfigChange.Set("cleanup.policy", "compact"),
+                ConfigChange.Set("segment.ms", "300000"),
+                ConfigChange.Set("min.compaction.lag.ms", "3600000"),
+            ]);
         var log = clusters.Source.RunningNodes().Single().Replicas.Find(Partition)!.Log;
         await Wait.UntilAsync(() => log.Settings.SegmentMs == 300_000, expected: "the replica has the setting");
         await Backlogs.SendAsync(Source.Producer, _name, "before");
 
-        // A timestamp beyond segment.ms rolls the segment, so that it can be compacted.
+        // A timestamp beyond segment.ms rolls the segment. No pass is recorded, as after a crash during one.
         await Source.Producer.SendAsync(_name, "end"u8.ToArray(), [1], timestamp: DateTimeOffset.UtcNow.AddMinutes(10));
-        await Wait.UntilAsync(() => log.CompactedOffset == 3, expected: "compaction");
 
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(SetAsideAsync);
 
-        Assert.Contains("They are compacted", error.Message, StringComparison.Ordinal);
+        Assert.Contains("They may be compacted", error.Message, StringComparison.Ordinal);
         Assert.Equal(4, await Backlogs.GetEndOffsetAsync(Source, _name));
     }
 
