@@ -12,9 +12,6 @@ internal sealed class SourceGroupRewind(MirrorContext context, MirrorTopic topic
 {
     private readonly List<(string Id, bool IsShare, Dictionary<TopicPartition, CommittedOffset> Offsets)> _changes = [];
 
-    /// <summary>Whether a group has committed an offset beyond the common records.</summary>
-    public bool HasReadExtraRecords { get; private set; }
-
     /// <param name="commonEnds">By partition, the offset up to which the source keeps its records.</param>
     /// <param name="truncated">The partitions that lose records.</param>
     public static async Task<SourceGroupRewind> PlanAsync(
@@ -64,7 +61,6 @@ internal sealed class SourceGroupRewind(MirrorContext context, MirrorTopic topic
         foreach (var (partition, source) in sourceOffsets)
         {
             var commonEnd = commonEnds[partition.Partition];
-            HasReadExtraRecords |= source.Offset > commonEnd;
             var safe = new CommittedOffset(Math.Min(source.Offset, commonEnd));
 
             // The position here is one whose results this cluster has.

@@ -58,11 +58,7 @@ internal sealed class TopicSetAside(MirrorTopic topic)
 
         await CheckReplayPossibleAsync(commonEnds, round, lane, cancellation);
         await OrderTruncationsAsync(round, truncations, validateOnly: true, cancellation);
-        if (groups.HasReadExtraRecords)
-        {
-            await PlanForkAsync(round, commonEnds, cancellation);
-        }
-
+        await PlanForkAsync(round, commonEnds, cancellation);
         await groups.ApplyAsync(cancellation);
         foreach (var (index, truncation) in truncations)
         {
@@ -190,7 +186,7 @@ internal sealed class TopicSetAside(MirrorTopic topic)
             var forks = sourceForks.Union(TopicForks.Parse(_pendingForks));
             await context.Source.Admin.AlterConfigAsync(
                 ConfigResource.Topic(topic.Name), TopicForks.Setting, forks.ToString(), cancellation);
-            note += " A group had read them, so the topic has a new fork. Sinks write the records after it again.";
+            note += " The topic has a new fork. Sinks write the records after it again.";
         }
 
         var marks = FailbackCheckpoints.ToMarks(commonEnds);

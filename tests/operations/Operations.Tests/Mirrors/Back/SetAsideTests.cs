@@ -179,6 +179,10 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(FinishFailbackAsync);
         Assert.Contains("different records just below offset 3", error.Message, StringComparison.Ordinal);
         Assert.StartsWith("lost ", Assert.Single(await SetAsideAsync()), StringComparison.Ordinal);
+
+        // No group has read the record, but a backup may have.
+        var history = (await Source.Admin.DescribeLogHistoriesAsync([_name], CancellationToken.None))[_name];
+        Assert.Equal(2, history.Forks.All[^1].GetStartOffset(0));
         await FinishFailbackAsync();
         await Backlogs.AssertSameAsync(Target, Source, _name);
     }
