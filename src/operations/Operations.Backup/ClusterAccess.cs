@@ -39,27 +39,71 @@ internal sealed class ClusterAccess(AdminClient admin, List<string> notes)
         return manifest with { Rules = rules, Quotas = quotas, Users = users, UserKeys = currentKeys };
     }
 
-    public async Task RestoreAccessAsync(BackupManifest manifest, CancellationToken cancellation)
+    /// <summary>Restores the users, and those ACLs of services that cannot stop the rest of the restore.</summary>
+    public async Task RestoreAccessOfJobsAsync(
+        BackupManifest manifest, List<TopicRestorePlan> jobs, CancellationToken cancellation)
     {
         if (manifest.UserKeys.Count > 0)
         {
             await RestoreUsersAsync(manifest.UserKeys, cancellation).ConfigureAwait(false);
         }
 
-        if (manifest.Rules.Count > 0)
+        if (jobs.Count > 0)
         {
-            var rules = await admin.CreateAclsAsync(manifest.Rules, cancellation).ConfigureAwait(false);
-            notes.AddRange(rules.Errors.Values.Select(error => error.Message).Distinct());
-        }
-
-        foreach (var quota in manifest.Quotas)
-        {
-            await admin.AlterQuotasAsync(
-                quota.Entity,
-                quota.Limits.ToDictionary(limit => limit.Key, limit => (double?)limit.Value),
-                cancellation: cancellation).ConfigureAwait(false);
+            // Any rule closes its resource to other users, if the cluster allows everyone where it finds none.
+            var rules = manifest.Rules
+                .Where(rule => rule.Principal.StartsWith("Service:", StringComparison.Ordinal))
+                .Where(rule => rule.ResourceType != AclResourceType.Cluster)
+                .Where(rule => !jobs.Exists(job => CoversTopic(rule, job.Name)));
+            await CreateRulesAsync([.. rules], cancellation).ConfigureAwait(false);
         }
     }
+
+    /// <summary>The last step, because the ACLs may take away the permissions of the user who restores.</summary>
+    public async Task RestoreQuotasAndRulesAsync(BackupManifest manifest, CancellationToken cancellation)
+    {
+        var deniedQuotas = new List<BackupQuota>();
+        foreach (var quota in manifest.Quotas)
+        {
+            try
+            {
+                await SetQuotaAsync(quota, cancellation).ConfigureAwait(false);
+            }
+            catch (ClientException e) when (e.Code == ErrorCode.ClusterAuthorizationFailed)
+            {
+                // The ACLs may also grant the missing permission.
+                deniedQuotas.Add(quota);
+            }
+        }
+
+        await CreateRulesAsync(manifest.Rules, cancellation).ConfigureAwait(false);
+        foreach (var quota in deniedQuotas)
+        {
+            await SetQuotaAsync(quota, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private Task SetQuotaAsync(BackupQuota quota, CancellationToken cancellation)
+    {
+        var limits = quota.Limits.ToDictionary(limit => limit.Key, limit => (double?)limit.Value);
+        return admin.AlterQuotasAsync(quota.Entity, limits, cancellation: cancellation);
+    }
+
+    private async Task CreateRulesAsync(IReadOnlyList<AclRule> rules, CancellationToken cancellation)
+    {
+        if (rules.Count > 0)
+        {
+            var results = await admin.CreateAclsAsync(rules, cancellation).ConfigureAwait(false);
+            notes.AddRange([.. results.Errors.Values.Select(error => error.Message).Except(notes)]);
+        }
+    }
+
+    private static bool CoversTopic(AclRule rule, string topic) => rule switch
+    {
+        { ResourceType: not AclResourceType.Topic } => false,
+        { Pattern: AclPattern.Prefixed } => topic.StartsWith(rule.ResourceName, StringComparison.Ordinal),
+        _ => rule.ResourceName == "*" || rule.ResourceName == topic,
+    };
 
     /// <summary>A user who has a password here gets no second one. It may be the user who restores.</summary>
     private async Task RestoreUsersAsync(IReadOnlyList<ScramKeys> keys, CancellationToken cancellation)

@@ -63,15 +63,22 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         plans = await marks.SetMarksAsync(plans, cancellation).ConfigureAwait(false);
         await _settings.PrepareTopicsAsync(plans, DateTimeOffset.UtcNow, cancellation).ConfigureAwait(false);
         var data = plans.FindAll(plan => plan.Saved.Stage != CopyStage.Jobs);
-        var records = await RestoreTopicsAsync(data, reader, groups, cancellation).ConfigureAwait(false);
-        if (!options.TopicsOnly)
-        {
-            await new ClusterAccess(_admin, notes).RestoreAccessAsync(manifest, cancellation).ConfigureAwait(false);
-        }
+        var records = await RestoreTopicsAsync(data, reader, groups, marks, cancellation).ConfigureAwait(false);
 
         // A running service starts a job as soon as it reads it, so everything that jobs need comes first.
         var jobs = plans.FindAll(plan => plan.Saved.Stage == CopyStage.Jobs);
-        records += await RestoreTopicsAsync(jobs, reader, groups, cancellation).ConfigureAwait(false);
+        var access = new ClusterAccess(_admin, notes);
+        if (!options.TopicsOnly)
+        {
+            await access.RestoreAccessOfJobsAsync(manifest, jobs, cancellation).ConfigureAwait(false);
+        }
+
+        records += await RestoreTopicsAsync(jobs, reader, groups, marks, cancellation).ConfigureAwait(false);
+        if (!options.TopicsOnly)
+        {
+            await access.RestoreQuotasAndRulesAsync(manifest, cancellation).ConfigureAwait(false);
+        }
+
         await marks.RemoveMarksAsync(cancellation).ConfigureAwait(false);
         return CreateResult(records);
 
@@ -124,7 +131,11 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     /// <summary>Writes the topics' records and group offsets, and then releases the topics.</summary>
     /// <returns>The number of restored records.</returns>
     private async Task<long> RestoreTopicsAsync(
-        List<TopicRestorePlan> plans, BackupReader reader, GroupRestore groups, CancellationToken cancellation)
+        List<TopicRestorePlan> plans,
+        BackupReader reader,
+        GroupRestore groups,
+        AppendMarks marks,
+        CancellationToken cancellation)
     {
         var total = 0L;
         var parallelism =
@@ -146,6 +157,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         }
 
         await groups.CommitAsync(cancellation).ConfigureAwait(false);
+        await marks.MarkFilledAsync(plans, cancellation).ConfigureAwait(false);
         await _settings.FinishTopicsAsync(plans, cancellation).ConfigureAwait(false);
         return total;
     }

@@ -116,7 +116,8 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
 
         var endsWithBackup = existing.Ends.SequenceEqual(saved.Partitions.Select(partition => partition.End));
         var wasEmptied = !existing.HasRecords && saved.Partitions.Any(partition => partition.Records > 0);
-        return isInterrupted || (endsWithBackup && !wasEmptied && !options.Append);
+        var isAccepted = endsWithBackup || options.Append;
+        return isInterrupted || (isAccepted && !wasEmptied);
     }
 
     private TopicRestorePlan PlanTopic(BackupTopic saved, ExistingTopic? existing, bool canMark)

@@ -36,10 +36,10 @@ public abstract class BackupTest(TwoClusters clusters) : IDisposable
     }
 
     protected async Task<RestoreResult> RestoreAsync(
-        MilenaClient? client = null, int? generation = null, bool append = false)
+        MilenaClient? client = null, int? generation = null, bool append = false, bool topicsOnly = true)
     {
         using var store = new FolderStore(_folder.FullName);
-        var options = new RestoreOptions(_ => true, new Dictionary<string, string>(), append, TopicsOnly: true)
+        var options = new RestoreOptions(_ => true, new Dictionary<string, string>(), append, TopicsOnly: topicsOnly)
         {
             Generation = generation,
         };

@@ -167,6 +167,54 @@ public sealed class ClusterRestoreTests(TwoClusters clusters) : BackupTest(clust
         Assert.Equal(records.Count + 2, (await ReadRecordsAsync(Target, Name)).Count);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_append_skips_a_topic_that_the_interrupted_restore_has_finished(bool keepsOffsets)
+    {
+        await FillTopicAsync([]);
+        await BackUpAsync();
+        var hiddenApis = keepsOffsets ? [] : ApisThatKafkaLacks;
+        Assert.False(await TryRestoreAsync(request => request is IncrementalAlterConfigsRequest, hiddenApis));
+        await Target.SendAsync(Name, "later", "value");
+        var transport = new WatchedTransport { HiddenApis = hiddenApis };
+        await using var client = MilenaClient.Connect(transport, Clusters.Target.BootstrapServers);
+
+        await RestoreAsync(client, append: true);
+
+        Assert.Equal(LogEnd - LogStart + 1, (await ReadRecordsAsync(Target, Name)).Count);
+    }
+
+    [Fact]
+    public async Task ACLs_that_lock_out_the_restoring_user_do_not_stop_the_restore_of_jobs()
+    {
+        var settings = new Dictionary<string, string>
+        {
+            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            ["allow.everyone.if.no.acl.found"] = "true",
+        };
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Settings = settings });
+        await using var target = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Settings = settings });
+        var jobs = $"{Name}-connect-configs";
+        await broker.Client.Admin.CreateTopicAsync(jobs, 1);
+        await broker.Client.SendAsync(jobs, "connector", "settings");
+        AclRule[] rules =
+        [
+            new(AclResourceType.Topic, jobs, "User:ANONYMOUS", AclOperation.Read),
+            new(AclResourceType.Topic, jobs, "User:ANONYMOUS", AclOperation.DescribeConfigs),
+            new(AclResourceType.Topic, Name, "Service:connect", AclOperation.All, Pattern: AclPattern.Prefixed),
+            new(AclResourceType.Topic, "orders", "Service:connect", AclOperation.All),
+        ];
+        (await broker.Client.Admin.CreateAclsAsync(rules)).ThrowIfFailed();
+        await Wait.UntilAsync(() => broker.Client.Admin.DescribeAclsAsync(), found => found.Count == rules.Length);
+        await BackUpAsync(broker.Client);
+
+        await RestoreAsync(target.Client, topicsOnly: false);
+
+        await Wait.UntilAsync(() => target.Client.Admin.DescribeAclsAsync(), found => found.Count == rules.Length);
+        Assert.Single(await ReadRecordsAsync(target.Client, jobs));
+    }
+
     [Fact]
     public async Task Each_generation_of_a_topic_that_was_created_again_can_be_restored()
     {
