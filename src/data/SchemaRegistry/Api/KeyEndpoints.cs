@@ -38,6 +38,7 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
         routes.Post(KekRoute + "/deks", CreateDekAsync);
         routes.Post(DeksRoute, CreateDekAsync);
         routes.Get(DeksRoute + "/versions", ListVersionsAsync);
+        routes.Get(DeksRoute + "/erasures", ListErasuresAsync);
         foreach (var path in new[] { DeksRoute, DeksRoute + "/versions/{version}" })
         {
             routes.Get(path, GetDekAsync);
@@ -199,6 +200,16 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
             context.SelectPage(deks.Select(dek => dek.Version!.Value)), RegistryJson.Relaxed.IReadOnlyListInt32);
     }
 
+    /// <summary>Responds with those of the given hashes whose keys a user has deleted permanently.</summary>
+    private async Task ListErasuresAsync(HttpContext context)
+    {
+        AuthorizeDekPath(context, Operation.Describe);
+        var state = await log.ReadAsync(context.RequestAborted);
+        var hashes = context.GetQueryValues("hash")
+            .Where(hash => state.Erasures.Contains(new RecordKey(RecordKey.Erasure, hash)));
+        await context.WriteJsonAsync(context.SelectPage(hashes), RegistryJson.Relaxed.IReadOnlyListString);
+    }
+
     private async Task GetDekAsync(HttpContext context)
     {
         // The default is version 1, because encrypted data that names no key version was encrypted with that one.
@@ -249,7 +260,6 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
     private async Task ChangeDeksAsync(HttpContext context, KeyAction action)
     {
         var path = AuthorizeDekPath(context, Operation.Delete);
-        var recordsErasure = action == KeyAction.DeleteForGood && options.Mirrors().Count > 0;
 
         // WriteAsync may run the callback more than once. The flag tells later runs that they are retries.
         var isRepeated = false;
@@ -261,7 +271,7 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
                 var deks = KeyChanges.FindDeks(state, path, withDeleted: true);
                 mayBeCached |= deks.Any(dek => NowMs - dek.DeletedAtMs < KeyMaxAgeMs);
                 isRepeated = true;
-                var erasures = recordsErasure ? deks.Select(KeyState.ToErasureRecord) : [];
+                var erasures = action == KeyAction.DeleteForGood ? deks.Select(KeyState.ToErasureRecord) : [];
                 return decision with { Records = [.. erasures, .. decision.Records] };
             },
             context.RequestAborted,

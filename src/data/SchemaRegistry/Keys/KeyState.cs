@@ -37,7 +37,7 @@ internal sealed record Dek(
     long? Ts,
     bool? Deleted)
 {
-    /// <summary>The source, KEK and fork from which a mirror has the key. Only they may replace it.</summary>
+    /// <summary>The source, KEK and fork from which a mirror has the key. Only they may delete it.</summary>
     public string? CopiedFrom { get; init; }
 
     /// <summary>When it was deleted softly, in milliseconds since 1970.</summary>
@@ -76,7 +76,7 @@ internal sealed record KeyState
     public ImmutableDictionary<(string Kek, string Subject), ImmutableList<Dek>> Deks { get; private init; } =
         ImmutableDictionary<(string, string), ImmutableList<Dek>>.Empty;
 
-    /// <summary>Permanent deletions. They tell a failback an erased key from one that has never arrived.</summary>
+    /// <summary>Permanent deletions by users. They tell an erased key from one that is lost or never came.</summary>
     public ImmutableHashSet<RecordKey> Erasures { get; private init; } = [];
 
     /// <summary>The record keys of all KEKs, DEKs and erasures.</summary>

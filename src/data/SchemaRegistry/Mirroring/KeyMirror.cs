@@ -6,8 +6,8 @@ namespace Milena.SchemaRegistry.Mirroring;
 
 /// <summary>Copies encryption keys from a mirror's source, and back to it. Data keys stay encrypted.</summary>
 /// <remarks>
-/// Permanent deletions follow too, because they forget a person. They apply only to copies from the same registration
-/// of the KEK and the same fork, so a source that has lost keys, and begins again or is restored, deletes none here.
+/// Permanent deletions follow too, because they forget a person. A key's absence does not prove one: the source may
+/// have lost it. They apply only to copies from the same registration of the KEK and the same fork.
 /// </remarks>
 /// <param name="sourceName">Tells this source from those of other mirrors.</param>
 internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName)
@@ -21,21 +21,15 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
         foreach (var kek in await source.ReadKeksAsync(_ => true, cancellation))
         {
             var deks = await source.ListDeksAsync(kek.Name!, IsFollowed, cancellation);
+            var kept = await FollowErasuresAsync(kek, deks, IsFollowed, cancellation);
             if (deks.Count > 0)
             {
                 await StoreKeysAsync(kek, deks, cancellation);
             }
 
             var state = await log.ReadAsync(cancellation);
-            notes.AddRange(DescribeProblems(state, kek, deks));
-            var origin = GetOrigin(kek);
-            var unlisted = state.GetDeks(kek.Name!)
-                .Where(dek => dek.CopiedFrom == origin && IsFollowed(dek.Subject!))
-                .ExceptBy(deks.Select(dek => dek.Key), dek => dek.Key);
-            foreach (var dek in unlisted)
-            {
-                await DeleteIfGoneAsync(dek, cancellation);
-            }
+            var problems = DescribeProblems(state, kek, deks).Concat(kept.Select(DescribeKeptCopy));
+            notes.AddRange(problems.OrderByDescending(note => note.IsConflict).DistinctBy(note => note.Subject));
         }
 
         return notes;
@@ -117,19 +111,17 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
             return [DescribeKekConflict(deks.Key, kek)];
         }
 
-        // A copy that the source lacks was deleted there.
-        var ownDeks = deks.Where(dek => sourceKek is null || dek.CopiedFrom != GetOrigin(sourceKek)).ToList();
-        if (ownDeks.Count == 0)
-        {
-            return [];
-        }
-
-        var ownSubjects = ownDeks.Select(dek => dek.Subject!).ToHashSet();
-        var sourceDeks = await source.ListDeksAsync(kek.Name!, ownSubjects.Contains, cancellation);
-        var missing = ownDeks.ExceptBy(sourceDeks.Select(dek => dek.Key), dek => dek.Key);
+        var subjects = deks.Select(dek => dek.Subject!).ToHashSet();
+        var sourceDeks = await source.ListDeksAsync(kek.Name!, subjects.Contains, cancellation);
+        var missing = deks.ExceptBy(sourceDeks.Select(dek => dek.Key), dek => dek.Key);
         foreach (var dek in missing.OrderBy(dek => dek.Version))
         {
-            await source.AddDekAsync(dek, cancellation);
+            // A copy returns only if it is certain that the source has lost it. It stays here in any case.
+            var isCopy = sourceKek is not null && dek.CopiedFrom == GetOrigin(sourceKek);
+            if (!isCopy || await source.WasErasedAsync(dek, cancellation) == false)
+            {
+                await source.AddDekAsync(dek, cancellation);
+            }
         }
 
         return DescribeProblems(state, kek, sourceDeks);
@@ -167,7 +159,7 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
         {
             var local = state.FindDek(dek.Key);
             var copy = dek with { CopiedFrom = origin };
-            var mayReplace = local is null || local.CopiedFrom == origin || HasSameMaterial(local, dek);
+            var mayReplace = local is null || HasSameMaterial(local, dek);
             if (mayReplace && local != copy)
             {
                 yield return KeyState.RecordOf(copy);
@@ -175,12 +167,33 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
         }
     }
 
-    private async Task DeleteIfGoneAsync(Dek dek, CancellationToken cancellation)
+    /// <returns>The copies that stay although the source no longer lists them.</returns>
+    private async Task<List<Dek>> FollowErasuresAsync(
+        Kek kek, List<Dek> sourceDeks, Func<string, bool> isFollowed, CancellationToken cancellation)
     {
-        if (await source.IsGoneAsync(dek, cancellation))
+        var known = await log.ReadAsync(cancellation);
+        var origin = GetOrigin(kek);
+        var listed = sourceDeks.ToDictionary(dek => dek.Key, dek => dek.EncryptedKeyMaterial);
+        var unlisted = known.GetDeks(kek.Name!)
+            .Where(dek => dek.CopiedFrom == origin && isFollowed(dek.Subject!))
+            .Where(dek => listed.GetValueOrDefault(dek.Key) != dek.EncryptedKeyMaterial);
+        var kept = new List<Dek>();
+        foreach (var dek in unlisted)
         {
-            await WriteRecordsAsync(state => state.FindDek(dek.Key) == dek ? [new(dek.Key, null)] : [], cancellation);
+            // Where erasures are not recorded, the only evidence is the soft deletion that must precede one.
+            var wasErased = await source.WasErasedAsync(dek, cancellation) ?? (dek.Deleted == true);
+            if (!wasErased)
+            {
+                kept.Add(dek);
+            }
+            else if (listed.ContainsKey(dek.Key) || await source.IsGoneAsync(dek, cancellation))
+            {
+                await WriteRecordsAsync(
+                    state => state.FindDek(dek.Key) == dek ? [new(dek.Key, null)] : [], cancellation);
+            }
         }
+
+        return kept;
     }
 
     private async Task WriteRecordsAsync(Func<KeyState, IEnumerable<KeyRecord>> decide, CancellationToken token) =>
@@ -212,6 +225,11 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
             }
         }
     }
+
+    private static SchemaNote DescribeKeptCopy(Dek dek) => new(
+        Dek.RemoveOwner(dek.Subject!),
+        $"The source no longer lists version {dek.Version} of the data key of {dek.Subject}. If it was lost, "
+            + "register this copy there. If it was deleted on purpose, delete it here too.");
 
     private static SchemaNote DescribeKekConflict(string subject, Kek kek) => new(
         subject, $"Its keys are not copied: {kek.Name} names another key here than at the source.", IsConflict: true);

@@ -73,6 +73,13 @@ internal sealed class RemoteKeys(RemoteRegistry registry)
         return versions is not null && !versions.Contains(dek.Version!.Value);
     }
 
+    /// <returns>Whether a user has deleted this very key permanently; null if the source keeps no record.</returns>
+    public async Task<bool?> WasErasedAsync(Dek dek, CancellationToken cancellation)
+    {
+        var path = $"{GetSubjectPath(dek.KekName!, dek.Subject!)}/erasures?hash={dek.ComputeErasureKey().Subject}";
+        return await registry.FindAsync(path, cancellation) is JsonArray hashes ? hashes.Count > 0 : null;
+    }
+
     public Task AddKekAsync(Kek kek, CancellationToken cancellation)
     {
         var body = JsonSerializer.SerializeToNode(kek with { Ts = null }, RegistryJson.Relaxed.Kek);
@@ -89,6 +96,14 @@ internal sealed class RemoteKeys(RemoteRegistry registry)
     public async Task EraseDekAsync(Dek dek, CancellationToken cancellation)
     {
         var path = $"{GetVersionsPath(dek.KekName!, dek.Subject!)}/{dek.Version}?algorithm={dek.Algorithm}";
+
+        // The path names only a version, which another key may have taken since the listing.
+        var json = await registry.FindAsync($"{path}&deleted=true", cancellation);
+        if (json is null || ParseDek(dek.KekName!, json).EncryptedKeyMaterial != dek.EncryptedKeyMaterial)
+        {
+            return;
+        }
+
         if (dek.Deleted != true)
         {
             await registry.SendAsync(HttpMethod.Delete, path, body: null, cancellation);
@@ -119,6 +134,8 @@ internal sealed class RemoteKeys(RemoteRegistry registry)
 
     private static string GetKekPath(string kek) => $"{KeksPath}/{Uri.EscapeDataString(kek)}";
 
-    private static string GetVersionsPath(string kek, string subject) =>
-        $"{GetKekPath(kek)}/deks/{Uri.EscapeDataString(subject)}/versions";
+    private static string GetVersionsPath(string kek, string subject) => $"{GetSubjectPath(kek, subject)}/versions";
+
+    private static string GetSubjectPath(string kek, string subject) =>
+        $"{GetKekPath(kek)}/deks/{Uri.EscapeDataString(subject)}";
 }

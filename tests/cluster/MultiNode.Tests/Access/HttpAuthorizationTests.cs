@@ -69,6 +69,7 @@ public sealed partial class HttpAuthorizationTests
         registry GET /dek-registry/v1/keks/{name}/deks/{subject} | Describe Topic
         registry DELETE /dek-registry/v1/keks/{name}/deks/{subject} | Delete Topic
         registry POST /dek-registry/v1/keks/{name}/deks/{subject}/undelete | Delete Topic
+        registry GET /dek-registry/v1/keks/{name}/deks/{subject}/erasures | Describe Topic
         registry GET /dek-registry/v1/keks/{name}/deks/{subject}/versions | Describe Topic
         registry GET /dek-registry/v1/keks/{name}/deks/{subject}/versions/{version} | Describe Topic
         registry DELETE /dek-registry/v1/keks/{name}/deks/{subject}/versions/{version} | Delete Topic

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.SchemaRegistry.Mirroring;
+using Milena.SchemaRegistry.Storage;
 using Milena.Testing;
 using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 
@@ -119,6 +120,30 @@ public sealed class KeyMirrorTests(MilenaFixture milena) : IClassFixture<MilenaF
         Assert.Null(await FindMaterialAsync(_target, keys[0]));
         Assert.Equal("AAAA", await FindMaterialAsync(_target, keys[1]));
         Assert.Equal("AAAA", await FindMaterialAsync(_target, keys[2]));
+    }
+
+    [Fact]
+    public async Task Keys_that_the_source_has_lost_stay_here_and_return_with_a_failback()
+    {
+        await RegisterRuleAsync();
+        KeyName[] keys = [new("a-value@lost"), new("a-value@replaced")];
+        await Task.WhenAll(keys.Select(key => AddAsync(_source, key, "AAAA")));
+        await CopyAsync();
+        await using var producer = milena.Broker.Client.CreateProducer(new ProducerOptions());
+        foreach (var key in keys)
+        {
+            var recordKey = new RecordKey(RecordKey.Dek, $"{key.Algorithm}/{key.Version}/k/{key.Subject}");
+            await producer.SendAsync($"{_source.Topic}_keys", recordKey.ToBytes(), (byte[]?)null);
+        }
+
+        Assert.Contains("no longer lists", Assert.Single(await CopyAsync()).Text, StringComparison.Ordinal);
+        await AddAsync(_source, keys[1], "BBBB");
+        Assert.True(Assert.Single(await CopyAsync()).IsConflict);
+        await _mirror.CopyAsync(_ => false, _ => true, default);
+
+        Assert.Equal("AAAA", await FindMaterialAsync(_source, keys[0]));
+        Assert.Equal("BBBB", await FindMaterialAsync(_source, keys[1]));
+        Assert.Equal("AAAA", await FindMaterialAsync(_target, keys[1]));
     }
 
     [Fact]
