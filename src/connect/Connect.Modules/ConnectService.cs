@@ -130,6 +130,7 @@ internal sealed class ConnectService(
             Folder = Path.Combine(Node.Configuration.FirstDirectory, "plugins", ".hub"),
             Key = key,
             Installers = settings.Hub.Installers,
+            AcceptsCopies = settings.Hub.AcceptsCopies,
             Bundles = packages,
         };
     }

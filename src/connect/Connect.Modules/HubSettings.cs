@@ -13,6 +13,7 @@ public sealed class HubSettings
     internal const string FeedsKey = "milena.connect.hub.feeds";
 
     private const string SecretKey = "milena.connect.hub.secret.key";
+    private const string CopiesKey = "milena.connect.hub.accept.copies";
     private const string InstallersKey = "milena.connect.hub.installers";
 
     /// <summary>Anyone who can read the hub's topic could brute-force a short key from its signed records.</summary>
@@ -26,7 +27,9 @@ public sealed class HubSettings
 
     public IReadOnlySet<Principal> Installers { get; private init; } = new HashSet<Principal>();
 
-    internal static IReadOnlyList<string> Keys => [SecretKey, FeedsKey, InstallersKey];
+    internal bool AcceptsCopies { get; private init; }
+
+    internal static IReadOnlyList<string> Keys => [SecretKey, FeedsKey, InstallersKey, CopiesKey];
 
     /// <exception cref="StartupException">A value is invalid.</exception>
     internal static HubSettings Read(Dictionary<string, string> nodeSettings)
@@ -41,8 +44,19 @@ public sealed class HubSettings
                 $"{SecretKey} needs at least {MinKeyLength} random characters, the same on all nodes: try openssl rand -hex 32.");
         }
 
+        if (!bool.TryParse(nodeSettings.GetValueOrDefault(CopiesKey, "false"), out var acceptsCopies))
+        {
+            throw new StartupException($"{CopiesKey} takes true or false.");
+        }
+
         var feeds = SettingDefinition.SplitList(nodeSettings.GetValueOrDefault(FeedsKey, ""));
-        return new HubSettings { Key = key, Installers = installers, Feeds = [.. feeds.Select(ParseFeed)] };
+        return new HubSettings
+        {
+            Key = key,
+            Installers = installers,
+            AcceptsCopies = acceptsCopies,
+            Feeds = [.. feeds.Select(ParseFeed)],
+        };
     }
 
     private static string ParseFeed(string feed)

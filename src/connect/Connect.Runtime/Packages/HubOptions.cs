@@ -30,6 +30,9 @@ public sealed class HubOptions
     /// <summary>The users that may install and remove packages through this worker.</summary>
     public required IReadOnlySet<Principal> Installers { get; init; }
 
+    /// <summary>Whether restored and mirrored lists count. Whoever may copy one can bring an old one back.</summary>
+    public bool AcceptsCopies { get; init; }
+
     public required IPackageBundles Bundles { get; init; }
 }
 

@@ -17,7 +17,8 @@ namespace Milena.Connect.Runtime;
 /// the rest   JSON
 /// </code>
 /// A list also names its own offset. Readers therefore ignore a replayed list, and of two lists that are written at
-/// once they accept only the first. Restores and mirrors keep the log id and the offsets, so their copies are valid.
+/// once they accept only the first. Restores and mirrors keep the log id and the offsets, so their copies are valid
+/// on a node that <see cref="HubOptions.AcceptsCopies"/>.
 /// </remarks>
 internal sealed class PackageLog : IAsyncDisposable
 {
@@ -34,19 +35,21 @@ internal sealed class PackageLog : IAsyncDisposable
     private readonly Producer _producer;
     private readonly LogHistory _history;
     private readonly byte[] _key;
+    private readonly bool _acceptsCopies;
     private readonly TopicFollower<string> _follower;
     private volatile PackageList? _list;
     private volatile ImmutableSortedDictionary<int, NodeReport> _reports =
         ImmutableSortedDictionary<int, NodeReport>.Empty;
 
-    /// <summary>The JSON of the newest list with an invalid signature, unless a valid list has followed it.</summary>
+    /// <summary>The JSON of the newest list that was refused, unless a valid list has followed it.</summary>
     private volatile byte[]? _foreignList;
 
-    private PackageLog(MilenaClient client, LogHistory history, string key, Action onRecordsRead)
+    private PackageLog(MilenaClient client, LogHistory history, HubOptions options, Action onRecordsRead)
     {
         _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
         _history = history;
-        _key = Encoding.UTF8.GetBytes(key);
+        _key = Encoding.UTF8.GetBytes(options.Key);
+        _acceptsCopies = options.AcceptsCopies;
         var following = new FollowOptions<string>(HubOptions.ListTopic, ApplyRecord)
         {
             IsOrdered = true,
@@ -61,7 +64,7 @@ internal sealed class PackageLog : IAsyncDisposable
     /// <summary>The newest report of each node.</summary>
     public ImmutableSortedDictionary<int, NodeReport> Reports => _reports;
 
-    /// <summary>Whether a list with an invalid signature was written after <see cref="List"/>.</summary>
+    /// <summary>Whether a refused list was written after <see cref="List"/>.</summary>
     public bool HasForeignList => _foreignList is not null;
 
     /// <inheritdoc cref="TopicFollower{TKey}.Ended"/>
@@ -71,7 +74,7 @@ internal sealed class PackageLog : IAsyncDisposable
     /// Whether the list has come from another cluster. Its reports are those of that cluster's nodes, and the topic may
     /// be read-only here.
     /// </summary>
-    private bool IsListCopied => (_list?.TopicId ?? _history.LogId) != _history.TopicId;
+    private bool IsListCopied => IsCopy(_list);
 
     public static Task CreateTopicAsync(MilenaClient client, CancellationToken cancellation) =>
         HubTopics.PrepareAsync(client.Admin, HubOptions.ListTopic, Configs, cancellation);
@@ -79,11 +82,11 @@ internal sealed class PackageLog : IAsyncDisposable
     /// <summary>Begins to read the topic.</summary>
     /// <param name="moved">Called after records were read.</param>
     public static async Task<PackageLog> OpenAsync(
-        MilenaClient client, string key, Action moved, CancellationToken cancellation)
+        MilenaClient client, HubOptions options, Action moved, CancellationToken cancellation)
     {
         await HubTopics.CorrectSettingsAsync(client.Admin, HubOptions.ListTopic, Configs, cancellation);
         var histories = await client.Admin.DescribeLogHistoriesAsync([HubOptions.ListTopic], cancellation);
-        return new PackageLog(client, histories[HubOptions.ListTopic], key, moved);
+        return new PackageLog(client, histories[HubOptions.ListTopic], options, moved);
     }
 
     /// <summary>Completes when all that was written before the call is read.</summary>
@@ -183,6 +186,20 @@ internal sealed class PackageLog : IAsyncDisposable
         return Encoding.ASCII.GetBytes(Convert.ToHexString(HMACSHA256.HashData(_key, signed)));
     }
 
+    private bool IsCopy(PackageList? list) => (list?.TopicId ?? _history.LogId) != _history.TopicId;
+
+    private void ApplyList(PackageList list, ReadOnlySpan<byte> json)
+    {
+        if (IsCopy(list) && !_acceptsCopies)
+        {
+            _foreignList = json.ToArray();
+            return;
+        }
+
+        _list = list;
+        _foreignList = null;
+    }
+
     private void ApplyRecord(ConsumedRecord<string, byte[]> record)
     {
         if (record is not { Key: ListKey or ReportKey, Value: { Length: > SignatureLength } value })
@@ -203,8 +220,7 @@ internal sealed class PackageLog : IAsyncDisposable
         {
             if (JsonSerializer.Deserialize<PackageList>(json, Json) is { } list && list.Offset == record.Offset)
             {
-                _list = list;
-                _foreignList = null;
+                ApplyList(list, json);
             }
         }
         else if (!IsListCopied && JsonSerializer.Deserialize<NodeReport>(json, Json) is { } report)

@@ -66,7 +66,8 @@ internal sealed partial class SharedPackages(
             if (_log is { HasForeignList: true })
             {
                 return $"Node {options.Node} ignores a list of plug-ins in the topic {HubOptions.ListTopic} that is not signed with its key. "
-                    + "Either the nodes have different keys, or a client has written there.";
+                    + "Either the nodes have different keys, or a client has written there. "
+                    + "A restored or mirrored list also needs milena.connect.hub.accept.copies=true.";
             }
 
             return null;
@@ -104,7 +105,7 @@ internal sealed partial class SharedPackages(
         _localPackages ??= Folder.Open();
         await WaitForTopicAsync();
         await using var log =
-            await PackageLog.OpenAsync(client, options.Key, () => _logAdvanced.Writer.TryWrite(true), Stopping);
+            await PackageLog.OpenAsync(client, options, () => _logAdvanced.Writer.TryWrite(true), Stopping);
         try
         {
             // Catch up before applying anything, because older lists contain packages that have since been removed.

@@ -233,12 +233,30 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Kept");
         await using var first = _cluster;
         _cluster = new(1) { Modules = NodeModules.All };
-        await StartAsync(1, hasFeed: true);
+        await StartAsync(1, hasFeed: true, acceptsCopies: true);
 
         await (way == "mirror" ? MirrorAndCutOverAsync(first) : BackUpAndRestoreAsync(first));
         await WaitForUsablePackagesAsync(1);
         await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Next");
         Assert.Empty((await WaitForUsablePackagesAsync(2)).Problems);
+    }
+
+    [SkippableFact]
+    public async Task A_restored_list_installs_nothing_unless_the_node_accepts_copies()
+    {
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
+        Pack("Acme.Old");
+        await StartAsync(1, hasFeed: true);
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Old");
+        await using var first = _cluster;
+        _cluster = new(1) { Modules = NodeModules.All };
+        await StartAsync(1);
+
+        await BackUpAndRestoreAsync(first);
+
+        var all = await WaitForPackagesAsync(
+            1, all => all.Problems.Any(problem => problem.Contains("accept.copies", StringComparison.Ordinal)));
+        Assert.Empty(GetSharedPackages(all));
     }
 
     private async Task MirrorAndCutOverAsync(InProcessCluster source)
@@ -309,7 +327,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         }
     }
 
-    private async Task StartAsync(int id, string? key = Key, bool hasFeed = false)
+    private async Task StartAsync(int id, string? key = Key, bool hasFeed = false, bool acceptsCopies = false)
     {
         var users = string.Join(' ', new[] { Installer, "sam", "ivy" }.Select(user => $"user_{user}=\"secret\""));
         var installers = key is null ? "" : $"User:{Installer};User:ivy";
@@ -323,6 +341,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             $"milena.connect.hub.secret.key={key}",
             $"milena.connect.hub.installers={installers}",
             $"milena.connect.hub.feeds={feeds}",
+            $"milena.connect.hub.accept.copies={acceptsCopies}",
         ];
         await _cluster.StartAsync(
             id,

@@ -23,6 +23,7 @@ internal sealed class Trial : IAsyncDisposable
         "ksql.query.retry.backoff.max.ms=3000",
         "ksql.streams.repartition.purge.interval.ms=1000",
         "milena.connect.hub.secret.key=0123456789abcdef0123456789abcdef",
+        "milena.connect.hub.accept.copies=true",
         "milena.connect.hub.installers=User:ANONYMOUS",
     ];
 
