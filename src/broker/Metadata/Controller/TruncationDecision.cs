@@ -30,6 +30,13 @@ internal static class TruncationDecision
             return Reject(ErrorCode.PolicyViolation, $"The topic '{topic.Name}' is read-only.");
         }
 
+        if (wanted.Values.Count > 0 && StatefulFeatures.FindTopic(topic.Name) is { IsSigned: true })
+        {
+            return Reject(
+                ErrorCode.PolicyViolation,
+                $"A truncation of '{topic.Name}' could bring back a removed plug-in. Fail back without this topic.");
+        }
+
         var records = new List<IMessage>();
         var seenPartitions = new HashSet<int>();
         foreach (var value in wanted.Values)
