@@ -162,6 +162,8 @@ public static class BatchValidator
         // The limits may be long.MaxValue, so saturate instead of overflowing.
         var earliest = SubtractSaturating(rules.NowMs, rules.TimestampBeforeMaxMs);
         var latest = AddSaturating(rules.NowMs, rules.TimestampAfterMaxMs);
+        // A restored topic may have got its records before it was compacted.
+        var needsKeys = rules.Compacted && !rules.KeepsOffsets;
         var check = rules.RecordCheck;
         var reader = new RecordReader(records);
         var lastDelta = -1;
@@ -196,7 +198,7 @@ public static class BatchValidator
             {
                 walk.AddError(index, problem);
             }
-            else if (rules.Compacted && !record.HasKey)
+            else if (needsKeys && !record.HasKey)
             {
                 walk.AddError(index, "The record has no key, which a compacted topic needs.");
             }

@@ -192,6 +192,13 @@ public sealed class BatchValidationTests
     }
 
     [Fact]
+    public void Restored_records_need_no_key_on_a_compacted_topic()
+    {
+        var rules = Rules() with { Compacted = true, KeepsOffsets = true };
+        Assert.Equal(ErrorCode.None, BatchValidator.Validate(Batch(CompressionCodec.Zstd), rules).Error);
+    }
+
+    [Fact]
     public void Each_record_with_a_null_key_is_reported_on_a_compacted_topic()
     {
         var batch = Batch(CompressionCodec.Zstd);
