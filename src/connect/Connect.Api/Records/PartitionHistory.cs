@@ -22,6 +22,9 @@ public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
     /// <summary>The lower bound of a fork's shift. Shifted offsets have 18 digits.</summary>
     private const long MinShift = 100_000_000_000_000_000;
 
+    /// <summary>Half the least distance between two shifts. It allows for a log end that is out of date.</summary>
+    private const long MaxDistanceBeyondEnd = 50_000_000;
+
     private readonly PartitionFork[] _forks = [.. forks];
 
     /// <summary>The history of a partition without a fork.</summary>
@@ -29,6 +32,9 @@ public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
 
     /// <summary>The forks, the oldest first.</summary>
     public IReadOnlyList<PartitionFork> Forks => _forks;
+
+    /// <summary>An end offset that the log has had, for <see cref="LacksForkOf"/>. Null if none is known.</summary>
+    public long? KnownEndOffset { get; init; }
 
     /// <summary>The offset that sinks see for the record at this offset in the log.</summary>
     public long ToSinkOffset(long logOffset)
@@ -62,8 +68,17 @@ public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
     }
 
     /// <summary>
-    /// Whether a sink's stored offset was shifted by a fork although this partition has no fork. The partition's
-    /// records would never reach such an offset.
+    /// Whether a sink's stored offset was shifted by a fork that is newer than any of this partition. The sink would
+    /// skip the partition's records, because they lie far below such an offset.
     /// </summary>
-    public bool LacksForkOf(long sinkOffset) => _forks.Length == 0 && sinkOffset is >= MinShift and < 10 * MinShift;
+    public bool LacksForkOf(long sinkOffset)
+    {
+        if (sinkOffset is < MinShift or >= 10 * MinShift)
+        {
+            return false;
+        }
+
+        // Only the log's end tells a newer fork from a high offset in the last known one.
+        return _forks.Length == 0 || ToLogOffset(sinkOffset) - KnownEndOffset > MaxDistanceBeyondEnd;
+    }
 }

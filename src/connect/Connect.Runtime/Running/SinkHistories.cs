@@ -15,6 +15,9 @@ namespace Milena.Connect.Runtime;
 internal sealed class SinkHistories(
     TaskSetup setup, AdminClient admin, Consumer<byte[], byte[]> consumer, SinkPositions positions)
 {
+    /// <summary>How far a task may read past <see cref="PartitionHistory.KnownEndOffset"/> before a reload.</summary>
+    private const long MaxRecordsPastKnownEnd = SinkLog.ShiftPerId / 10;
+
     private readonly ConcurrentDictionary<SinkPartition, SinkPartitionLog> _logs = [];
     private readonly SinkLogStore _store = new(setup.Parts.Offsets, setup.Connector);
 
@@ -69,9 +72,14 @@ internal sealed class SinkHistories(
         var logs = partitions.Select(partition => _logs[partition])
             .Where(log => log is { Topic: not null, IsReplaced: false })
             .ToList();
+        logs = await LoadEndOffsetsAsync(logs, MaySeekIntoNewerFork, cancellation);
         var recreatedTopics = await FindRecreatedTopicsAsync(
             logs.FindAll(log => !log.IsStored && seeks.ContainsKey(log.Partition)), seeks, cancellation);
         await StoreLogsAsync(logs.ConvertAll(ForkIfRecreated), cancellation);
+
+        bool MaySeekIntoNewerFork(SinkPartitionLog log) =>
+            log.History.Forks is [.., var last]
+            && seeks.GetValueOrDefault(log.Partition) >= last.Shift + SinkLog.ShiftPerId;
 
         SinkPartitionLog ForkIfRecreated(SinkPartitionLog log) =>
             !log.IsStored && recreatedTopics.Contains(log.Partition.Topic) ? log.AddOwnFork(Now) : log;
@@ -87,7 +95,7 @@ internal sealed class SinkHistories(
     /// <summary>Selects all records of the partitions whose history must be reloaded before a delivery.</summary>
     public List<ConsumedRecord<byte[], byte[]>> SelectUnchecked(
         IReadOnlyList<ConsumedRecord<byte[], byte[]>> records) =>
-        [.. records.GroupBy(GetPartition).Where(MayHaveForked).SelectMany(partitionRecords => partitionRecords)];
+        [.. records.GroupBy(GetPartition).Where(NeedsReload).SelectMany(partitionRecords => partitionRecords)];
 
     /// <summary>Reloads and stores the histories of the records' partitions. A failed call changes none.</summary>
     /// <returns>
@@ -130,6 +138,7 @@ internal sealed class SinkHistories(
             updatedLogs.Add(log with { LeaderEpoch = partitionRecords.Last().LeaderEpoch });
         }
 
+        updatedLogs = await LoadEndOffsetsAsync(updatedLogs, log => log.History.Forks.Count > 0, cancellation);
         await StoreLogsAsync(updatedLogs, cancellation);
         return resumeOffsets;
     }
@@ -152,13 +161,18 @@ internal sealed class SinkHistories(
     public long ResolveSeekOffset(SinkPartition partition, long offset) =>
         _logs.GetValueOrDefault(partition)?.ResolveSeekOffset(offset) ?? offset;
 
-    private bool MayHaveForked(IGrouping<SinkPartition, ConsumedRecord<byte[], byte[]>> records)
+    private bool NeedsReload(IGrouping<SinkPartition, ConsumedRecord<byte[], byte[]>> records)
     {
         var partition = records.Key;
         if (!positions.Partitions.Contains(partition))
         {
             // The partition was revoked after its records were read, so they are not delivered.
             return false;
+        }
+
+        if (records.Last().Offset - this[partition].KnownEndOffset > MaxRecordsPastKnownEnd)
+        {
+            return true;
         }
 
         var epoch = _logs[partition].LeaderEpoch;
@@ -236,6 +250,21 @@ internal sealed class SinkHistories(
         }
 
         return recreated;
+    }
+
+    private async Task<List<SinkPartitionLog>> LoadEndOffsetsAsync(
+        List<SinkPartitionLog> logs, Func<SinkPartitionLog, bool> needsEnd, CancellationToken cancellation)
+    {
+        var queries = logs.Where(needsEnd).ToDictionary(log => ToTopicPartition(log.Partition), _ => OffsetSpec.Latest);
+        if (queries.Count == 0)
+        {
+            return logs;
+        }
+
+        var ends = await admin.ListOffsetsAsync(queries, cancellation: cancellation);
+        ends.ThrowIfFailed();
+        return logs.ConvertAll(
+            log => needsEnd(log) ? log.WithEndOffset(ends.Values[ToTopicPartition(log.Partition)].Offset) : log);
     }
 
     private async Task StoreLogsAsync(List<SinkPartitionLog> logs, CancellationToken cancellation)

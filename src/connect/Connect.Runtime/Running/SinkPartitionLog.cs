@@ -45,6 +45,9 @@ internal sealed record SinkPartitionLog(SinkPartition Partition, SinkLog? Known,
     public SinkPartitionLog AddOwnFork(DateTimeOffset now) =>
         WithLog(Topic!, Current!.AddOwnFork(now).AdvanceTo(Topic!, now));
 
+    public SinkPartitionLog WithEndOffset(long? endOffset) =>
+        this with { History = new PartitionHistory(History.Forks) { KnownEndOffset = endOffset } };
+
     /// <summary>Finds where a task must continue that has read with an earlier history.</summary>
     /// <param name="fetchedOffset">The offset of the record that the consumer has just returned.</param>
     /// <param name="nextOffset">The offset after the last record that the sink has got, if known.</param>
@@ -70,10 +73,16 @@ internal sealed record SinkPartitionLog(SinkPartition Partition, SinkLog? Known,
     /// </exception>
     public long ResolveSeekOffset(long sinkOffset)
     {
-        var logOffset = History.ToLogOffset(sinkOffset);
+        if (History.LacksForkOf(sinkOffset))
+        {
+            throw CreateUnknownForkError(sinkOffset);
+        }
 
-        // An unknown fork that precedes all known ones is harmless if the sink had reached their start.
-        var precedesKnownForks = IsShifted(sinkOffset) && History.Forks.All(fork => sinkOffset < fork.Shift);
+        // An unknown fork that precedes known ones is harmless if the sink had reached their start.
+        var logOffset = History.ToLogOffset(sinkOffset);
+        var earlierForks = History.Forks.Where(fork => fork.Shift <= sinkOffset);
+        var earlierHistory = new PartitionHistory(earlierForks) { KnownEndOffset = logOffset };
+        var precedesKnownForks = earlierHistory.LacksForkOf(sinkOffset);
         var lowestPossibleOffset = sinkOffset % SinkLog.ShiftPerId;
         if (precedesKnownForks && lowestPossibleOffset < logOffset)
         {
@@ -87,8 +96,9 @@ internal sealed record SinkPartitionLog(SinkPartition Partition, SinkLog? Known,
 
     public ConnectException CreateUnknownForkError(long sinkOffset) => new(
         $"The sink has stored the offset {sinkOffset} for {Partition.Topic}-{Partition.Partition}. It is from after a "
-        + "forced cutover, a restore or a recreation of the topic, which this cluster does not know. Copy the topic's "
-        + $"setting {TopicForks.Setting} from the cluster where the sink ran, or correct the stored offset.");
+        + "forced cutover, a restore or a recreation of the topic, which this cluster does not know. Correct or delete "
+        + "the stored offset. If this topic has the same records as in the cluster where the sink ran, copy its "
+        + $"setting {TopicForks.Setting} from there instead.");
 
     private SinkPartitionLog WithLog(LogHistory topic, SinkLog log) =>
         this with { Topic = topic, Current = log, History = log.CreateHistory(topic.Forks, Partition.Partition) };

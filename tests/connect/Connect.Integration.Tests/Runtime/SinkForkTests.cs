@@ -75,6 +75,25 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     [Fact]
+    public async Task A_task_that_has_run_fails_if_another_cluster_has_stored_an_offset_of_a_newer_fork()
+    {
+        const string Name = "fork-newer";
+        const long NewerOffset = Shift + 100_000_001;
+        await WriteAsync(Name, 0, 4);
+        await ForkAsync(Name, 2);
+        await StartAsync(Name);
+        await connect.WhenCommittedAsync(Name, 4);
+        Assert.All(KeepingSink.RecordsOf(Name), record => Assert.True(record.History.LacksForkOf(NewerOffset)));
+
+        KeepingSink.StoredOffsets[Name] = NewerOffset;
+        await connect.DoAsync("POST", $"/connectors/{Name}/restart?includeTasks=true");
+
+        await connect.WhenStatusAsync(
+            Name, status => status.GetRawText().Contains($"stored the offset {NewerOffset}", StringComparison.Ordinal));
+        Assert.Equal(4, ConnectInTest.OffsetOf(await connect.DoAsync("GET", $"/connectors/{Name}/offsets")));
+    }
+
+    [Fact]
     public async Task A_rejected_record_is_reported_with_its_offset_in_the_log()
     {
         const string Name = "fork-rejected";

@@ -32,6 +32,27 @@ public sealed class SinkPartitionLogTests
         }
     }
 
+    [Fact]
+    public void The_log_end_tells_a_newer_fork_from_a_high_offset()
+    {
+        var topic = LogHistory.Parse(Guid.NewGuid(), logId: null, "1800000000:100");
+        var log = new SinkPartitionLog(Partition, Known: null, IsStored: false).AdvanceTo(topic, Start);
+        var stored = log.History.ToSinkOffset(300_000_007);
+
+        Assert.Equal(300_000_007, log.WithEndOffset(300_000_007).ResolveSeekOffset(stored));
+        Assert.Throws<ConnectException>(() => log.WithEndOffset(200).ResolveSeekOffset(stored));
+    }
+
+    [Fact]
+    public void An_offset_from_an_unknown_fork_between_two_known_ones_does_not_skip_to_the_later_one()
+    {
+        var topic = LogHistory.Parse(Guid.NewGuid(), logId: null, "1700000000:5");
+        topic = topic with { Forks = topic.Forks.Add(Start, [100]) };
+        var log = new SinkPartitionLog(Partition, Known: null, IsStored: false).AdvanceTo(topic, Start);
+
+        Assert.Throws<ConnectException>(() => log.ResolveSeekOffset((1_750_000_000 * SinkLog.ShiftPerId) + 7));
+    }
+
     private static void RunScenario(int seed)
     {
         var random = new Random(seed);

@@ -26,6 +26,9 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
     /// <summary>The number of records ever appended, including lost ones. Ids start at 0.</summary>
     public int Written { get; private set; }
 
+    /// <summary>Simulates a sink that could not read its stored offsets when it was opened.</summary>
+    public bool IgnoresSeeks { get; init; }
+
     public string ConnectorName => "shop";
 
     public ILogger Logger => NullLogger.Instance;
@@ -46,6 +49,10 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
 
     /// <summary>Simulates moving to a cluster that has the same records but no fork history.</summary>
     public void ForgetForks() => _history = PartitionHistory.Unforked;
+
+    /// <summary>Simulates returning to a cluster that does not know the newest fork.</summary>
+    public void ForgetLastFork() =>
+        _history = new PartitionHistory(_history.Forks.SkipLast(1)) { KnownEndOffset = _ids.Count };
 
     /// <summary>Runs a new task to the end of the log. It starts at the committed offset, unless it seeks.</summary>
     public async Task RunTaskAsync(int committed)
@@ -69,7 +76,8 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
         await task.FlushAsync(default);
     }
 
-    public void Seek(SinkPartition partition, long offset) => _seekOffset = _history.ToLogOffset(offset);
+    public void Seek(SinkPartition partition, long offset) =>
+        _seekOffset = IgnoresSeeks ? null : _history.ToLogOffset(offset);
 
     public void Tell(string subject, string? sentence)
     {

@@ -135,6 +135,25 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
         Assert.Contains("has reached the offset 180000000000000005", error.Message, StringComparison.Ordinal);
     }
 
+    [SkippableTheory]
+    [InlineData("JDBC, stored offsets")]
+    [InlineData("Iceberg")]
+    public async Task A_table_with_the_offset_of_a_newer_fork_fails_the_task(string sink)
+    {
+        var target = await Targets[sink](this);
+        var log = new ForkedLog(target.Connector, target.Settings) { IgnoresSeeks = true };
+        log.Fork(0);
+        log.Fork(0);
+        log.Append(FlushSize);
+        await log.RunTaskAsync(committed: 0);
+        log.ForgetLastFork();
+        log.Append(1);
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => log.RunTaskAsync(committed: FlushSize));
+
+        Assert.Contains("the offset 180000000100000005", error.Message, StringComparison.Ordinal);
+    }
+
     [SkippableFact]
     public async Task The_object_source_reads_on_after_the_topic_of_its_objects_was_recreated()
     {

@@ -105,6 +105,10 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
                 {
                     unwritten.Add(record);
                 }
+                else if (record.History.LacksForkOf(nextOffset))
+                {
+                    throw CreateUnknownForkError(record.Origin, nextOffset);
+                }
             }
 
             foreach (var batch in unwritten.Chunk(_settings.BatchSize))
@@ -145,6 +149,11 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             await WriteInTransactionAsync([], [record], cancellation);
         }
     }
+
+    private ConnectException CreateUnknownForkError(RecordOrigin origin, long storedOffset) => new(
+        $"{_database.Where} has stored the offset {storedOffset} for {origin.Topic}-{origin.Partition}. It is from "
+        + "after a forced cutover, a restore or a recreation of the topic, which this cluster does not know. "
+        + "Correct or delete the stored offset.");
 
     private static SinkPartition GetPartition(SinkRecord record) => new(record.Origin.Topic, record.Origin.Partition);
 
