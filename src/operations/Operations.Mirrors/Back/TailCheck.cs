@@ -162,8 +162,9 @@ internal sealed class TailCheck(
     private MirrorRejectedException CreateForeignWriterError() => CreateDivergenceError(
         tail,
         source.Name,
-        $"another writer has written to the source since the cutover, at offset {tail.NextOffset}. "
-        + "Its records do not come here, and neither do those that a forced cutover left behind.");
+        $"the source has extra records from offset {tail.NextOffset}. "
+        + "Either a failover left them behind, or another writer has written them since the cutover. "
+        + "They do not come here.");
 
     private static MirrorRejectedException CreateDivergenceError(SourceTail tail, TopicPartition name, string reason) =>
         new($"{name}: {reason} Both clusters agree below offset {tail.VerifiedOffset}; from there on, only this one has all that was written here. "

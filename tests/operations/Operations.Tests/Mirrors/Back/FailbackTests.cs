@@ -81,7 +81,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         Assert.True(
             (await WaitForNoteAsync(
-                Name, $"{Name}-1: another writer has written to the source since the cutover, at offset 0")).IsWarning);
+                Name, $"{Name}-1: the source has extra records from offset 0")).IsWarning);
         Assert.Contains("another writer", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
 
         Assert.Equal(2, await Backlogs.GetEndOffsetAsync(Source, Name));
