@@ -29,6 +29,9 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     /// <summary>The value of such a key while the original is stopped, paused or deleted.</summary>
     private const string Idle = "idle";
 
+    /// <summary>The value of such a key from a sink's failback until it is a copy again.</summary>
+    private const string Returning = "returning";
+
     /// <summary>The setting with the URL of a local Connect worker, for nodes that do not run one.</summary>
     private const string LocalWorkerUrlSetting = "connect.own.url";
 
@@ -162,6 +165,12 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             }
         }
 
+        foreach (var sink in connectors.Values.Where(sink => sink.IsStopped && IsReturning(sink, context)))
+        {
+            var text = $"It has not followed its original since the failback. Start it: milena connect resume {sink.Name}";
+            notes.Add(new($"connector {sink.Name}", text, IsWarning: true));
+        }
+
         foreach (var name in _rejected.Keys.Except(connectors.Keys))
         {
             var text = $"It was not copied: this cluster rejected its settings. Create it: milena connect apply {name}";
@@ -183,18 +192,22 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         var localWorker = CreateLocalService(localClient);
         var returns = new ConnectorReturn(context, topics, CreateSourceService(context), localWorker);
         var connectors = await ListedConnector.ListAsync(localWorker, cancellation);
-        var copies = connectors.Values.Where(
-            connector => !connector.IsSink && context.Marks.ContainsKey(CopiedMarkPrefix + connector.Name));
+        var copies = connectors.Values.Where(connector => context.Marks.ContainsKey(CopiedMarkPrefix + connector.Name));
         foreach (var copy in copies)
         {
             try
             {
-                if (await returns.ReturnOffsetsAsync(copy, cancellation) is { } original && copy.Mark is null)
+                if (copy.IsSink)
                 {
-                    // It follows the original's offsets again, for the next cutover.
-                    var mark = $"{Returned}:{original.Hash}:{context.Name}";
-                    var change = new JsonObject { [ListedConnector.MarkSetting] = mark };
-                    await localWorker.SendAsync(HttpMethod.Patch, $"{copy.Path}/config", change, cancellation);
+                    if (await new SinkReturn(context, localWorker).IsAffectedAsync(copy, topics, cancellation))
+                    {
+                        var marks = new Dictionary<string, string?> { [CopiedMarkPrefix + copy.Name] = Returning };
+                        await context.MarkAsync(marks, cancellation);
+                    }
+                }
+                else if (await returns.ReturnOffsetsAsync(copy, cancellation) is { } original && copy.Mark is null)
+                {
+                    await FollowAgainAsync(context, original, localWorker, cancellation);
                 }
             }
             catch (ServiceException e)
@@ -239,6 +252,17 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
 
         await localWorker.SendAsync(HttpMethod.Put, $"{copy.Path}/resume", null, cancellation);
         return "It is started.";
+    }
+
+    private static bool IsReturning(ListedConnector local, MirrorContext context) =>
+        local.Mark is null && context.Marks.GetValueOrDefault(CopiedMarkPrefix + local.Name) == Returning;
+
+    /// <summary>Makes the local connector follow the original's offsets again, for the next cutover.</summary>
+    private static async Task FollowAgainAsync(
+        MirrorContext context, ListedConnector original, JsonService localWorker, CancellationToken cancellation)
+    {
+        var change = new JsonObject { [ListedConnector.MarkSetting] = $"{Returned}:{original.Hash}:{context.Name}" };
+        await localWorker.SendAsync(HttpMethod.Patch, $"{original.Path}/config", change, cancellation);
     }
 
     private HttpClient OpenLocalWorker(MirrorContext context)
@@ -298,6 +322,14 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     {
         var name = original.Name;
         var mark = copy is null ? null : ParseMark(copy, context);
+        if (copy is { IsStopped: true }
+            && IsReturning(copy, context)
+            && await new SinkReturn(context, localWorker).IsCompleteAsync(copy, cancellation))
+        {
+            await FollowAgainAsync(context, original, localWorker, cancellation);
+            mark = (Returned, original.Hash);
+        }
+
         if (copy is not null && mark is null)
         {
             return DescribeNameConflict(original, copy);

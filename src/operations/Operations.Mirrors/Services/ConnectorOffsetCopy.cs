@@ -167,8 +167,7 @@ internal sealed class ConnectorOffsetCopy
         CancellationToken cancellation)
     {
         var topics = context.Topics.ToDictionary(topic => topic.Name);
-        var configuredTopics = original.Settings.GetValueOrDefault("topics")
-            ?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        var configuredTopics = original.ConfiguredTopics;
         var positions = offsets.Select(offset =>
             (offset.Key, Partition: ParsePartition(offset.Key),
                 Offset: (long)JsonNode.Parse(offset.Value)!["kafka_offset"]!))

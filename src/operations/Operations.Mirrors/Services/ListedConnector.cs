@@ -23,6 +23,10 @@ internal sealed record ListedConnector(
 
     public bool IsPaused { get; private init; }
 
+    /// <summary>The topics that a sink lists by name.</summary>
+    public string[]? ConfiguredTopics => Settings.GetValueOrDefault("topics")
+        ?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
     public string Path => $"connectors/{Uri.EscapeDataString(Name)}";
 
     /// <summary>A hash of the settings, used to detect changes without storing them.</summary>

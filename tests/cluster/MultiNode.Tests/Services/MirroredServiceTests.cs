@@ -172,6 +172,47 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    public async Task After_a_failback_a_sink_follows_its_original_again()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
+        var outputFile = Path.Combine(_folder, "to");
+        var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
+        var targetWorker = _target[1].AddressOf(ConnectModule.Port)!;
+        await using var source = MilenaClient.Connect(_source.BootstrapServers);
+        await source.SendAsync("lines", "key", "1");
+        var config = CreateConnectorConfig("FileStreamSink", outputFile, "topics");
+        config["key.converter"] = "org.apache.kafka.connect.storage.StringConverter";
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/config", config);
+        await UntilLinesAsync(outputFile, "1");
+        await StopAsync(sourceWorker, offset: 1);
+        await StartMirrorAsync("lines", ("connect.url", $"{sourceWorker}"), ("groups", "connect-out"));
+        await SwitchAsync("lines");
+        await UntilNotesAsync("connectors", "out: It is ready");
+        await SendAsync(HttpMethod.Put, targetWorker, "connectors/out/resume");
+        await _client.SendAsync("lines", "key", "2");
+        await UntilLinesAsync(outputFile, "1", "2");
+        await StopAsync(targetWorker, offset: 2);
+
+        await _client.Admin.HandBackMirrorTopicsAsync(Mirror, ["lines"], Wait.Timeout);
+
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/resume");
+        await source.SendAsync("lines", "key", "3");
+        await UntilLinesAsync(outputFile, "1", "2", "3");
+        await UntilNotesAsync("connectors", "out: It is stopped here. To hand it over");
+        await StopAsync(sourceWorker, offset: 3);
+        await UntilOffsetsAsync(targetWorker, "out", "\"kafka_offset\":3");
+
+        async Task StopAsync(Uri worker, int offset)
+        {
+            await SendAsync(HttpMethod.Put, worker, "connectors/out/stop");
+            await UntilOffsetsAsync(worker, "out", $"\"kafka_offset\":{offset}");
+            await Wait.UntilAsync(
+                async () => (await SendAsync(HttpMethod.Get, worker, "connectors/out/status")).Body!,
+                status => (string?)status["connector"]!["state"] == "STOPPED" && status["tasks"]!.AsArray().Count == 0);
+        }
+    }
+
+    [SkippableFact]
     public async Task A_source_connector_does_not_get_offsets_for_records_left_behind_by_a_forced_cutover()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
