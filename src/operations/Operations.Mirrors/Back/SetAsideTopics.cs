@@ -38,8 +38,11 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
         int partition, PartitionTruncation tail, FailbackRound round, int lane, CancellationToken cancellation)
     {
         var name = new TopicPartition(topic.Name, partition);
-        var transactionStarts =
-            await round.Local.CreateLink(name, lane).FindAbortedTransactionsAtAsync(tail.Offset, cancellation);
+
+        // An application may have purged this part of its repartition topic here.
+        var transactionStarts = tail.Offset < round.Local.GetStartOffset(name)
+            ? []
+            : await round.Local.CreateLink(name, lane).FindAbortedTransactionsAtAsync(tail.Offset, cancellation);
         var source = round.Source.CreateLink(name, lane, tail.LeaderEpoch);
         var progressKey = (partition, tail.LeaderEpoch, tail.Offset);
         var first = transactionStarts.Values.Append(tail.Offset).Min();

@@ -12,7 +12,7 @@ namespace Milena.Operations.Tests.Mirrors.Back;
 [Collection(TwoClusters.Name)]
 public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
 {
-    private readonly string _name = $"aside-{Guid.NewGuid():N}";
+    private string _name = $"aside-{Guid.NewGuid():N}";
 
     private MilenaClient Target => clusters.Target.Client;
 
@@ -93,6 +93,29 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
 
         Assert.Contains("were deleted here", error.Message, StringComparison.Ordinal);
         Assert.Equal(3, await Backlogs.GetEndOffsetAsync(Source, _name));
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public async Task A_repartition_topic_fails_back_although_both_clusters_have_purged_it(int sourceStart)
+    {
+        _name += "-repartition";
+        await MirrorAndCutOverAsync();
+        await Backlogs.SendAsync(Source.Producer, _name, "theirs");
+        await Backlogs.SendAsync(Source.Producer, _name, "theirs");
+        await Source.Admin.DeleteRecordsAsync(Partition, before: sourceStart);
+        await Backlogs.SendAsync(Target.Producer, _name, "purged");
+        await Backlogs.SendAsync(Target.Producer, _name, "ours");
+        await Target.Admin.DeleteRecordsAsync(Partition, before: 3);
+
+        var saved = await SetAsideAsync();
+        await FinishFailbackAsync();
+
+        Assert.Equal(4 - sourceStart, saved.Count);
+        var atSource = await ReadCommittedAsync(Source, _name);
+        Assert.StartsWith("ours ", Assert.Single(atSource), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -246,8 +269,9 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
     private async Task<List<string>> SetAsideAsync()
     {
         var topic = Assert.Single(await Target.Admin.SetAsideSourceRecordsAsync(_name, [_name], Wait.Timeout));
-        var savedTopic = topic.Note!.Split('\'').First(part => part.StartsWith(_name, StringComparison.Ordinal));
-        return await ReadCommittedAsync(Target, savedTopic);
+        var savedTopic = topic.Note!.Split('\'')
+            .FirstOrDefault(part => part.StartsWith(_name, StringComparison.Ordinal));
+        return savedTopic is null ? [] : await ReadCommittedAsync(Target, savedTopic);
     }
 
     private Task FinishFailbackAsync() => Target.Admin.HandBackMirrorTopicsAsync(_name, [_name], Wait.Timeout);
