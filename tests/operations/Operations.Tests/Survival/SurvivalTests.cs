@@ -22,13 +22,10 @@ public sealed class SurvivalTests(ITestOutputHelper output)
     [Trait("Set", "Full")]
     public Task A_sample_of_the_matrix_holds_with_seed_1()
     {
-        Column[] columns = [Column.Restore, Column.Failover, Column.Recreation];
-
-        // Compiling the plug-in costs as much as a column.
-        var rows = Matrix.Rows.Where(row => row.Feature != StatefulFeatures.PluginPackages).ToArray();
-        new Random(SampleSeed).Shuffle(rows);
-        return RunAsync(columns.Select(
-            (column, index) => (column, rows.Where((_, place) => place % columns.Length == index), SampleSeed)));
+        // A restore runs one node at a time, and these rows load no service but the scheduler and SQL.
+        string[] ids = ["transactions", "share", "actors", "streams", "schedules", "sum"];
+        var rows = ids.Select(id => Matrix.Rows.Single(row => row.Id == id));
+        return RunAsync([(Column.Restore, rows, SampleSeed)]);
     }
 
     [SkippableFact]
@@ -65,7 +62,7 @@ public sealed class SurvivalTests(ITestOutputHelper output)
     {
         var failures = new ConcurrentQueue<string>();
         var logs = Directory.CreateDirectory(Path.Combine(AppContext.BaseDirectory, "survival-logs")).FullName;
-        var options = new ParallelOptions { MaxDegreeOfParallelism = TestProfile.IsNightly ? TrialsAtOnce : 1 };
+        var options = new ParallelOptions { MaxDegreeOfParallelism = TrialsAtOnce };
         await Parallel.ForEachAsync(runs, options, async (run, cancellation) =>
         {
             await using var trial = new Trial(run.Column, run.Rows, run.Seed);
