@@ -14,7 +14,7 @@ internal sealed class FailbackCopier(IReadOnlyList<IFailbackPrerequisite> prereq
     private Dictionary<(Guid Id, DateTimeOffset SwitchedAt), TopicReturn> _topics = [];
     private ByteRate? _rate;
 
-    /// <summary>True if the last copy pass succeeded, made progress, and left records pending.</summary>
+    /// <summary>True if the last copy pass succeeded, and left work that the next can continue at once.</summary>
     private bool _isBusy;
 
     public string Kind => Back;

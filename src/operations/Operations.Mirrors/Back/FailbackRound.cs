@@ -17,7 +17,7 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
     private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(5);
 
     private readonly Channel<int> _freeLanes = OpenLanes();
-    private readonly long _startedAt = context.Time.GetTimestamp();
+    private readonly Lazy<long> _firstTurnAt = new(context.Time.GetTimestamp);
 
     public MirrorContext Context => context;
 
@@ -27,9 +27,6 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
 
     public bool HasEpochs => hasEpochs;
 
-    /// <summary>Whether the round's time is used up, so that remaining partitions should wait for the next.</summary>
-    public bool IsExpired => context.Time.GetElapsedTime(_startedAt) > MaxDuration;
-
     public static async Task<FailbackRound> BeginAsync(
         MirrorContext context, List<string> topics, CancellationToken cancellation)
     {
@@ -38,6 +35,10 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
         return new FailbackRound(
             context, source, local, await SourceTransactions.HasEpochsAsync(context.Source, cancellation));
     }
+
+    /// <returns>False if the round's time is used up, so that the partition should wait for the next.</returns>
+    /// <remarks>The time runs from the first call. Slow checks before it would otherwise stop the flow.</remarks>
+    public bool TryTakeTurn() => context.Time.GetElapsedTime(_firstTurnAt.Value) <= MaxDuration;
 
     public LocalLogReader OpenLocalLog(TopicPartition partition, int lane) =>
         new(own.CreateLink(partition, lane), own.GetStartOffset(partition), own.GetEndOffset(partition));

@@ -38,6 +38,7 @@ internal sealed class PartitionReplay(
     public async Task RunAsync(long end, CancellationToken cancellation)
     {
         await AdvanceTailAsync(TimeSpan.Zero, expectedOffsets: 0, cancellation);
+        pace.BeginTurn();
         while (tail.NextOffset < end && await pace.MayProceedAsync(tail.HasOpenTransaction, cancellation)
             && await own.ReadBatchFromAsync(tail.NextOffset, cancellation) is { } batch)
         {

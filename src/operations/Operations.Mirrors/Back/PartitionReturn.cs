@@ -29,6 +29,9 @@ internal sealed class PartitionReturn(
     /// <summary>The offset up to which both logs are known to match, with no transaction open.</summary>
     public long VerifiedOffset => _tail?.VerifiedOffset ?? NextOffset;
 
+    /// <summary>Whether the last round had no time left for this partition's records.</summary>
+    public bool HasMissedTurn { get; private set; }
+
     /// <summary>Determines how much of the local log the source already has. Writes nothing.</summary>
     /// <param name="finalEnd">The local end offset, if final. The source may have new records after it.</param>
     /// <exception cref="MirrorRejectedException">The records cannot get the same offsets in the source.</exception>
@@ -92,7 +95,8 @@ internal sealed class PartitionReturn(
         FailbackRound round, int lane, FailbackBlockers obstacles, CancellationToken cancellation)
     {
         var end = round.Local.GetEndOffset(name);
-        if (NextOffset >= end || (round.IsExpired && !_tail!.HasOpenTransaction))
+        HasMissedTurn = NextOffset < end && !round.TryTakeTurn() && !_tail!.HasOpenTransaction;
+        if (NextOffset >= end || HasMissedTurn)
         {
             return;
         }
@@ -107,7 +111,6 @@ internal sealed class PartitionReturn(
             await check.FollowAsync(TimeSpan.Zero, cancellation);
         }
 
-        pace.BeginTurn();
         await new PartitionReplay(_tail!, check, source, own, transactions, pace, obstacles.CompactionGapError)
             .RunAsync(end, cancellation);
         await CompareLastRecordsAsync(round, lane, cancellation);

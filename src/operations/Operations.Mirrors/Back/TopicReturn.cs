@@ -31,7 +31,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     /// <summary>At the end of a failback, what has not gone back to the source; null for nothing.</summary>
     public string? HandBackNote { get; private set; }
 
-    /// <summary>Whether the last run made progress and left records pending.</summary>
+    /// <summary>Whether the last run has left work that the next can continue at once.</summary>
     public bool IsBusy { get; private set; }
 
     public bool IsDue(MirrorTopic topic) =>
@@ -72,9 +72,10 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
 
             var checks = new HandBackChecks(topic, round);
             ThrowIfBlocked(await checks.FindSinkErrorAsync(cancellation));
-            HandBackNote = await checks.DescribeDifferencesAsync(cancellation);
-            return round.Source.GetPartitionCount(topic.Name) >= finalEnds.Count
+            var isComplete = round.Source.GetPartitionCount(topic.Name) >= finalEnds.Count
                 && _partitions.Select(partition => partition.VerifiedOffset).SequenceEqual(finalEnds);
+            HandBackNote = isComplete ? await checks.DescribeDifferencesAsync(cancellation) : null;
+            return isComplete;
         }
         catch (Exception e) when (IsPermanent(e))
         {
@@ -144,6 +145,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         _isValidated = false;
         await round.RunInLaneAsync(lane => _setAside.RunAsync(partitions, round, lane, cancellation), cancellation);
         Note = new MirrorNote(topic.Name, "The records that only the source has are being set aside.");
+        IsBusy = true;
     }
 
     private async Task<MirrorNote?> CheckFailbackPossibleAsync(
@@ -210,7 +212,8 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         await ForEachPartitionAsync(round, CheckAndReplayAsync, cancellation);
         await SaveCheckpointAsync(topic, round.Context, cancellation);
         var pendingRecords = CountPendingRecords(round);
-        IsBusy = pendingRecords > 0 && _partitions.Sum(partition => partition.NextOffset) > before;
+        var hasAdvanced = _partitions.Sum(partition => partition.NextOffset) > before;
+        IsBusy = pendingRecords > 0 && (hasAdvanced || _partitions.Exists(partition => partition.HasMissedTurn));
         return new MirrorNote(topic.Name, (pendingRecords, topic.State) switch
         {
             ( > 0, _) => $"Records flow back. The source is {pendingRecords} behind.",

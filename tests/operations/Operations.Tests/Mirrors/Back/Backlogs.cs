@@ -163,7 +163,6 @@ internal static class Backlogs
                 var link = await LinkAsync(source, topic);
                 var log = new LocalLogReader(await LinkAsync(own, topic), start, stableEnd);
                 var transactions = new SourceTransactions(source.Admin, link, hasEpochs);
-                pace.BeginTurn();
                 try
                 {
                     await new PartitionReplay(
