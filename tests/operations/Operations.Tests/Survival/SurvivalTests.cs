@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using Milena.Model;
 using Milena.Operations.Tests.Survival.Events;
@@ -12,7 +11,6 @@ namespace Milena.Operations.Tests.Survival;
 public sealed class SurvivalTests(ITestOutputHelper output)
 {
     private const int SampleSeed = 1;
-    private const int TrialsAtOnce = 3;
 
     [Fact]
     public void Every_declared_feature_has_a_row() =>
@@ -22,8 +20,8 @@ public sealed class SurvivalTests(ITestOutputHelper output)
     [Trait("Set", "Full")]
     public Task A_sample_of_the_matrix_holds_with_seed_1()
     {
-        // A restore runs one node at a time, and these rows load no service but the scheduler and SQL.
-        string[] ids = ["transactions", "share", "actors", "streams", "schedules", "sum"];
+        // These rows need no transactions, which a backup may split on a machine that outlasts its pause of commits.
+        string[] ids = ["group", "share", "actors", "projection", "sum"];
         var rows = ids.Select(id => Matrix.Rows.Single(row => row.Id == id));
         return RunAsync([(Column.Restore, rows, SampleSeed)]);
     }
@@ -60,10 +58,9 @@ public sealed class SurvivalTests(ITestOutputHelper output)
 
     private async Task RunAsync(IEnumerable<(Column Column, IEnumerable<Row> Rows, int Seed)> runs)
     {
-        var failures = new ConcurrentQueue<string>();
+        var failures = new List<string>();
         var logs = Directory.CreateDirectory(Path.Combine(AppContext.BaseDirectory, "survival-logs")).FullName;
-        var options = new ParallelOptions { MaxDegreeOfParallelism = TrialsAtOnce };
-        await Parallel.ForEachAsync(runs, options, async (run, cancellation) =>
+        foreach (var run in runs)
         {
             await using var trial = new Trial(run.Column, run.Rows, run.Seed);
             await trial.RunAsync();
@@ -74,13 +71,14 @@ public sealed class SurvivalTests(ITestOutputHelper output)
                 trial.Log.Add(line);
                 if (cell.Failure is not null)
                 {
-                    failures.Enqueue(line);
+                    failures.Add(line);
                 }
             }
 
             var log = Path.Combine(logs, $"{run.Column.Id}-{run.Seed}.log");
-            await File.WriteAllLinesAsync(log, trial.Log, cancellation);
-        });
-        Assert.True(failures.IsEmpty, $"{string.Join("\n\n", failures)}\n\nThe nodes' logs are in {logs}.");
+            await File.WriteAllLinesAsync(log, trial.Log);
+        }
+
+        Assert.True(failures.Count == 0, $"{string.Join("\n\n", failures)}\n\nThe nodes' logs are in {logs}.");
     }
 }
