@@ -108,7 +108,7 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
             ExitCodes.Failure, (await WaitForStatusContainingAsync(RoundKinds.Back, "another writer")).ExitCode);
         var stopped = await RunAsync("mirror", "stop", "old", "--delete-topics", "--yes");
         Assert.Equal("Stopped the mirror 'old', and deleted payments.\n", stopped.Output);
-        Assert.Contains("Its records do not come here", stopped.Errors, StringComparison.Ordinal);
+        Assert.Contains("the source has extra records", stopped.Errors, StringComparison.Ordinal);
         Assert.Equal(2, (await Client.SendAsync("orders", "key", "here")).Offset);
 
         Task<Run> WaitForStatusContainingAsync(string kind, string words) => Broker.WhenRoundsYieldAsync(

@@ -36,8 +36,8 @@ public sealed class StateViewTests
             "connect preview",
             "connect remove", "connect restart", "connect resume", "connect search", "connect standalone",
             "connect stop", "group delete",
-            "group reset", "mirror back", "mirror change", "mirror drill", "mirror pause", "mirror resume",
-            "mirror start", "mirror stop",
+            "group reset", "mirror back", "mirror change", "mirror drill", "mirror failover", "mirror pause",
+            "mirror resume", "mirror start", "mirror stop",
             "mirror switch", "sql migrations", "sql test",
         ];
         var all = new CommandList(NodeModules.All, "").Tree.HelpTexts.Select(command => command.Name);
