@@ -171,7 +171,10 @@ internal sealed class GroupPositions
         {
             group.Positions.Postpone(compacted);
             group.Release(arrived);
-            group.RewindIfPurged(context.Topics, repartitions[group], starts, arrived);
+            var positions = group.Positions.Released?.IntersectBy(repartitions[group], position => position.Key) ?? [];
+            var drained =
+                await TrailingMarkers.FindDrainedPartitionsAsync(context.Own, positions, arrived, cancellation);
+            group.RewindIfPurged(context.Topics, repartitions[group], starts, arrived, drained);
         }
     }
 

@@ -77,16 +77,18 @@ internal sealed class TrackedGroup(string id, bool isShare)
     /// purges such records in the source after it commits, and the local log start offset follows.
     /// </summary>
     /// <param name="repartitions">All partitions of its repartition topics that follow the source.</param>
+    /// <param name="drained">Those that have no record after the released position.</param>
     public void RewindIfPurged(
         IReadOnlyList<MirrorTopic> topics,
         List<TopicPartition> repartitions,
         IReadOnlyDictionary<TopicPartition, long> starts,
-        Dictionary<TopicPartition, LogEnds> ends)
+        Dictionary<TopicPartition, LogEnds> ends,
+        IReadOnlySet<TopicPartition> drained)
     {
         if (Positions.Released is { } position && repartitions.Count > 0 && repartitions.All(ends.ContainsKey))
         {
             _rewindPoints.Add(
-                position, repartitions.ToDictionary(partition => partition, partition => ends[partition].End));
+                position, repartitions.ToDictionary(partition => partition, partition => ends[partition].End), drained);
         }
 
         var purged = repartitions.Where(

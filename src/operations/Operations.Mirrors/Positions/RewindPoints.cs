@@ -24,7 +24,9 @@ internal sealed class RewindPoints
     /// <param name="ends">
     /// The end offsets of the application's repartition topics, read after the position was released.
     /// </param>
-    public void Add(Offsets released, IReadOnlyDictionary<TopicPartition, long> ends)
+    /// <param name="drained">The partitions that have no record between the position and the end.</param>
+    public void Add(
+        Offsets released, IReadOnlyDictionary<TopicPartition, long> ends, IReadOnlySet<TopicPartition>? drained = null)
     {
         var topicCount = ends.Keys.Select(partition => partition.Topic).Distinct().Count();
 
@@ -45,7 +47,7 @@ internal sealed class RewindPoints
             SafePosition = _points[0].Position;
         }
 
-        bool HasRead(IReadOnlyDictionary<TopicPartition, long> earlier) =>
-            earlier.All(end => released.GetValueOrDefault(end.Key).Offset >= end.Value);
+        bool HasRead(IReadOnlyDictionary<TopicPartition, long> earlier) => earlier.All(
+            end => released.GetValueOrDefault(end.Key).Offset >= end.Value || drained?.Contains(end.Key) == true);
     }
 }

@@ -364,18 +364,30 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
     [Theory]
     [InlineData(true, true, 2)]
+    [InlineData(true, true, 2, true)]
     [InlineData(false, false, 0)]
     [InlineData(false, true, 10)]
     public async Task Input_is_reread_if_repartition_records_were_purged_before_their_output_was_mirrored(
-        bool isPointKnown, bool hasState, long expected)
+        bool isPointKnown, bool hasState, long expected, bool hasIdleMarker = false)
     {
-        await StartAsync($"p-purged-{isPointKnown}-{hasState}");
+        await StartAsync($"p-purged-{isPointKnown}-{hasState}-{hasIdleMarker}");
         if (hasState)
         {
             await AddTopicAsync("s-changelog");
         }
 
         var repartition = await AddTopicAsync("r-repartition");
+        if (hasIdleMarker)
+        {
+            var idle = await AddTopicAsync("idle-repartition");
+            await using var producer = CreateProducer();
+            await using var transaction = await producer.BeginTransactionAsync();
+            await producer.SendAsync(idle.Topic, null, "read"u8.ToArray());
+            await transaction.CommitAsync();
+            await clusters.Target.WhenCopiedAsync(idle.Topic, end: 2);
+            await CommitAsync(input: 0, idle, 1);
+        }
+
         if (isPointKnown)
         {
             await RepartitionAsync(records: 2, input: 2, read: 2);
