@@ -23,7 +23,6 @@ internal sealed class Trial : IAsyncDisposable
         "ksql.query.retry.backoff.max.ms=3000",
         "ksql.streams.repartition.purge.interval.ms=1000",
         "milena.connect.hub.secret.key=0123456789abcdef0123456789abcdef",
-        "milena.connect.hub.accept.copies=true",
         "milena.connect.hub.installers=User:ANONYMOUS",
     ];
 
@@ -37,8 +36,11 @@ internal sealed class Trial : IAsyncDisposable
         _column = column;
         _random = new Random(seed);
         IsVariant = seed % 2 == 0;
-        First = CreateSite("first", $"milena.connect.hub.feeds={PluginSource.Feed}");
-        Second = CreateSite("second");
+
+        // The earlier release does not know this setting.
+        string[] copySettings = column == Column.Upgrade ? [] : ["milena.connect.hub.accept.copies=true"];
+        First = CreateSite("first", [$"milena.connect.hub.feeds={PluginSource.Feed}", .. copySettings]);
+        Second = CreateSite("second", copySettings);
         Deployment = new Deployment(First, "shop") { Target = Second };
         Mirror = new MirrorOperator(Deployment);
         Cells = [.. rows.Where(row => !row.Skips.Contains(column)).Select(row => new Cell(row, column, Deployment))];
