@@ -45,11 +45,14 @@ internal static class PluginBuild
         }
         """, MetadataReference.CreateFromImage(CompileWordsLibrary("1.0.0"))));
 
+    /// <param name="more">Further references. A file replaces this program's assembly of the same name.</param>
     public static byte[] Compile(string name, string version, string source, params MetadataReference[] more)
     {
         var attributes = $"""[assembly: System.Reflection.AssemblyVersion("{version.Split('-')[0]}.0")] [assembly: System.Reflection.AssemblyInformationalVersion("{version}+0123456")]""";
+        var replaced = more.Select(reference => Path.GetFileName(reference.Display)).ToHashSet();
+        var platform = Platform.Where(reference => !replaced.Contains(Path.GetFileName(reference.Display)));
         var compilation = CSharpCompilation.Create(
-            name, [CSharpSyntaxTree.ParseText(attributes), CSharpSyntaxTree.ParseText(source)], [.. Platform, .. more],
+            name, [CSharpSyntaxTree.ParseText(attributes), CSharpSyntaxTree.ParseText(source)], [.. platform, .. more],
             new CSharpCompilationOptions(
                 OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
         using var assembly = new MemoryStream();

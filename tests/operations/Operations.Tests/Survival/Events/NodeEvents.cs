@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Tests.Survival.Workloads;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Survival.Events;
@@ -72,7 +73,13 @@ internal static class NodeEvents
     /// <summary>Replaces the node's program. The clients have today's libraries throughout.</summary>
     public static async Task UpgradeAsync(Trial trial)
     {
-        var program = Path.Combine(ReleaseCache.FindOrBuild(EarlierRelease)!, "milena");
+        var folder = ReleaseCache.FindOrBuild(EarlierRelease)!;
+        foreach (var plugin in trial.Cells.Select(cell => cell.Workload).OfType<PluginSource>())
+        {
+            plugin.ProgramFolder = folder;
+        }
+
+        var program = Path.Combine(folder, "milena");
         using (var node = await Task.Run(() => trial.First.StartProgram(program)))
         {
             await trial.CreateApplicationsAsync();

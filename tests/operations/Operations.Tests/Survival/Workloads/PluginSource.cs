@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Microsoft.CodeAnalysis;
 using Milena.Connect.Integration.Tests.Hub;
 using Milena.Operations.Tests.Mirrors.Failover;
 
@@ -20,9 +21,10 @@ internal sealed class PluginSource(string topic, Deployment deployment) : LineSo
         }
         """;
 
-    private static readonly Lazy<string> PackageFile = new(BuildPackage);
-
     public static string Feed { get; } = Directory.CreateDirectory($"{AppContext.BaseDirectory}survival-feed").FullName;
+
+    /// <summary>The folder of the program for whose API the transform is compiled.</summary>
+    public string ProgramFolder { get; set; } = AppContext.BaseDirectory;
 
     protected override JsonObject Settings
     {
@@ -37,15 +39,16 @@ internal sealed class PluginSource(string topic, Deployment deployment) : LineSo
 
     public override async Task CreateAsync()
     {
-        Assert.True(File.Exists(PackageFile.Value));
+        BuildPackage();
         await Site.RunCommandAsync("connect", "install", Package);
         await base.CreateAsync();
     }
 
-    private static string BuildPackage()
+    private void BuildPackage()
     {
-        var assembly = ($"lib/net8.0/{Package}.dll", PluginBuild.Compile(Package, "1.0.0", Code));
+        var api = MetadataReference.CreateFromFile(Path.Combine(ProgramFolder, "Milena.Connect.Api.dll"));
+        var assembly = ($"lib/net8.0/{Package}.dll", PluginBuild.Compile(Package, "1.0.0", Code, api));
         Array.ForEach(Directory.GetFiles(Feed), File.Delete);
-        return PluginBuild.Pack(Feed, Package, "1.0.0", [], "milena-connect transform", assembly);
+        PluginBuild.Pack(Feed, Package, "1.0.0", [], "milena-connect transform", assembly);
     }
 }
