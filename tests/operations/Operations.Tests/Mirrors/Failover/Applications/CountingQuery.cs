@@ -33,6 +33,12 @@ internal sealed class CountingQuery(string name, Deployment deployment) : Applic
         History.StateMatchesTheRecords(
             Input, (await ReadRowsAsync()).ToDictionary(row => (int)row.Value["part"]!, row => (int)row.Value["n"]!));
 
-    private async Task<List<StoredRecord>> ReadRowsAsync() =>
-        [.. (await Deployment.Active.ReadCommittedAsync(Output)).GroupBy(row => row.Key).Select(rows => rows.Last())];
+    private async Task<List<StoredRecord>> ReadRowsAsync()
+    {
+        var records = await Deployment.Active.ReadCommittedAsync(Output);
+        var latest = records.GroupBy(row => row.Key).Select(rows => rows.Last());
+
+        // A rebuild first deletes the old rows.
+        return [.. latest.Where(row => row.Bytes.Length > 0)];
+    }
 }
