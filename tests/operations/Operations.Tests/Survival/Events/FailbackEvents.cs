@@ -1,5 +1,7 @@
 using System.Text.RegularExpressions;
+using Milena.Client;
 using Milena.Commands;
+using Milena.Support;
 
 namespace Milena.Operations.Tests.Survival.Events;
 
@@ -51,6 +53,12 @@ internal static partial class FailbackEvents
     /// <returns>The commands that it has named for topics whose lost records are compacted.</returns>
     private static async Task<List<Match>> SetLostRecordsAsideAsync(Trial trial)
     {
+        // Members that died with the site stay in their groups until their sessions expire.
+        await Wait.UntilAsync(
+            () => trial.First.Admin.ListGroupsAsync(),
+            groups => groups.All(group => group.State == "Empty" || !IsOfApplication(group)),
+            groups => string.Join(", ", groups));
+
         try
         {
             await trial.RunMirrorCommandAsync("back", ["--all", "--set-aside", "--yes", .. SiteEvents.WaitOption]);
@@ -62,6 +70,9 @@ internal static partial class FailbackEvents
             return [.. CopyCommands().Matches(e.Message).AsEnumerable()];
         }
     }
+
+    private static bool IsOfApplication(GroupListing group) =>
+        group.Id.Contains("shop", StringComparison.OrdinalIgnoreCase);
 
     private static async Task StopWithBacklogAsync(Trial trial)
     {
