@@ -11,7 +11,7 @@ namespace Milena.Broker;
 /// </summary>
 internal static class SignedLogAccess
 {
-    public const string Refusal = $"Setting {LogHistory.IdSetting} of this topic needs Alter on the cluster.";
+    public const string Error = $"Setting {LogHistory.IdSetting} of this topic needs Alter on the cluster.";
 
     /// <summary>Starting a mirror needs the same permission.</summary>
     private static readonly Principal Mirrors = Principal.Service("mirror");

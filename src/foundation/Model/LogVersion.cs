@@ -18,8 +18,15 @@ internal readonly record struct LogVersion(Guid LogId, long ForkId, long Unforke
     public const int MaxLength = 64;
 
     /// <exception cref="FormatException">The text is not from <see cref="ToString"/>.</exception>
-    public static LogVersion Parse(string text) =>
-        TryParse(text, out var version) ? version : throw new FormatException($"'{text}' is no log version.");
+    public static LogVersion Parse(string text)
+    {
+        if (!TryParse(text, out var version))
+        {
+            throw new FormatException($"'{text}' is no log version.");
+        }
+
+        return version;
+    }
 
     public static bool TryParse(string? text, out LogVersion version)
     {

@@ -105,7 +105,7 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
         }
 
         failures.AddRange(
-            SignedLogAccess.TakeRejected(context, topics).Select(topic => $"{topic.Name}: {SignedLogAccess.Refusal}"));
+            SignedLogAccess.TakeRejected(context, topics).Select(topic => $"{topic.Name}: {SignedLogAccess.Error}"));
         var quota = new MutationQuota(broker, context, strictFrom: 0);
         var overQuota = quota.TakeExceeding(topics, topic => topic.Name, topic => topic.NumPartitions);
         if (overQuota.Count > 0)

@@ -351,7 +351,7 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
 
         if (!SignedLogAccess.Allows(context, resource.ResourceName, resource.Configs.Select(config => config.Name)))
         {
-            return CreateResourceResult(resource, ErrorCode.ClusterAuthorizationFailed, SignedLogAccess.Refusal);
+            return CreateResourceResult(resource, ErrorCode.ClusterAuthorizationFailed, SignedLogAccess.Error);
         }
 
         if ((ConfigResourceType)resource.ResourceType == ConfigResourceType.BrokerLogger)
@@ -414,7 +414,7 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
 
         if (!SignedLogAccess.Allows(context, resource.ResourceName, resource.Configs.Select(config => config.Name)))
         {
-            return CreateResourceResult(resource, ErrorCode.ClusterAuthorizationFailed, SignedLogAccess.Refusal);
+            return CreateResourceResult(resource, ErrorCode.ClusterAuthorizationFailed, SignedLogAccess.Error);
         }
 
         var settingError = BrokerSettingChecks.Check(broker, context, resource);

@@ -39,7 +39,7 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
             overQuota.Select(
                 topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.ExceededMessage)));
         response.Topics.AddRange(rejectedCopies.Select(
-            topic => CreateTopicError(topic, ErrorCode.ClusterAuthorizationFailed, SignedLogAccess.Refusal)));
+            topic => CreateTopicError(topic, ErrorCode.ClusterAuthorizationFailed, SignedLogAccess.Error)));
         response.Topics.AddRange(rejected.Select(
             topic => CreateTopicError(
                 topic,

@@ -63,7 +63,7 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
                 {
                     notes.AddRange(await AddAtSourceAsync(state, kek, deks, cancellation));
                 }
-                catch (HttpRequestException e) when (IsRefusal(e))
+                catch (HttpRequestException e) when (IsRejection(e))
                 {
                     notes.Add(new(deks.Key, $"Its keys do not go back to the source. {e.Message}", IsConflict: true));
                 }
@@ -86,7 +86,7 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
                 {
                     await source.EraseDekAsync(dek, cancellation);
                 }
-                catch (HttpRequestException e) when (IsRefusal(e))
+                catch (HttpRequestException e) when (IsRejection(e))
                 {
                     var text = $"Version {dek.Version} of the data key of {dek.Subject} was deleted permanently here. "
                         + $"Delete it at the source too. {e.Message}";
@@ -234,7 +234,7 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
     private static SchemaNote DescribeKekConflict(string subject, Kek kek) => new(
         subject, $"Its keys are not copied: {kek.Name} names another key here than at the source.", IsConflict: true);
 
-    private static bool IsRefusal(HttpRequestException error) =>
+    private static bool IsRejection(HttpRequestException error) =>
         error.StatusCode is >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError;
 
     private static bool IsSameKek(Kek left, Kek right) =>

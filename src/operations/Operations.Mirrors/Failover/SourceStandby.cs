@@ -130,7 +130,7 @@ internal sealed class SourceStandby
         {
             var results = await context.Source.Admin.AlterConfigsAsync(
                 chunk.ToDictionary(ConfigResource.Topic, _ => change), cancellation: cancellation);
-            if (!results.Errors.Values.All(IsRefusal))
+            if (!results.Errors.Values.All(IsRejection))
             {
                 results.ThrowIfFailed();
             }
@@ -142,7 +142,7 @@ internal sealed class SourceStandby
     }
 
     /// <remarks>During a rolling upgrade, the controller may not know the setting yet.</remarks>
-    private static bool IsRefusal(ClientException error) =>
+    private static bool IsRejection(ClientException error) =>
         error.Code is ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidConfig or ErrorCode.PolicyViolation;
 
     /// <summary>Tells the source's brokers that have just started that these topics are still theirs.</summary>
