@@ -32,7 +32,15 @@ public sealed record ConsumerOptions
     public OffsetReset OffsetReset { get; init; } = OffsetReset.Earliest;
 
     /// <summary>Whether to hide the records of aborted and open transactions (<c>isolation.level</c>).</summary>
-    public bool ReadCommitted { get; init; }
+    /// <remarks>Unless it is set, hosted consumers hide them, and other consumers do not.</remarks>
+    public bool ReadCommitted
+    {
+        get => ExplicitReadCommitted ?? false;
+        init => ExplicitReadCommitted = value;
+    }
+
+    /// <summary>Null unless <see cref="ReadCommitted"/> was set, so that a component can have its own default.</summary>
+    internal bool? ExplicitReadCommitted { get; private init; }
 
     /// <summary>
     /// How often positions are committed while records are read; zero to commit only with

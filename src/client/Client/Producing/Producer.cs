@@ -154,6 +154,21 @@ public sealed partial class Producer : IAsyncDisposable
         }
     }
 
+    /// <summary>One attempt of a <see cref="RecordForwarder"/>.</summary>
+    internal ValueTask<RecordPosition> ForwardAsync(
+        ForwardedRecord record,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        bool isTraced,
+        CancellationToken cancellation)
+    {
+        var outgoing = new OutgoingRecord(
+            record.Key, record.Key is not null, record.Value, record.Value is not null, headers, record.Partition,
+            ResolveTimestampMs(record.Timestamp), isPosted: false);
+        return isTraced
+            ? SendAsync(record.Topic, outgoing, cancellation)
+            : SendUntraced(record.Topic, outgoing, cancellation);
+    }
+
     /// <inheritdoc cref="BatchCompleter.HasFailedToPost"/>
     internal bool HasFailedToPost(string topic) => _sender.Completer.HasFailedToPost(topic);
 
