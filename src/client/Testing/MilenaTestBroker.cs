@@ -34,8 +34,8 @@ public sealed class MilenaTestBroker : IAsyncDisposable
             ? [0]
             : [.. Enumerable.Range(0, options.Nodes).Select(_ => FreePorts.FindPair())];
         _nodes = [.. initialVoters.Select((port, index) => new TestNode(
-            index + 1, Path.Combine(_folder.Path, $"node-{index + 1}"), port, initialVoters, options, Clock,
-            id => GetNode(id).Link))];
+            index + 1, Path.Combine(_folder.Path, $"node-{index + 1}"), port, initialVoters, options,
+            options.RecordTime ?? Clock, id => GetNode(id).Link))];
         _client = new Lazy<MilenaClient>(() => CreateClient());
     }
 

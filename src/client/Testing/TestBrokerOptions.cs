@@ -39,6 +39,9 @@ public sealed record TestBrokerOptions
 
     /// <summary>The minimum level of the events that are passed to <see cref="Log"/>.</summary>
     public LogLevel LogLevel { get; init; } = LogLevel.Information;
+
+    /// <summary>The clock that the nodes use in place of <see cref="MilenaTestBroker.Clock"/>.</summary>
+    internal TimeProvider? RecordTime { get; init; }
 }
 
 /// <summary>A topic to be created.</summary>

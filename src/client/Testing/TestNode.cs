@@ -21,7 +21,7 @@ internal sealed class TestNode(
     int clusterPort,
     IReadOnlyList<int> initialVoters,
     TestBrokerOptions options,
-    TestClock clock,
+    TimeProvider clock,
     Func<int, NodeLink> linkOf)
     : IDisposable
 {
