@@ -11,7 +11,7 @@ public sealed partial class LinkTests
     [Fact]
     public void Each_relative_link_leads_to_a_file_and_each_anchor_to_a_heading()
     {
-        var links = Folders.SelectMany(folder => PagesBelow(Checkout.PathOf(folder)))
+        var links = Folders.SelectMany(folder => Page.ListFilesBelow(Checkout.PathOf(folder)))
             .Concat(Directory.EnumerateFiles(Checkout.Root, "*.md"))
             .SelectMany(
                 page => Link()
@@ -29,7 +29,7 @@ public sealed partial class LinkTests
     {
         var index = Checkout.PathOf("docs", "README.md");
         var linked = Link().Matches(ReadProse(index)).Select(link => ResolveTarget(index, link)).Append(index);
-        var missing = PagesBelow(Checkout.PathOf("docs"))
+        var missing = Page.ListFilesBelow(Checkout.PathOf("docs"))
             .Except(linked)
             .Select(page => Path.GetRelativePath(Checkout.Root, page))
             .ToList();
@@ -56,10 +56,6 @@ public sealed partial class LinkTests
 
     private static string ReadProse(string page) =>
         Fenced().Replace(File.ReadAllText(page).ReplaceLineEndings("\n"), "");
-
-    private static IEnumerable<string> PagesBelow(string folder) => Directory.EnumerateDirectories(folder)
-        .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "node_modules"))
-        .SelectMany(PagesBelow).Concat(Directory.EnumerateFiles(folder, "*.md"));
 
     // Matches "](path#anchor)". Excluding colons from the path skips absolute URLs.
     [GeneratedRegex(@"\]\((?<path>[^)#:\s]*)(#(?<anchor>[^)\s]+))?\)")]

@@ -44,7 +44,7 @@ public sealed partial class Page
     /// <summary>The broker address that the documentation uses.</summary>
     public const string Address = "127.0.0.1:9092";
 
-    private Page(string path)
+    public Page(string path)
     {
         var text = File.ReadAllText(Checkout.PathOf(path)).ReplaceLineEndings("\n");
         Blocks =
@@ -65,6 +65,10 @@ public sealed partial class Page
 
     /// <summary>A page of the folder <c>docs</c>.</summary>
     public static Page Guide(string name) => new($"docs/{name}.md");
+
+    public static IEnumerable<string> ListFilesBelow(string folder) => Directory.EnumerateDirectories(folder)
+        .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "node_modules"))
+        .SelectMany(ListFilesBelow).Concat(Directory.EnumerateFiles(folder, "*.md"));
 
     public static Page OfPackage(string project) => new(Checkout.InProject(project, "Package.md"));
 
