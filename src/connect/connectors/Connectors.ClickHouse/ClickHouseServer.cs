@@ -22,7 +22,7 @@ internal sealed partial class ClickHouseServer : IDisposable
     private const int AuthenticationFailedCode = 516;
 
     private readonly HttpClient _http;
-    private readonly string _settings;
+    private readonly Dictionary<string, string> _settings;
     private Dictionary<string, string>? _serverSettings;
 
     public ClickHouseServer(ConfigValues config)
@@ -31,7 +31,7 @@ internal sealed partial class ClickHouseServer : IDisposable
         Database = config.GetString(ClickHouseSinkConnector.Database);
         var host = config.GetString(ClickHouseSinkConnector.Host);
         var port = config.GetInt(ClickHouseSinkConnector.Port);
-        _http = HttpClientFactory.CreateClient(HttpHandlerOptions.RuntimeDefaults, new HttpClientOptions
+        _http = HttpClientFactory.CreateClient(new HttpHandlerOptions(), new HttpClientOptions
         {
             BaseAddress = new UriBuilder(scheme, host, port).Uri,
             Timeout = TimeSpan.FromSeconds(config.GetInt(ClickHouseSinkConnector.Timeout)),
@@ -45,10 +45,10 @@ internal sealed partial class ClickHouseServer : IDisposable
 
         // Only this setting makes the server read times with a zone. The user's settings come last, so they can
         // override it.
-        _settings = string.Concat(ClickHouseSinkConnector.ParsePairs(config, ClickHouseSinkConnector.ServerSettings)
+        _settings = ClickHouseSinkConnector.ParsePairs(config, ClickHouseSinkConnector.ServerSettings)
             .Prepend(KeyValuePair.Create("date_time_input_format", "best_effort"))
             .GroupBy(pair => pair.Key)
-            .Select(group => $"&{Uri.EscapeDataString(group.Key)}={Uri.EscapeDataString(group.Last().Value)}"));
+            .ToDictionary(group => Uri.EscapeDataString(group.Key), group => Uri.EscapeDataString(group.Last().Value));
     }
 
     public string Name => _http.BaseAddress!.GetLeftPart(UriPartial.Authority);
@@ -81,7 +81,7 @@ internal sealed partial class ClickHouseServer : IDisposable
         ];
     }
 
-    /// <param name="settings">Settings for this statement only: <c>&amp;name=value</c>.</param>
+    /// <param name="settings">Settings that override others for this statement: <c>&amp;name=value</c>.</param>
     /// <exception cref="ClickHouseException">The server responds with an error.</exception>
     /// <exception cref="HttpRequestException">
     /// There is no response, or it comes from something else, such as a proxy.
@@ -89,12 +89,22 @@ internal sealed partial class ClickHouseServer : IDisposable
     public async Task<byte[]> SendAsync(ReadOnlyMemory<byte> statement, string settings, CancellationToken cancellation)
     {
         using var content = new ReadOnlyMemoryContent(statement);
+        var commonSettings = string.Concat(_settings
+            .Where(pair => !settings.Contains($"&{pair.Key}=", StringComparison.Ordinal))
+            .Select(pair => $"&{pair.Key}={pair.Value}"));
         using var response = await _http.PostAsync(
-            $"/?database={Uri.EscapeDataString(Database)}{_settings}{settings}", content, cancellation);
+            $"/?database={Uri.EscapeDataString(Database)}{commonSettings}{settings}", content, cancellation);
         var result = await response.Content.ReadAsByteArrayAsync(cancellation);
         if (response.IsSuccessStatusCode)
         {
             return result;
+        }
+
+        if ((int)response.StatusCode is >= 300 and < 400)
+        {
+            throw new ConnectException(
+                $"{Name} responds with a redirect (HTTP {(int)response.StatusCode}), which is not followed, to protect "
+                + "the password. Set hostname, port and ssl to the server's own address.");
         }
 
         var text = System.Text.Encoding.UTF8.GetString(result).Trim();

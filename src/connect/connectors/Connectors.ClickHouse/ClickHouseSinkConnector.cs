@@ -87,11 +87,7 @@ public sealed class ClickHouseSinkConnector : SinkConnector
         {
             Default = "false", Group = "Tables", Importance = ConfigImportance.Low
         },
-        new(
-            ExactlyOnce,
-            ConfigType.Boolean,
-            "Repeated batches are always marked, so that servers can leave them out. After a crash, batches have other limits, "
-            + "and some records may come twice.")
+        new(ExactlyOnce, ConfigType.Boolean, "Write each record once, even after a crash. Tables must deduplicate.")
         {
             Default = "false", Group = "Tables", Importance = ConfigImportance.Low
         },
@@ -108,13 +104,6 @@ public sealed class ClickHouseSinkConnector : SinkConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        string? status = null;
-        if (config.GetBoolean(ExactlyOnce))
-        {
-            status = $"{ExactlyOnce}: a batch that is tried again is written once. After a crash, some records may come twice.";
-        }
-
-        context.ReportStatus(ExactlyOnce, status);
         return Task.CompletedTask;
     }
 
@@ -130,6 +119,12 @@ public sealed class ClickHouseSinkConnector : SinkConnector
     }
 
     public override SinkTask CreateTask() => new ClickHouseSinkTask();
+
+    public override string? FindOwnOffsets(IReadOnlyDictionary<string, string?> settings)
+    {
+        var isExactlyOnce = bool.TryParse(settings.GetValueOrDefault(ExactlyOnce), out var value) && value;
+        return isExactlyOnce ? $"the table {ProgressTable.Name}" : null;
+    }
 
     /// <exception cref="ConfigException">The setting is not of the form name=value,name=value.</exception>
     internal static IReadOnlyList<KeyValuePair<string, string>> ParsePairs(ConfigValues config, string name)

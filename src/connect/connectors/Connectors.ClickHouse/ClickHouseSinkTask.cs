@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 
@@ -8,29 +6,34 @@ namespace Milena.Connectors.ClickHouse;
 /// <summary>Inserts records with one statement per table, where the server allows that.</summary>
 internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 {
-    private const string TokenSetting = "insert_deduplication_token";
     private const string NamedTuples = "input_format_json_named_tuples_as_objects";
-    private const string OmittedDefaults = "input_format_defaults_for_omitted_fields";
 
     private readonly Dictionary<string, string> _tableNamesByTopic = [];
     private readonly HashSet<string> _missingTables = [];
+    private readonly HashSet<string> _topicsWithTombstones = [];
     private readonly Dictionary<string, SortedSet<string>> _fieldsWithoutColumn = [];
     private ClickHouseServer _server = null!;
     private TableCatalog _tables = null!;
+    private RowInserter _inserter = null!;
+    private ExactlyOnceWriter? _exactlyOnce;
     private ValueWriter? _writer;
     private Action<string, string>? _reportClamped;
     private bool _skipsMissingTables;
     private bool _createsTables;
-
-    /// <summary>Whether the tables were read again since the last batch that was written.</summary>
-    private bool _hasRefreshedTables;
-
-    /// <summary>
-    /// The last materialized view error, with the suspect views' definitions at that time. Null if no view has failed.
-    /// </summary>
-    private (RetriableException Error, List<MaterializedView> Views)? _failedView;
+    private bool _hasCheckedConfirmations;
 
     protected override string Destination => _server.Name;
+
+    public override ValueTask<IReadOnlyDictionary<SinkPartition, long>> BeforeCommitAsync(
+        IReadOnlyDictionary<SinkPartition, long> next, CancellationToken cancellation) =>
+        new(_exactlyOnce?.LimitOffsets(next) ?? next);
+
+    public override ValueTask CloseAsync(
+        IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
+    {
+        _exactlyOnce?.ClosePartitions(partitions);
+        return base.CloseAsync(partitions, areLost, cancellation);
+    }
 
     public override ValueTask DisposeAsync()
     {
@@ -42,6 +45,12 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     {
         _server = new ClickHouseServer(config);
         _tables = new TableCatalog(_server, TimeSpan.FromSeconds(config.GetLong(ClickHouseSinkConnector.RefreshEvery)));
+        _inserter = new RowInserter(_server, _tables);
+        if (config.GetBoolean(ClickHouseSinkConnector.ExactlyOnce))
+        {
+            _exactlyOnce = new ExactlyOnceWriter(new InsertJournal(_server, Context), _inserter, RejectAsync);
+        }
+
         _skipsMissingTables = config.GetBoolean(ClickHouseSinkConnector.SkipsMissingTables);
         _createsTables = config.GetBoolean(ClickHouseSinkConnector.CreatesTables);
         if (config.GetBoolean(ClickHouseSinkConnector.ClampsTimes))
@@ -61,20 +70,16 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     {
         try
         {
-            // Do not retry until a suspect view changes. The insert would fail again, yet duplicate its rows each time.
-            if (_failedView is { } failed)
-            {
-                var currentViews = await _tables.ReadViewsAsync(cancellation);
-                var areUnchanged = failed.Views.TrueForAll(currentViews.Contains);
-                if (areUnchanged)
-                {
-                    throw failed.Error;
-                }
-            }
-
-            _failedView = null;
+            await _inserter.ThrowIfViewStillFailsAsync(cancellation);
             _writer ??= new ValueWriter(await _server.HasSettingAsync(NamedTuples, cancellation), _reportClamped);
-            await InsertRecordsAsync(records, cancellation);
+            if (_exactlyOnce is null)
+            {
+                await WriteAtLeastOnceAsync(records, cancellation);
+            }
+            else
+            {
+                await WriteExactlyOnceAsync(_exactlyOnce, records, cancellation);
+            }
         }
         catch (Exception e) when (IsTemporary(e, cancellation))
         {
@@ -86,8 +91,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             throw new ConnectException($"{_server.Name} refuses: {e.Message}", e);
         }
 
-        _tables.ForgetMissing();
-        _hasRefreshedTables = false;
+        _inserter.CompleteBatch();
     }
 
     private static bool IsTemporary(Exception error, CancellationToken cancellation)
@@ -96,14 +100,36 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         return isTimeout || error is HttpRequestException or ClickHouseException { IsTemporary: true };
     }
 
-    private async Task InsertRecordsAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    private async Task WriteAtLeastOnceAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        await ReportUnconfirmedInsertsAsync(cancellation);
+        var rows = await CreateRowsAsync(records, cancellation);
+        foreach (var table in rows.GroupBy(row => row.Table))
+        {
+            foreach (var block in await _inserter.SplitIntoBlocksAsync([.. table], keepsOrder: false, cancellation))
+            {
+                await WriteBatchAsync(
+                    block, row => row.Record, part => InsertRowsAsync(part, cancellation), cancellation);
+            }
+        }
+    }
+
+    private async Task WriteExactlyOnceAsync(
+        ExactlyOnceWriter writer, IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        await Deduplication.CheckServerAsync(_server, cancellation);
+        var batch = writer.BeginBatch(records).Where(record => !IsDone(record)).ToList();
+        await writer.WriteRowsAsync(await CreateRowsAsync(batch, cancellation), cancellation);
+    }
+
+    private async Task<List<Row>> CreateRowsAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         var rows = new List<Row>(records.Count);
         foreach (var record in records)
         {
             try
             {
-                if (!record.IsTombstone && await CreateRowAsync(record, cancellation) is { } row)
+                if (await CreateRowAsync(record, cancellation) is { } row)
                 {
                     rows.Add(row);
                 }
@@ -118,60 +144,18 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             }
         }
 
-        // Limit each statement to one block. The server writes blocks one at a time, so a bad row in a later block
-        // would fail the statement after earlier rows had been written.
-        var blockSize = await _server.FindSettingAsync("max_insert_block_size", cancellation);
-        if (!int.TryParse(blockSize, CultureInfo.InvariantCulture, out var maxRows) || maxRows <= 0)
-        {
-            maxRows = int.MaxValue;
-        }
-
-        foreach (var table in rows.GroupBy(row => row.Table))
-        {
-            var statements = await SplitIntoStatementsAsync([.. table], cancellation);
-            foreach (var block in statements.SelectMany(statement => statement.Chunk(maxRows)))
-            {
-                await WriteBatchAsync(
-                    block, row => row.Record, part => InsertRowsAsync(part, cancellation), cancellation);
-            }
-        }
-    }
-
-    /// <summary>Divides the rows of one table into statements.</summary>
-    private async Task<IEnumerable<IEnumerable<Row>>> SplitIntoStatementsAsync(
-        List<Row> rows, CancellationToken cancellation)
-    {
-        if (await _server.FindSettingAsync(OmittedDefaults, cancellation) == "1"
-            || rows.TrueForAll(row => row.HasColumnsOf(rows[0])))
-        {
-            return [rows];
-        }
-
-        // Without input_format_defaults_for_omitted_fields, a column that a row omits would become zero instead of its
-        // default. So each statement may contain only rows with the same columns.
-        if (await _tables.KeepsAllRowsAsync(rows[0].Table, cancellation))
-        {
-            return rows.GroupBy(row => string.Join(',', row.Columns));
-        }
-
-        // Row order matters in this table, so group only consecutive rows.
-        List<List<Row>> runs = [[]];
-        foreach (var row in rows)
-        {
-            if (runs[^1] is [var first, ..] && !row.HasColumnsOf(first))
-            {
-                runs.Add([]);
-            }
-
-            runs[^1].Add(row);
-        }
-
-        return runs;
+        return rows;
     }
 
     /// <returns>Null for a record that is left out.</returns>
     private async ValueTask<Row?> CreateRowAsync(SinkRecord record, CancellationToken cancellation)
     {
+        if (record.IsTombstone)
+        {
+            ReportTombstone(record.Topic);
+            return null;
+        }
+
         var name = _tableNamesByTopic.GetValueOrDefault(record.Topic, record.Topic);
         var fields = ValueWriter.FieldsOf(record.Value)
             ?? throw new DataException(
@@ -232,6 +216,31 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         Drop(record, problem);
     }
 
+    private async Task ReportUnconfirmedInsertsAsync(CancellationToken cancellation)
+    {
+        if (_hasCheckedConfirmations)
+        {
+            return;
+        }
+
+        var isAsync = await _server.FindSettingAsync("async_insert", cancellation) == "1";
+        if (isAsync && await _server.FindSettingAsync("wait_for_async_insert", cancellation) == "0")
+        {
+            Context.ReportStatus(
+                "inserts", "With wait_for_async_insert=0, records that the server fails to write are lost unnoticed.");
+        }
+
+        _hasCheckedConfirmations = true;
+    }
+
+    private void ReportTombstone(string topic)
+    {
+        if (_topicsWithTombstones.Add(topic))
+        {
+            Context.ReportStatus($"tombstones of {topic}", $"Tombstones of {topic} are left out, and delete no rows.");
+        }
+    }
+
     private void ReportFieldWithoutColumn(string table, string field)
     {
         if (!_fieldsWithoutColumn.TryGetValue(table, out var fields))
@@ -261,8 +270,13 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             throw new DataException($"The table {name} is missing, and this record has no schema to make it of.");
         }
 
-        var statement = TableCreator.BuildCreateStatement(
-            name, value.Schema, hasModernTypes: await _server.HasSettingAsync(TokenSetting, cancellation));
+        var hasModernTypes = await _server.HasSettingAsync(Deduplication.TokenSetting, cancellation);
+        var statement = TableCreator.BuildCreateStatement(name, value.Schema, hasModernTypes);
+        if (_exactlyOnce is not null)
+        {
+            statement += $" SETTINGS {Deduplication.TableSetting}";
+        }
+
         await _server.SendAsync(Encoding.UTF8.GetBytes(statement), "", cancellation);
         _tables.ClearCache();
         return await _tables.FindAsync(name, cancellation);
@@ -270,45 +284,9 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 
     private async Task InsertRowsAsync(IReadOnlyList<Row> rows, CancellationToken cancellation)
     {
-        using var statement = new MemoryStream();
-        var columns = string.Join(", ", rows.SelectMany(row => row.Columns).Distinct());
-        statement.Write(
-            Encoding.UTF8.GetBytes($"INSERT INTO {Sql.QuoteName(rows[0].Table)} ({columns}) FORMAT JSONEachRow\n"));
-        foreach (var row in rows)
-        {
-            statement.Write(row.Line);
-        }
-
-        try
-        {
-            var supportsToken = await _server.HasSettingAsync(TokenSetting, cancellation);
-            var token = supportsToken ? $"&{TokenSetting}={CreateDeduplicationToken(rows)}" : "";
-            await _server.SendAsync(statement.GetBuffer().AsMemory(0, (int)statement.Length), token, cancellation);
-        }
-        catch (ClickHouseException e) when (e.IsSchemaMismatch && !_hasRefreshedTables)
-        {
-            _hasRefreshedTables = true;
-            _tables.ClearCache();
-            throw new RetriableException($"The table {rows[0].Table} has changed: {e.Message}", e);
-        }
-        catch (Exception e)
-            when (e is ClickHouseException { IsBatchRejected: true }
-                or ProxyException { StatusCode: HttpStatusCode.RequestEntityTooLarge })
-        {
-            throw new BatchRejectedException($"{_server.Name} refuses the record: {e.Message}", e);
-        }
-        catch (ClickHouseException e) when (e.IsFromView && !e.IsTemporary)
-        {
-            var (topic, partition, offset) = rows[0].Record.Origin with { Offset = rows[0].Record.LogOffset };
-            var error = new RetriableException(
-                $"A materialized view has failed on {rows.Count} records from {topic}-{partition}@{offset} on. The table {rows[0].Table} may have "
-                + $"them, so bad records cannot be isolated. They are sent again when the view is changed: {e.Message}",
-                e);
-            var views = await _tables.ReadViewsAsync(cancellation);
-            var suspectViews = views.Exists(e.IsFrom) ? views.FindAll(e.IsFrom) : views;
-            _failedView = (error, suspectViews);
-            throw error;
-        }
+        var supportsToken = await _server.HasSettingAsync(Deduplication.TokenSetting, cancellation);
+        var settings = supportsToken ? $"&{Deduplication.TokenSetting}={CreateDeduplicationToken(rows)}" : "";
+        await _inserter.InsertRowsAsync(rows, settings, cancellation);
     }
 
     /// <summary>
@@ -324,11 +302,5 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         }
 
         return Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString())));
-    }
-
-    /// <param name="Columns">The column names, as written in the statement.</param>
-    private sealed record Row(SinkRecord Record, string Table, List<string> Columns, byte[] Line)
-    {
-        public bool HasColumnsOf(Row other) => Columns.SequenceEqual(other.Columns);
     }
 }

@@ -313,6 +313,52 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
             Encoding.UTF8.GetString(
                 new ValueWriter(namesElements: false).Write([("x", ColumnType.Parse(type), value)])));
 
+    [SkippableFact]
+    [Trait("Set", "Full")]
+    public async Task Exactly_once_is_refused_before_a_row_is_written_that_the_server_would_not_deduplicate()
+    {
+        await using var sink = await StartAsync(("exactlyOnce", "true"));
+        await server.RunAsync("CREATE TABLE once (id Int64) ENGINE = MergeTree() ORDER BY id");
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Record("once", ("id", 1L))));
+
+        Assert.EndsWith("or set exactlyOnce=false.", error.Message, StringComparison.Ordinal);
+        Assert.Equal("", await server.RunAsync("SELECT id FROM once"));
+    }
+
+    [Fact]
+    public async Task A_redirect_is_not_followed()
+    {
+        await using var other = await TestService.StartAsync(_ => new TestResponse("""{"data":[]}"""));
+        await using var service =
+            await TestService.StartAsync(_ => new TestResponse("", 307, null, ("Location", $"{other.Address}")));
+        await using var sink = await StartAsync(service);
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Record("t", ("id", 1L))));
+
+        Assert.Empty(other.Requests);
+        Assert.Contains("redirect", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Tombstones_and_unconfirmed_inserts_are_reported()
+    {
+        await using var service = await TestService.StartAsync(
+            _ => new TestResponse("""{"data":[["async_insert","1"],["wait_for_async_insert","0"]]}"""));
+        await using var sink = await StartAsync(service);
+
+        await sink.PutAsync(new SinkRecord(new RecordOrigin("t", 0, 0), null, "key", null, null));
+
+        Assert.Equal(["inserts", "tombstones of t"], sink.Reported.Keys.Order(StringComparer.Ordinal));
+    }
+
+    private static Task<RunningSink> StartAsync(TestService service) => RunningSink.StartAsync(
+        new ClickHouseSinkConnector(),
+        ("hostname", "127.0.0.1"),
+        ("port", $"{service.Address.Port}"),
+        ("ssl", "false"),
+        ("password", "secret"));
+
     private async Task<RunningSink> StartAsync(params (string Name, string Value)[] settings)
     {
         server.Start();

@@ -61,6 +61,9 @@ internal sealed class RunningSink : IConnectorContext, ISinkTaskContext, IAsyncD
 
     public async Task FlushAsync() => await _task.FlushAsync(default);
 
+    public async Task<long> CommitAsync(SinkPartition partition, long next) =>
+        (await _task.BeforeCommitAsync(new Dictionary<SinkPartition, long> { [partition] = next }, default))[partition];
+
     public bool IsDone(SinkRecord record) => _task is BatchSinkTask task && task.IsDone(record);
 
     public ValueTask DisposeAsync() => _task.DisposeAsync();
