@@ -104,6 +104,12 @@ public abstract class SinkConnector : Connector
     /// <param name="settings">The unparsed settings.</param>
     /// <returns>Null if the tasks use only the consumer group's offsets.</returns>
     public virtual string? FindOwnOffsets(IReadOnlyDictionary<string, string?> settings) => null;
+
+    /// <summary>
+    /// Whether tasks with these settings promise to write each record once. They then read only committed records,
+    /// unless the user sets <c>isolation.level</c>. By default, true for a sink that stores its own offsets.
+    /// </summary>
+    public virtual bool WritesExactlyOnce(ConfigValues config) => FindOwnOffsets(config.Settings) is not null;
 }
 
 /// <summary>What is wrong with one setting of a configuration.</summary>

@@ -45,9 +45,16 @@ internal static class ClientSettings
 
     /// <inheritdoc cref="ReadProducerOptions"/>
     public static ConsumerOptions ReadConsumerOptions(
-        IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+        IReadOnlyDictionary<string, string?> connector,
+        IReadOnlyDictionary<string, string?> worker,
+        bool isExactlyOnce = false)
     {
-        var defaults = new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, SessionTimeout = SessionTimeout };
+        var defaults = new ConsumerOptions
+        {
+            AutoCommitInterval = TimeSpan.Zero,
+            SessionTimeout = SessionTimeout,
+            ReadCommitted = isExactlyOnce,
+        };
         var workerOptions = ApplySettings(worker, WorkerConsumerPrefix, ConsumerSetters, defaults);
         return ApplySettings(connector, ConsumerPrefix, ConsumerSetters, workerOptions);
     }

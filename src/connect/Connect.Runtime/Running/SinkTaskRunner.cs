@@ -52,7 +52,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         _config = connector.Config.Parse(Settings);
         _retries = new CallRetries(this, Errors, setup.Parts.Time);
         var (names, pattern) = RunnerSettings.ReadTopics(Settings);
-        var consumerOptions = ClientSettings.ReadConsumerOptions(Settings, setup.Parts.WorkerSettings);
+        var consumerOptions = ClientSettings.ReadConsumerOptions(
+            Settings, setup.Parts.WorkerSettings, connector.WritesExactlyOnce(_config));
         var producerOptions = ClientSettings.ReadProducerOptions(Settings, setup.Parts.WorkerSettings);
         var consumerClient = GetOrCreateClient(ClientSettings.ConsumerPrefix);
         var producerClient = GetOrCreateClient(ClientSettings.ProducerPrefix);
@@ -234,6 +235,10 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         {
             SetFailure(FailureTracker.Reads, reason: null);
             return [];
+        }
+        catch (ClientException e) when (e.InnerException is MemoryLimitException { IsRetriable: false })
+        {
+            throw new ConnectException($"Its topics cannot be read: {e.Message}", e);
         }
         catch (ClientException e) when (e.IsRetriable && e is not UnreadableRecordException)
         {

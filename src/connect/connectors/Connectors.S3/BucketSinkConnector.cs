@@ -48,5 +48,7 @@ public abstract class BucketSinkConnector : SinkConnector
         int max, CancellationToken cancellation) =>
         new([.. Enumerable.Repeat(_settings, max)]);
 
+    public override bool WritesExactlyOnce(ConfigValues config) => true;
+
     public override SinkTask CreateTask() => new S3SinkTask(TimeProvider.System, _kind);
 }
