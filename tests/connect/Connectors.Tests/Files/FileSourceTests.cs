@@ -107,29 +107,55 @@ public sealed class FileSourceTests : IDisposable
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public async Task A_rotated_file_is_detected_even_if_it_is_longer_than_the_stored_position(
-        bool isRenamed, bool restarts)
+    public async Task A_rotated_file_is_finished_before_the_new_one_is_read(bool isRenamed, bool restarts)
     {
-        await System.IO.File.WriteAllTextAsync(File, "a\nb\n");
-        await using var source =
-            await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
-        Assert.Equal(["a", "b"], Rows.Of(await source.PollAsync()));
+        await using var source = await StartAndReadTwoLinesAsync();
+        await System.IO.File.AppendAllTextAsync(File, "c\nunterminated");
+        Action<string, string> rotate = isRenamed ? System.IO.File.Move : System.IO.File.Copy;
+        rotate(File, File + ".1");
+        await System.IO.File.WriteAllTextAsync(File, "first line\n");
 
-        if (isRenamed)
+        foreach (var line in new[] { "c", "unterminated", "first line" })
         {
-            System.IO.File.Move(File, File + ".1");
+            if (restarts)
+            {
+                await source.RestartAsync();
+            }
+
+            Assert.Equal([line], Rows.Of(await source.PollAsync()));
+        }
+    }
+
+    [Fact]
+    public async Task A_rotated_file_is_followed_until_its_writer_starts_on_the_new_one()
+    {
+        await using var source = await StartAndReadTwoLinesAsync();
+        System.IO.File.Move(File, File + "-20260131");
+        await System.IO.File.WriteAllTextAsync(File, "");
+        Assert.Empty(await source.PollAsync());
+
+        await System.IO.File.AppendAllTextAsync(File + "-20260131", "late\n");
+
+        Assert.Equal(["late"], Rows.Of(await source.PollAsync()));
+    }
+
+    [Theory]
+    [InlineData(false, "does not begin with the 4 bytes")]
+    [InlineData(true, "lines.1 has not been read")]
+    public async Task A_rotation_that_could_lose_lines_fails_the_task(bool keepsReadFile, string problem)
+    {
+        await using var source = await StartAndReadTwoLinesAsync();
+        if (keepsReadFile)
+        {
+            System.IO.File.Move(File, File + ".2");
         }
 
+        await System.IO.File.WriteAllTextAsync(File + ".1", "never read\n");
+        System.IO.File.SetLastWriteTimeUtc(File + ".1", DateTime.UtcNow.AddHours(1));
         await System.IO.File.WriteAllTextAsync(File, "first\nsecond\n");
-        if (restarts)
-        {
-            await source.RestartAsync();
-        }
 
-        Assert.Contains(
-            "it has been replaced",
-            (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message,
-            StringComparison.Ordinal);
+        var failure = await Assert.ThrowsAsync<ConnectException>(source.PollAsync);
+        Assert.Contains(problem, failure.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -162,6 +188,14 @@ public sealed class FileSourceTests : IDisposable
                         new SinkRecord(new RecordOrigin("lines", 0, index), null, null, Schema.String, line, null)),
             ],
             default);
+
+    private async Task<FolderSource> StartAndReadTwoLinesAsync()
+    {
+        await System.IO.File.WriteAllTextAsync(File, "a\nb\n");
+        var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        Assert.Equal(["a", "b"], Rows.Of(await source.PollAsync()));
+        return source;
+    }
 
     private async Task<SinkTask> StartSinkAsync()
     {

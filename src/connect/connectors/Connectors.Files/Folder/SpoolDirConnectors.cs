@@ -68,11 +68,14 @@ public abstract class SpoolDirSourceConnector : SourceConnector
     public override SourceTask CreateTask() => new SpoolTask(CreateFormat);
 
     /// <summary>
-    /// True only if finished files stay in the folder. If they are moved or deleted, the task cannot distinguish a
-    /// finished file that a crash left in the folder from a file that the user put back to be read again.
+    /// A task cannot distinguish a finished file that a crash left in the folder from one that the user put back. It
+    /// reads such a file again, unless finished files always stay, or the user requires exactly-once delivery.
     /// </summary>
-    public override bool? IsExactlyOnce(ConfigValues config) =>
-        SpoolSettings.FromConfig(config, connector: "").Cleanup == CleanupPolicy.NONE;
+    public override bool? IsExactlyOnce(ConfigValues config)
+    {
+        var settings = SpoolSettings.FromConfig(config, connector: "");
+        return settings.Cleanup == CleanupPolicy.NONE || settings.RequiresExactlyOnce;
+    }
 
     public override void CheckOffset(
         IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)

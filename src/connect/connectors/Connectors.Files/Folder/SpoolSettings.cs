@@ -51,6 +51,9 @@ internal sealed record SpoolSettings(
     /// </summary>
     public bool RejectsInPlace => ResolveLinks(Error) == ResolveLinks(Input);
 
+    /// <summary>Whether a finished file that is found again unchanged is put away without being read.</summary>
+    public bool RequiresExactlyOnce { get; private init; }
+
     public TimeSpan AgeToRead => MinimumAge ?? DefaultMinimumAge;
 
     public bool MovesFiles => Cleanup is CleanupPolicy.MOVE or CleanupPolicy.MOVEBYDATE;
@@ -68,6 +71,7 @@ internal sealed record SpoolSettings(
             : config.GetMs(SpoolConfig.MinimumAge);
         var tolerance = config.Settings.GetValueOrDefault("errors.tolerance")?.Trim();
         var isTolerant = "all".Equals(tolerance, StringComparison.OrdinalIgnoreCase);
+        var exactlyOnce = config.Settings.GetValueOrDefault("exactly.once.support")?.Trim();
         var settings = new SpoolSettings(topic, input, finished, error, pattern, cleanup, minimumAge, isTolerant)
         {
             BatchSize = config.GetInt(SpoolConfig.BatchSize),
@@ -81,6 +85,7 @@ internal sealed record SpoolSettings(
             [
                 .. config.GetList(SpoolConfig.Order).Select(name => Enum.Parse<FileOrder>(name, ignoreCase: true)),
             ],
+            RequiresExactlyOnce = "required".Equals(exactlyOnce, StringComparison.OrdinalIgnoreCase),
             Timestamps = ReadTimestampMode(config),
             Task = (config.GetInt(SpoolConfig.TaskIndex), config.GetInt(SpoolConfig.TaskCount)),
         };

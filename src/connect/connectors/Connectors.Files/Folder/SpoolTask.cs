@@ -223,6 +223,15 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             file = new OpenedFile(found);
             var partition = new Dictionary<string, object?> { [FileOffset.PartitionKey] = found.Name };
             offset ??= FileOffset.Read(await _context.FindOffsetAsync(partition, cancellation));
+            if (IsCleanupOverdue(file, offset))
+            {
+                file.Dispose();
+                _states.Finish(file.Found, offset);
+                _finishedFiles.Enqueue((file.Found, _sentCount));
+                CleanUpFinishedFiles();
+                return false;
+            }
+
             // If finished files are moved or deleted, a file with the name of a finished one is a new file.
             if (offset is { IsFinished: true } && _settings.Cleanup != CleanupPolicy.NONE)
             {
@@ -267,6 +276,20 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
 
         return false;
+    }
+
+    /// <summary>Whether an earlier task has committed all of this file, and has ended before it put it away.</summary>
+    private bool IsCleanupOverdue(OpenedFile file, FileOffset? offset)
+    {
+        if (!_settings.RequiresExactlyOnce || _settings.Cleanup == CleanupPolicy.NONE || _context.IsPreview)
+        {
+            return false;
+        }
+
+        return offset is { IsFinished: true }
+            && offset.Length == file.Found.Length
+            && offset.Modified == file.ModifiedMs
+            && offset.Print == file.ComputeFingerprint(offset.Length);
     }
 
     /// <summary>Applies the stored offset to a newly opened file, if it belongs to that file.</summary>
