@@ -192,8 +192,32 @@ public class SalesforceSourceTests
             salesforce.Settings(("salesforce.cdc.name", "UnknownChangeEvent"))).StartAsync();
         Assert.Contains(
             "refuses the subscription to /data/UnknownChangeEvent: 404::",
-            (await Assert.ThrowsAsync<ConnectException>(() => source.ReadAsync(1))).Message,
+            (await Assert.ThrowsAsync<ConnectException>(() => source.ReadAsync(2))).Message,
             StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_interruption_before_the_first_event_loses_none(bool restarts)
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        salesforce.Publish("/event/Login__e", """{"CreatedDate": "2020-01-01T00:00:00Z"}""");
+        var settings = salesforce.Settings(
+            ("salesforce.platform.event.name", "Login__e"), ("salesforce.version", "65.0"));
+        await using var source =
+            await new TestSource(new SalesforcePlatformEventSourceConnector(), settings).StartAsync();
+        salesforce.Errors.Enqueue((403, "REQUEST_LIMIT_EXCEEDED"));
+        await Assert.ThrowsAsync<RetriableException>(() => source.ReadAsync(2));
+
+        var now = DateTimeOffset.UtcNow;
+        salesforce.Publish("/event/Login__e", $$"""{"CreatedDate": "{{now:O}}"}""");
+        if (restarts)
+        {
+            await source.RestartAsync();
+        }
+
+        Assert.Equal(now, Assert.Single(await source.ReadAsync(1)).Timestamp);
     }
 
     private static string CreateChangeEvent(string type, string name, params string[] ids) =>

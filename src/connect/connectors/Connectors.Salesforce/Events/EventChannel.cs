@@ -22,6 +22,9 @@ internal sealed class EventChannel(
 
     public static JsonElement CreateReplayId(int value) => JsonSerializer.SerializeToElement(value);
 
+    /// <summary>Sets where the next subscription starts.</summary>
+    public void SetReplayId(int replayId) => _replayId = CreateReplayId(replayId);
+
     /// <summary>Returns the next events, or an empty list if the long poll ends without any.</summary>
     /// <exception cref="RetriableException">Salesforce is unavailable, or asks for a new connection.</exception>
     /// <exception cref="ConnectException">There is no such channel, or the user may not read it.</exception>

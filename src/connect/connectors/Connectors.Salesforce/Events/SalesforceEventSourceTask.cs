@@ -25,6 +25,11 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
     private Task<IReadOnlyList<ChannelEvent>>? _pendingRead;
     private bool _isFailing;
 
+    /// <summary>Null once the task has a replay id to continue from.</summary>
+    private EventStart? _start;
+    private SourceRecord? _unsentStartOffset;
+    private bool _skipsToStart;
+
     public override async Task StartAsync(
         ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -32,8 +37,8 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         var partition = new Dictionary<string, object?> { ["channel"] = path };
         _context = context;
         _client = new SalesforceClient(config);
-        var stored =
-            (await context.FindOffsetAsync(partition, cancellation))?.GetValueOrDefault(EventRecords.ReplayName);
+        var storedOffset = await context.FindOffsetAsync(partition, cancellation);
+        var stored = storedOffset?.GetValueOrDefault(EventRecords.ReplayName);
         var start = stored is null
             ? GetSpecialReplayId(config.GetString(EventKeys.Start))
             : JsonSerializer.SerializeToElement(stored);
@@ -42,11 +47,25 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         var entityList = config.Settings.GetValueOrDefault(EventKeys.Entities) ?? "";
         var entities = entityList.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         _records = new EventRecords(config, name, partition, entities);
+        if (JsonElement.DeepEquals(start, EventChannel.CreateReplayId(ReplayNewEvents)))
+        {
+            _start = EventStart.FindIn(storedOffset);
+            ReplayFromStart();
+            _start ??= new EventStart(DateTimeOffset.UtcNow);
+            _offset = _start.AddTo(_offset);
+            _unsentStartOffset = _skipsToStart ? null : SourceRecord.OfOffset(partition, _offset);
+        }
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
         _pendingRead ??= _channel.ReadAsync(_stopping.Token);
+        if (_unsentStartOffset is { } startOffset)
+        {
+            _unsentStartOffset = null;
+            return [startOffset];
+        }
+
         if (await Task.WhenAny(_pendingRead, Task.Delay(MaxWait, cancellation)) != _pendingRead)
         {
             cancellation.ThrowIfCancellationRequested();
@@ -57,13 +76,7 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         _pendingRead = null;
         try
         {
-            var records = new List<SourceRecord>();
-            foreach (var channelEvent in await reading)
-            {
-                records.AddRange(_records.Read(channelEvent, _offset));
-                _offset = EventRecords.ToOffset(channelEvent.ReplayId);
-            }
-
+            var records = ConvertEvents(await reading);
             if (_isFailing)
             {
                 _isFailing = false;
@@ -74,6 +87,7 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         }
         catch (RetriableException e)
         {
+            ReplayFromStart();
             _isFailing = true;
             _context.ReportFailure(StatusSubject, $"Waits for Salesforce: {e.Message}");
             throw;
@@ -91,6 +105,36 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         _client?.Dispose();
         _stopping.Dispose();
         await base.DisposeAsync();
+    }
+
+    /// <summary>After an interruption, a subscription to new events would miss those that came meanwhile.</summary>
+    private void ReplayFromStart()
+    {
+        if (_start is not null && !_skipsToStart)
+        {
+            _skipsToStart = true;
+            _channel.SetReplayId(ReplayAllEvents);
+        }
+    }
+
+    private List<SourceRecord> ConvertEvents(IReadOnlyList<ChannelEvent> events)
+    {
+        var records = new List<SourceRecord>();
+        foreach (var channelEvent in events)
+        {
+            var eventRecords = _records.Read(channelEvent, _offset);
+            if (_skipsToStart && eventRecords.All(_start!.IsAfter))
+            {
+                continue;
+            }
+
+            _start = null;
+            _skipsToStart = false;
+            records.AddRange(eventRecords);
+            _offset = EventRecords.ToOffset(channelEvent.ReplayId);
+        }
+
+        return records;
     }
 
     /// <returns>The replay id to continue with.</returns>
