@@ -28,6 +28,7 @@ internal sealed partial class ElasticsearchSinkTask(
     private ISinkTaskContext _context = null!;
     private SearchServer _server = null!;
     private BulkSender _sender = null!;
+    private VersionConflicts _conflicts = null!;
     private Targets _targets = null!;
     private IndexCatalog _catalog = null!;
     private OperationFactory _factory = null!;
@@ -46,7 +47,8 @@ internal sealed partial class ElasticsearchSinkTask(
         (config, _targets) = read(config);
         _context = context;
         _server = new SearchServer(config);
-        _sender = new BulkSender(_server);
+        _conflicts = new VersionConflicts(context);
+        _sender = new BulkSender(_server, _conflicts);
         _catalog = new IndexCatalog(_server, _targets, config, context.ReportStatus);
         _factory = new OperationFactory(config, _targets.AreStreams);
         _batchSize = config.GetInt(SinkKeys.BatchSize);
@@ -103,6 +105,8 @@ internal sealed partial class ElasticsearchSinkTask(
 
             await CompleteNextRequestAsync(cancellation);
         }
+
+        _conflicts.ReportNewConflicts();
     }
 
     /// <summary>Drops the unsent records of these partitions, which now belong to another task.</summary>

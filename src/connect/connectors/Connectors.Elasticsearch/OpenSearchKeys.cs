@@ -3,6 +3,7 @@ namespace Milena.Connectors.Elasticsearch;
 /// <summary>The settings of Aiven's connector for OpenSearch, and their translation to Confluent's names.</summary>
 internal static class OpenSearchKeys
 {
+    public const string OnConflict = "behavior.on.version.conflict";
     public const string TlsPrefix = "connection.";
     private const string WriteMethod = "index.write.method";
     private const string IdStrategy = "key.ignore.id.strategy";
@@ -60,7 +61,7 @@ internal static class OpenSearchKeys
             Importance = ConfigImportance.Low,
             AllowedValues = [SinkKeys.Ignore, SinkKeys.Warn, SinkKeys.Fail, Report]
         },
-        new("behavior.on.version.conflict", ConfigType.String, "Records that come again or late change nothing, whatever this says.")
+        new(OnConflict, ConfigType.String, "Records that come again or late change nothing, whatever this says.")
         {
             Default = SinkKeys.Fail,
             Importance = ConfigImportance.Low,

@@ -24,6 +24,14 @@ public sealed class OpenSearchSinkConnector : SinkConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _config = config;
+        var onConflict = config.Settings.GetValueOrDefault(OpenSearchKeys.OnConflict)?.Trim() ?? SinkKeys.Ignore;
+        if (!onConflict.Equals(SinkKeys.Ignore, StringComparison.OrdinalIgnoreCase))
+        {
+            context.ReportStatus(
+                OpenSearchKeys.OnConflict,
+                $"{OpenSearchKeys.OnConflict} has no effect: records that come again or late are always ignored.");
+        }
+
         return Task.CompletedTask;
     }
 

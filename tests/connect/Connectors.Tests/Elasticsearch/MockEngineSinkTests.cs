@@ -1,4 +1,7 @@
+using Milena.Connect.Api;
 using Milena.Connectors.Elasticsearch;
+using Milena.Connectors.Tests.Http;
+using Milena.Connectors.Tests.Mqtt;
 
 namespace Milena.Connectors.Tests.Elasticsearch;
 
@@ -45,5 +48,40 @@ public sealed class MockEngineSinkTests : SearchSinkTests
             problems.Select(problem => problem.Name).Order(StringComparer.Ordinal));
     }
 
+    [Theory]
+    [InlineData("illegal_argument_exception", "Limit of total fields [1000] has been exceeded")]
+    [InlineData("document_parsing_exception", "failed to parse: Limit of total fields [1000] has been exceeded")]
+    public async Task A_full_mapping_fails_the_task_even_if_malformed_documents_are_ignored(string type, string reason)
+    {
+        await using var sink = await StartAsync(("behavior.on.malformed.documents", "ignore"));
+
+        var failure = await Assert.ThrowsAsync<ConnectException>(() => WriteWithErrorAsync(sink, 400, type, reason));
+
+        Assert.Contains(reason, failure.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(900, true)]
+    public async Task A_version_beyond_the_partitions_records_is_reported(long version, bool isReported)
+    {
+        await using var sink = await StartAsync();
+        var reason = $"[a]: version conflict, current version [{version}] is higher or equal to the one provided [1]";
+
+        await WriteWithErrorAsync(sink, 409, "version_conflict_engine_exception", reason);
+
+        Assert.Equal(isReported, sink.Reported.ContainsKey("versions"));
+    }
+
     private protected override SearchEngine CreateEngine() => new MockSearchEngine();
+
+    private async Task WriteWithErrorAsync(RunningSink sink, int status, string type, string reason)
+    {
+        await sink.PutAsync(Record("orders", 0, "a", ("n", 0L)));
+        await sink.FlushAsync();
+        var item = $$"""{"status": {{status}}, "error": {"type": "{{type}}", "reason": "{{reason}}"} }""";
+        Engine.Faults.Enqueue(_ => new TestResponse($$"""{"errors": true, "items": [{"index": {{item}} }]}"""));
+        await sink.PutAsync(Record("orders", 1, "a", ("n", 1L)));
+        await sink.FlushAsync();
+    }
 }

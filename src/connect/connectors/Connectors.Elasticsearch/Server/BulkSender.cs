@@ -7,7 +7,7 @@ namespace Milena.Connectors.Elasticsearch;
 internal sealed record RejectedRecord(SinkRecord Record, string Reason);
 
 /// <summary>Sends many operations in one bulk request, and retries those that failed temporarily.</summary>
-internal sealed class BulkSender(SearchServer server)
+internal sealed class BulkSender(SearchServer server, VersionConflicts conflicts)
 {
     /// <summary>The filter cuts responses down to a few bytes per operation.</summary>
     private const string Path = "_bulk?filter_path=errors,items.*.status,items.*.error";
@@ -17,6 +17,7 @@ internal sealed class BulkSender(SearchServer server)
     public async Task<IReadOnlyList<RejectedRecord>> SendAsync(
         IReadOnlyList<Operation> operations, CancellationToken cancellation)
     {
+        conflicts.TrackOffsets(operations);
         var errors = new List<RejectedRecord>();
         var retries = server.CreateRetryBudget();
         await BatchSplitter.WriteAsync(
@@ -114,7 +115,10 @@ internal sealed class BulkSender(SearchServer server)
             }
             else if (error is null || (error.IsConflict && operation.IsOnce))
             {
-                continue;
+                if (error?.FindStoredVersion(operation.Record) is { } storedVersion)
+                {
+                    conflicts.AddConflict(operation, storedVersion);
+                }
             }
             else if (error.IsConflict || HttpRetry.IsTemporary(result.GetProperty("status").GetInt32()))
             {

@@ -14,9 +14,9 @@ internal sealed partial record ItemError(string Type, string Reason)
     /// </summary>
     private static readonly string[] DocumentErrorPhrases =
     [
-        "mapper [", "can't merge", "immense term", "limit of total fields", "limit of mapping depth", "field name",
-        "object field", "docvaluesfield",
-        "failed to parse", "cannot parse", "timestamp field", "document timestamp", "if _id is specified",
+        "mapper [", "can't merge", "immense term", "limit of mapping depth", "field name", "object field",
+        "docvaluesfield", "failed to parse", "cannot parse", "timestamp field", "document timestamp",
+        "if _id is specified",
     ];
 
     /// <summary>Whether a processor of an ingest pipeline has failed on the document.</summary>
@@ -30,6 +30,9 @@ internal sealed partial record ItemError(string Type, string Reason)
     /// <summary>The document itself is known to be the cause.</summary>
     public bool IsMalformed => Type switch
     {
+        // Earlier documents have filled the mapping, so every good document with a new field would be skipped.
+        _ when Reason.Contains("Limit of total fields [", StringComparison.Ordinal) => false,
+
         // A wrong template has this type too, when the server creates the index.
         "mapper_parsing_exception" => !Reason.StartsWith("failed to parse mapping", StringComparison.OrdinalIgnoreCase),
         "document_parsing_exception" or "strict_dynamic_mapping_exception" or "action_request_validation_exception" =>
@@ -59,7 +62,11 @@ internal sealed partial record ItemError(string Type, string Reason)
     /// has no record of; see <see cref="PartitionHistory"/>. No record could ever update that document.
     /// </summary>
     /// <returns>The document's version in that case; otherwise null.</returns>
-    public long? FindVersionOfUnknownFork(SinkRecord record)
+    public long? FindVersionOfUnknownFork(SinkRecord record) =>
+        FindStoredVersion(record) is { } version && record.History.LacksForkOf(version) ? version : null;
+
+    /// <returns>The document's version, if it conflicts with the record's offset; otherwise null.</returns>
+    public long? FindStoredVersion(SinkRecord record)
     {
         if (!IsConflict)
         {
@@ -72,8 +79,7 @@ internal sealed partial record ItemError(string Type, string Reason)
             return null;
         }
 
-        var currentVersion = ParseVersion(match.Groups["current"]);
-        return record.History.LacksForkOf(currentVersion) ? currentVersion : null;
+        return ParseVersion(match.Groups["current"]);
     }
 
     public override string ToString() => $"{Type}: {Reason}";
