@@ -8,7 +8,7 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     /// <summary>The memory for incomplete objects, per task.</summary>
     private const long MemoryLimit = 64 * 1024 * 1024;
 
-    private readonly IReadOnlyList<ObjectPart> _parts = ObjectPart.From(config, kind);
+    private readonly IReadOnlyList<ObjectPart> _parts = ObjectPart.From(config, kind, context);
     private readonly bool _isByTime = PartitionConfig.IsByTime(config);
 
     public ISinkTaskContext Context => context;

@@ -201,6 +201,20 @@ public sealed class ObjectSourceTests(TestStores stores)
         await WriteAsync(store, Records.Range(2, 1), withKeys);
         Assert.Equal("key-2", Assert.Single(await source.ReadAsync()).Key);
         Assert.Null(source.Reported["waiting"]);
+        Assert.Contains("spans several folders", source.Reported["order of orders"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_sink_reports_a_byte_array_that_the_source_would_split()
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        await using var sink = await store.StartSinkAsync(("format.class", "ByteArrayFormat"));
+        await sink.PutAsync(Records.Of(0, Schema.String, "one line"));
+        Assert.False(sink.Reported.ContainsKey("separator"));
+
+        await sink.PutAsync(Records.Of(1, Schema.String, "two\nlines"));
+
+        Assert.Contains("format.bytearray.separator", sink.Reported["separator"], StringComparison.Ordinal);
     }
 
     [Theory]

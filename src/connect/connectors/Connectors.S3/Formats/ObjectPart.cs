@@ -19,20 +19,20 @@ internal sealed record ObjectPart(
     public string Ending => Suffix + Format.Extension;
 
     /// <exception cref="ConfigException">A setting is wrong.</exception>
-    public static IReadOnlyList<ObjectPart> From(ConfigValues config, StoreKind kind)
+    public static IReadOnlyList<ObjectPart> From(ConfigValues config, StoreKind kind, IPluginContext context)
     {
-        var valueFormat = CreateFormat(config, kind, FormatConfig.ValuesFormat);
+        var valueFormat = CreateFormat(config, kind, FormatConfig.ValuesFormat, context);
         List<ObjectPart> parts = [new("", valueFormat, IsValue: true, GetValue)];
         if (config.GetBoolean(FormatConfig.StoresKeys))
         {
-            var format = CreateFormat(config, kind, FormatConfig.KeysFormat);
+            var format = CreateFormat(config, kind, FormatConfig.KeysFormat, context);
             Func<SinkRecord, SchemaAndValue> view = format.NeedsFields ? WrapKeyInStruct : GetKey;
             parts.Add(new ObjectPart(".keys", format, IsValue: false, view));
         }
 
         if (config.GetBoolean(FormatConfig.StoresHeaders))
         {
-            var format = CreateFormat(config, kind, FormatConfig.HeadersFormat);
+            var format = CreateFormat(config, kind, FormatConfig.HeadersFormat, context);
             Func<SinkRecord, SchemaAndValue> view = format is AvroFormat ? GetHeaders : WrapHeadersInStruct;
             parts.Add(new ObjectPart(".headers", format, IsValue: false, view));
         }
@@ -40,7 +40,8 @@ internal sealed record ObjectPart(
         return parts;
     }
 
-    private static RecordFormat CreateFormat(ConfigValues config, StoreKind kind, string name) =>
+    private static RecordFormat CreateFormat(
+        ConfigValues config, StoreKind kind, string name, IPluginContext context) =>
         SinkConfig.GetSimpleClassName(config.GetString(name)) switch
         {
             FormatConfig.Avro => new AvroFormat(
@@ -49,7 +50,8 @@ internal sealed record ObjectPart(
             FormatConfig.Bytes => new BytesFormat(
                 StreamCompression.From(config, kind),
                 config.GetString(FormatConfig.BytesExtension),
-                BytesFormat.GetSeparator(config)),
+                BytesFormat.GetSeparator(config),
+                context),
             _ => new JsonFormat(
                 StreamCompression.From(config, kind),
                 config.GetString(FormatConfig.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase)),

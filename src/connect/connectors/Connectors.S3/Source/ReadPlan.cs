@@ -55,6 +55,15 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         var lastOffsets = partition
             .GroupBy(stored => stored.Series)
             .ToDictionary(series => series.Key, series => series.Last().Offset);
+        if (hasKeys && lastOffsets.Count > 1)
+        {
+            var topic = partition[0].Topic;
+            context.ReportStatus(
+                $"order of {topic}",
+                $"A partition of {topic} spans several folders, so the records of a key can change their order. "
+                + "A compacted topic may then keep an old value, or lose a new one to a tombstone.");
+        }
+
         foreach (var stored in partition.Where(stored => stored.Offset <= maxOffset && IsUnread(stored)))
         {
             // Other sinks write keys and headers after the values, but before the next object of the series.
