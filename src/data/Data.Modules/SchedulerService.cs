@@ -167,8 +167,13 @@ public sealed partial class SchedulerService : INodeService
     }
 
     private PartitionScheduler StartScheduler(SchedulePartition partition) =>
-        new(partition, ConnectClient, _node.ClientOptionsOf(SchedulerAuthorizer.ServiceName), _indexDirectory, () =>
-            FindDeliveryProblem(partition));
+        new(
+            partition,
+            ConnectClient,
+            _node.ClientOptionsOf(SchedulerAuthorizer.ServiceName),
+            _indexDirectory,
+            () => FindDeliveryProblem(partition),
+            _broker.DryRun.FindProblemsAsync);
 
     private MilenaClient ConnectClient(ClientOptions options)
     {

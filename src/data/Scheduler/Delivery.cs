@@ -3,9 +3,13 @@ using Milena.Model;
 
 namespace Milena.Scheduler;
 
+/// <summary>Says for each batch why the topic would reject it, or returns null for it. Writes nothing.</summary>
+public delegate Task<string?[]> TargetCheck(
+    string topic, IReadOnlyList<byte[]> batches, CancellationToken cancellation);
+
 /// <summary>The outcome of a delivery transaction.</summary>
 /// <param name="Rejected">
-/// The schedules whose record or tombstone was rejected for its content. The transaction was then aborted.
+/// The schedules whose record or tombstone was rejected for its content. Nothing was then delivered.
 /// </param>
 internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule Schedule, string Reason)> Rejected);
 
@@ -25,7 +29,8 @@ internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule 
 /// schedule.
 /// </remarks>
 /// <param name="findObstacle">Returns the reason why nothing may be delivered now; null if there is none.</param>
-internal sealed class Delivery(MilenaClient client, SchedulePartition partition, Func<string?> findObstacle)
+internal sealed class Delivery(
+    MilenaClient client, SchedulePartition partition, Func<string?> findObstacle, TargetCheck? checkTarget)
     : IAsyncDisposable
 {
     private static readonly DeliveryResult Committed = new(IsCommitted: true, []);
@@ -51,11 +56,46 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
 
     /// <param name="reader">The reader from whose index the schedules come.</param>
     /// <exception cref="ClientException">The transaction has failed, or its outcome is unknown.</exception>
-    public Task<DeliveryResult> DeliverAsync(
-        List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation) =>
-        RunInTransactionAsync(producer => ClaimAndSendAsync(producer, schedules, reader, cancellation), cancellation);
+    public async Task<DeliveryResult> DeliverAsync(
+        List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
+    {
+        var rejected = await PredictRejectionsAsync(schedules, cancellation);
+        if (rejected.Count > 0)
+        {
+            return new DeliveryResult(IsCommitted: false, rejected);
+        }
+
+        return await RunInTransactionAsync(
+            producer => ClaimAndSendAsync(producer, schedules, reader, cancellation), cancellation);
+    }
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    /// <summary>
+    /// A rejection inside the transaction would abort the other records after they were written, and read_uncommitted
+    /// consumers would get those twice.
+    /// </summary>
+    private async Task<List<(Schedule Schedule, string Reason)>> PredictRejectionsAsync(
+        List<Schedule> schedules, CancellationToken cancellation)
+    {
+        if (checkTarget is null)
+        {
+            return [];
+        }
+
+        var problems = await checkTarget(partition.Target, schedules.ConvertAll(BuildBatch), cancellation);
+        var rejected = schedules.Zip(problems).Where(entry => entry.Second is not null);
+        return [.. rejected.Select(entry => (entry.First, entry.Second!))];
+    }
+
+    private byte[] BuildBatch(Schedule schedule)
+    {
+        using var builder = new RecordBatchBuilder();
+        return builder.Add(timestampMs: 0, schedule.DeliveredKey, schedule.Value, SelectHeaders(schedule)).Build();
+    }
+
+    private List<KeyValuePair<string, byte[]?>> SelectHeaders(Schedule schedule) =>
+        ForwardedHeaders.SelectForDelivery(schedule.Headers, partition.Source.Topic, partition.Target);
 
     private async Task<DeliveryResult> RunInTransactionAsync(
         Func<Producer, Task<DeliveryResult>> write, CancellationToken cancellation)
@@ -146,7 +186,7 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
             partition.Target,
             schedule.DeliveredKey,
             schedule.Value,
-            schedule.DeliveredHeaders,
+            SelectHeaders(schedule),
             cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
         var outcomes = await Task.WhenAll(sends).WaitAsync(cancellation);
@@ -162,7 +202,7 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         foreach (var (schedule, outcome) in schedules.Zip(outcomes))
         {
             firstError ??= outcome.Error;
-            if (outcome.Error is { } error && IsCausedByRecord(error.Code))
+            if (outcome.Error is { } error && RecordForwarder.IsRejection(error.Code))
             {
                 rejected.Add((schedule, prefix + error.Message));
             }
@@ -180,12 +220,6 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
 
         return null;
     }
-
-    private static bool IsCausedByRecord(ErrorCode code) => code
-        is ErrorCode.InvalidRecord
-        or ErrorCode.MessageTooLarge
-        or ErrorCode.RecordListTooLarge
-        or ErrorCode.InvalidTimestamp;
 
     private static async Task<Outcome> CaptureOutcomeAsync(Func<ValueTask<RecordPosition>> send)
     {

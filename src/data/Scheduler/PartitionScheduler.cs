@@ -86,6 +86,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private readonly MonotonicClock _retryClock;
     private readonly string _indexPath;
     private readonly Func<string?> _findObstacle;
+    private readonly TargetCheck? _checkTarget;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _running;
@@ -110,16 +111,19 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     /// <param name="findObstacle">
     /// Says why nothing may be delivered now, or returns null. It is called often, and from any thread.
     /// </param>
+    /// <param name="checkTarget">Null to learn of a rejection only by sending the record.</param>
     public PartitionScheduler(
         SchedulePartition partition,
         Func<ClientOptions, MilenaClient> connect,
         ClientOptions options,
         string folder,
-        Func<string?> findObstacle)
+        Func<string?> findObstacle,
+        TargetCheck? checkTarget = null)
     {
         _partition = partition;
         _connect = connect;
         _findObstacle = findObstacle;
+        _checkTarget = checkTarget;
         _options = options with
         {
             AllowTopicCreation = false,
@@ -212,7 +216,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         await using var abortAtDeadline = closeDeadline.Token.Register(() => _ = client.AbortAsync());
         await using var startDeadlineOnStop = stopping.Register(() => closeDeadline.CancelAfter(CloseTimeout));
         await using var reader = new ScheduleReader(client, _partition, index, _logger);
-        await using var delivery = new Delivery(client, _partition, _findObstacle);
+        await using var delivery = new Delivery(client, _partition, _findObstacle, _checkTarget);
         await delivery.TakeOverAsync(stopping);
         if (await reader.FindEndAsync(stopping) >= LargeEndOffset)
         {

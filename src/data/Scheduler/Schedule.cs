@@ -13,8 +13,6 @@ internal sealed record Schedule(
 {
     public byte[]? DeliveredKey => Schedules.GetDeliveredKey(Key, Headers);
 
-    public IReadOnlyList<KeyValuePair<string, byte[]?>> DeliveredHeaders => Schedules.GetDeliveredHeaders(Headers);
-
     public IReadOnlyList<KeyValuePair<string, byte[]?>> TombstoneHeaders =>
         [new(Schedules.SentHeader, Encoding.ASCII.GetBytes(Offset.ToString(CultureInfo.InvariantCulture)))];
 

@@ -44,7 +44,7 @@ internal static class ForwardedSize
         return builder.Build().Length;
     }
 
-    private static Header ShortenText(Header header)
+    public static Header ShortenText(Header header)
     {
         if (header.Value is not { Length: > ShortValueBytes } text)
         {

@@ -45,10 +45,6 @@ internal static class Schedules
     public static byte[]? GetDeliveredKey(byte[]? key, IEnumerable<KeyValuePair<string, byte[]?>> headers) =>
         headers.LastOrDefault(header => header.Key == KeyHeader, new("", key)).Value;
 
-    public static IReadOnlyList<KeyValuePair<string, byte[]?>> GetDeliveredHeaders(
-        IEnumerable<KeyValuePair<string, byte[]?>> headers) =>
-        [.. headers.Where(header => header.Key is not (AtHeader or AfterHeader or KeyHeader))];
-
     /// <summary>Rounds up, so that no record is early by a fraction of a millisecond.</summary>
     public static long ToDueMs(DateTimeOffset time)
     {

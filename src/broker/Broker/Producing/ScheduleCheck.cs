@@ -21,6 +21,7 @@ internal sealed class ScheduleCheck : IRecordCheck
     private static readonly byte[] AtHeader = Encoding.ASCII.GetBytes(Schedules.AtHeader);
     private static readonly byte[] AfterHeader = Encoding.ASCII.GetBytes(Schedules.AfterHeader);
     private static readonly byte[] KeyHeader = Encoding.ASCII.GetBytes(Schedules.KeyHeader);
+    private static readonly byte[] OutboxIdHeader = Encoding.ASCII.GetBytes(ForwardedHeaders.OutboxId);
 
     private readonly int _partition;
     private readonly int _partitionCount;
@@ -74,12 +75,18 @@ internal sealed class ScheduleCheck : IRecordCheck
         var delivered = record;
         var timeHeaderCount = 0;
         var dueMs = 0L;
+        var addedBytes = 0;
         var headers = record.Headers;
         while (headers.TryRead(out var name, out var hasValue, out var value))
         {
             if (name.SequenceEqual(KeyHeader))
             {
                 delivered = record with { HasKey = hasValue, Key = value };
+            }
+            else if (name.SequenceEqual(OutboxIdHeader))
+            {
+                // The delivered id names the target.
+                addedBytes += _target.Length;
             }
             else if (name.SequenceEqual(AtHeader) || name.SequenceEqual(AfterHeader))
             {
@@ -120,7 +127,7 @@ internal sealed class ScheduleCheck : IRecordCheck
 
         // A restore writes old records into a paused topic, and the target's rules may have changed since then. Check
         // only the size here. The target still validates each record on delivery.
-        return _isPaused ? FindSizeProblem(record) : FindDeliveryProblem(delivered);
+        return _isPaused ? FindSizeProblem(record) : FindDeliveryProblem(delivered, addedBytes);
     }
 
     private string? FindSizeProblem(in RecordView record)
@@ -178,7 +185,7 @@ internal sealed class ScheduleCheck : IRecordCheck
         return null;
     }
 
-    private string? FindDeliveryProblem(in RecordView delivered)
+    private string? FindDeliveryProblem(in RecordView delivered, int addedBytes)
     {
         if (_targetProblem is not null)
         {
@@ -196,7 +203,7 @@ internal sealed class ScheduleCheck : IRecordCheck
         }
 
         var bytes = (long)RecordBatchHeader.Size + RecordOverheadBytes + delivered.Key.Length + delivered.Value.Length
-            + delivered.RawHeaders.Length;
+            + delivered.RawHeaders.Length + addedBytes;
         if (bytes > _targetMaxBytes)
         {
             return $"Uncompressed, the record takes {bytes} bytes, more than max.message.bytes ({_targetMaxBytes}) of the target topic {_target}.";

@@ -44,6 +44,7 @@ public sealed class LocalBroker : IClusterAccess
     private readonly AuditTrail? _audit;
     private readonly ClientMetrics? _clientMetrics;
     private KafkaPortsService? _ports;
+    private ProduceDryRun? _dryRun;
 
     internal LocalBroker(
         NodeBootstrap bootstrap,
@@ -116,6 +117,9 @@ public sealed class LocalBroker : IClusterAccess
     public ReplicaHost Replicas { get; }
 
     public CoordinatorDirectory Coordinators { get; } = new();
+
+    /// <exception cref="InvalidOperationException">The node's services are not created yet.</exception>
+    public ProduceDryRun DryRun => _dryRun ?? throw new InvalidOperationException("The broker has no services yet.");
 
     public bool ReportsForCluster => Quorum.Role == QuorumRole.Leader;
 
@@ -209,6 +213,7 @@ public sealed class LocalBroker : IClusterAccess
             configuration, broker, _metadata, coordinators, schemas, Authorizer, _ldap, _audit, requests, node.Time,
             node.Log);
         _ports = ports;
+        _dryRun = new ProduceDryRun(broker, schemas);
         Replicas.DiskSpace.Measured += new Ballast(node.Log).AdjustTo;
         var logDirectories = new LogDirectoriesService(directories, Replicas, _lifecycle, _terminator);
         var membership = new MembershipService(_bootstrap, _metadata, Replicas.Contact, node.Time, _terminator);

@@ -152,7 +152,7 @@ internal sealed class LostDeliveries(MilenaClient client, MirrorTopic schedules,
         await foreach (var schedule in ReadMissingSchedulesAsync(cancellation))
         {
             var key = Schedules.GetDeliveredKey(schedule.Key, schedule.Headers);
-            var headers = Schedules.GetDeliveredHeaders(schedule.Headers);
+            var headers = ForwardedHeaders.SelectForDelivery(schedule.Headers, schedules.Name, target.Name);
             var send = producer.SendAsync(target.Name, key, schedule.Value, headers, cancellation: cancellation);
             sends.Add(send.AsTask());
             _missing.Remove((schedule.Partition, schedule.Offset));

@@ -120,9 +120,14 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         var hasPartition = int.TryParse(
             context.GetValueOrDefault("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition);
         int? targetPartition = hasPartition && partition < partitions ? partition : null;
-        return await client.Producer.SendAsync(
-            target, record.Key, record.Value, [.. record.Headers.Take(ownHeaderCount)], targetPartition,
-            record.Timestamp, cancellation).ConfigureAwait(false);
+        var headers = ForwardedHeaders.SelectForResend(record.Headers.Take(ownHeaderCount));
+        var resent = new ForwardedRecord(target, record.Key, record.Value, headers)
+        {
+            Partition = targetPartition,
+            Timestamp = record.Timestamp,
+        };
+        await using var forwarder = new RecordForwarder(client, client.Options.Producer.WithAllAcks());
+        return await forwarder.SendAsync(resent, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>

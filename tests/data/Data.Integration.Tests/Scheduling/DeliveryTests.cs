@@ -168,6 +168,54 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await transaction.AbortAsync();
     }
 
+    [Theory]
+    [InlineData("max.message.bytes", "1000", "milena.deliver.key")]
+    [InlineData("cleanup.policy", "compact", "milena.deliver.key")]
+    [InlineData("confluent.key.schema.validation", "true", "milena.deliver.key=plain")]
+    public async Task A_rejected_record_doubles_no_other_for_uncommitted_readers(
+        string setting, string value, string keyHeader)
+    {
+        const int Count = 12;
+        var topic = await CreateAsync(Client, settings: $"{PausedSetting}=true");
+        await Client.Admin.CreatePartitionsAsync(topic.Target, 3);
+        await topic.SendAsync("bad", new string('v', 2000), "milena.deliver.after=0s", keyHeader);
+        // Schema validation passes a record without a key.
+        var goodHeader = setting.Contains("schema", StringComparison.Ordinal) ? "milena.deliver.key" : "other";
+        for (var number = 0; number < Count; number++)
+        {
+            await topic.SendAsync($"key-{number}", "good", "milena.deliver.after=0s", goodHeader);
+        }
+
+        await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), setting, value);
+        await topic.SetAsync(PausedSetting, "false");
+        await topic.WaitForStatusAsync(node.Node, status => status.Pending == 1 && ReportsRejection(status));
+
+        for (var partition = 0; partition < 3; partition++)
+        {
+            await Client.SendAsync(topic.Target, goodHeader == "other" ? "end" : null, "end", partition: partition);
+        }
+
+        await using var consumer = Client.CreateConsumer<string, string>([topic.Target], group: null);
+        var records = await consumer.Take(Count + 3).ToListAsync(Wait.Token());
+        Assert.Equal(3, records.Count(record => record.Value == "end"));
+    }
+
+    [Fact]
+    public async Task A_delivery_moves_the_outbox_id_to_the_target_and_claims_no_earlier_write()
+    {
+        var topic = await CreateAsync(Client);
+        string[] sent =
+            [$"outbox.id={topic.Name}/1", $"outbox.id={topic.Target}/2", "outbox.id=other/3", "milena.append.id=4"];
+        foreach (var header in sent)
+        {
+            await topic.SendAsync(header, "value", "milena.deliver.after=0s", header);
+        }
+
+        var delivered = (await topic.ReceiveAsync(sent.Length)).SelectMany(record => record.Headers);
+        Assert.Equal(
+            [$"{topic.Target}/1", "other/3"], delivered.Select(header => Encoding.UTF8.GetString(header.Value!)));
+    }
+
     [Fact]
     public async Task A_refused_tombstone_blocks_no_other_schedule()
     {
