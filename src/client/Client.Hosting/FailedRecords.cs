@@ -11,19 +11,26 @@ namespace Milena.Client.Hosting;
 /// dead-letter topic.
 /// </summary>
 internal sealed partial class FailedRecords(
-    MilenaClient client, string group, HostedConsumerOptions options, TimeProvider time, ILogger logger)
+    MilenaClient client,
+    RecordForwarder forwarder,
+    string group,
+    HostedConsumerOptions options,
+    TimeProvider time,
+    ILogger logger)
 {
     private const int MaxBackoffDoublings = 20;
-    private const string RetryPrefix = "retry.";
+    private const string RetryPrefix = ForwardedHeaders.RetryPrefix;
     private const string Tombstone = "tombstone";
-    private static readonly string[] RetryHeaders =
-        [
-            RetryPrefix + "topic", RetryPrefix + "partition", RetryPrefix + "offset", RetryPrefix + "group",
-            RetryPrefix + "error", RetryPrefix + "timestamp", RetryPrefix + Tombstone,
-        ];
 
     private readonly Dictionary<string, int> _retryTopicIndexByName = options.RetryTopics.Index()
         .ToDictionary(entry => entry.Item.Name, entry => entry.Index);
+
+    /// <summary>The group and the first topic of a record in a retry topic; nulls for other records.</summary>
+    public static (string? Group, string? Topic) FindRetryOwner(ConsumedRecord<byte[], byte[]> record)
+    {
+        var part = new RecordPart(record.Topic, isKey: false, record.Headers);
+        return (FindRetryHeader(part, "group"), FindRetryHeader(part, "topic"));
+    }
 
     /// <summary>
     /// Prepares a record for the backlog. For a record from a retry topic, restores its original topic, partition and
@@ -68,23 +75,15 @@ internal sealed partial class FailedRecords(
         record.RequiresOwnBatch = true;
         var original = record.Original;
         var attempts = record.RetryTopicCount + record.FailedAttempts;
-        var isRetry = !isPermanent && record.RetryTopicCount < options.RetryTopics.Count;
-        string? topic = null;
-        if (isRetry)
-        {
-            topic = options.RetryTopics[record.RetryTopicCount].Name;
-        }
-        else if (isPermanent || record.RetryTopicCount > 0 || record.Faults >= options.MaxAttempts)
-        {
-            topic = options.DeadLetterTopic;
-        }
+        var topic = ChooseTopic(record, isPermanent);
+        var isRetry = topic != options.DeadLetterTopic;
 
         // For an unreadable record, report the serde's error. The outer exception adds the partition and offset, which
         // have their own headers.
         var cause = isPermanent ? error.InnerException ?? error : error;
         if (isFault
             && topic is not null
-            && await TrySendAsync(original, topic, isRetry, cause, stopping).ConfigureAwait(false))
+            && await TrySendAsync(record, topic, isRetry, cause, stopping).ConfigureAwait(false))
         {
             SetAside(
                 logger, isRetry ? LogLevel.Warning : LogLevel.Error, original.TopicPartition, original.Offset,
@@ -120,49 +119,92 @@ internal sealed partial class FailedRecords(
         }
 
         var value = FindRetryHeader(part, Tombstone) is null ? read.Value : null;
-        var originalHeaders = read.Headers.Where(header => !RetryHeaders.Contains(header.Key));
-        return new(topic, partition, offset, timestamp, read.Key, value, [.. originalHeaders]);
+        return new(topic, partition, offset, timestamp, read.Key, value, ForwardedHeaders.SelectForRetry(read.Headers));
+    }
+
+    private static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) =>
+        new(name, Encoding.UTF8.GetBytes(value));
+
+    /// <returns>Null if the record stays where it is.</returns>
+    private string? ChooseTopic(PendingRecord record, bool isPermanent)
+    {
+        if (isPermanent)
+        {
+            return options.DeadLetterTopic;
+        }
+
+        if (options.RetryTopics.Count == 0 || record.IsRejectedByRetryTopic)
+        {
+            return record.Faults >= options.MaxAttempts ? options.DeadLetterTopic : null;
+        }
+
+        return options.RetryTopics.ElementAtOrDefault(record.RetryTopicCount)?.Name ?? options.DeadLetterTopic;
     }
 
     private async Task<bool> TrySendAsync(
-        ConsumedRecord<byte[], byte[]> record, string topic, bool isRetry, Exception cause, CancellationToken stopping)
+        PendingRecord pending, string topic, bool isRetry, Exception cause, CancellationToken stopping)
     {
-        var prefix = isRetry ? RetryPrefix : "dead-letter.";
-        KeyValuePair<string, byte[]?> CreateHeader(string name, string value) =>
-            new(prefix + name, Encoding.UTF8.GetBytes(value));
+        var record = pending.Original;
         try
         {
-            List<KeyValuePair<string, byte[]?>> headers =
-            [
-                .. record.Headers,
-                CreateHeader("topic", record.Topic),
-                CreateHeader("partition", $"{record.Partition}"),
-                CreateHeader("offset", $"{record.Offset}"),
-                CreateHeader("group", group),
-                CreateHeader("error", $"{cause.GetType().FullName}: {cause.Message}"),
-            ];
-            if (isRetry)
-            {
-                headers.Add(CreateHeader("timestamp", record.Timestamp.ToString("O", CultureInfo.InvariantCulture)));
-            }
-
-            if (isRetry && options.RetryTopics[_retryTopicIndexByName[topic]] is { ScheduleTopic: not null } retry)
-            {
-                await ScheduleRetryAsync(record, retry, headers, stopping).ConfigureAwait(false);
-            }
-            else
-            {
-                await client.Producer.SendAsync(topic, record.Key, record.Value, headers, cancellation: stopping)
-                    .ConfigureAwait(false);
-            }
-
+            var error = $"{cause.GetType().FullName}: {cause.Message}";
+            var sending = isRetry
+                ? SendRetryAsync(record, options.RetryTopics[pending.RetryTopicCount], error, stopping)
+                : SendDeadLetterAsync(record, topic, error, stopping);
+            await sending.ConfigureAwait(false);
             return true;
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException || Causes.IsOutOfMemory(e))
         {
+            // Without a dead-letter topic, the retry topic remains the only way out of the partition.
+            var hasAlternative = isRetry && options.DeadLetterTopic is not null;
+            if (hasAlternative && e is ClientException failure && RecordForwarder.IsRejection(failure.Code))
+            {
+                pending.IsRejectedByRetryTopic = true;
+            }
+
             NotSetAside(logger, record.TopicPartition, record.Offset, topic, e.Message);
             return false;
         }
+    }
+
+    private KeyValuePair<string, byte[]?>[] DescribeOrigin(ConsumedRecord<byte[], byte[]> record, string prefix) =>
+    [
+        CreateHeader(prefix + "topic", record.Topic),
+        CreateHeader(prefix + "partition", $"{record.Partition}"),
+        CreateHeader(prefix + "offset", $"{record.Offset}"),
+        CreateHeader(prefix + "group", group),
+    ];
+
+    private Task<RecordPosition> SendDeadLetterAsync(
+        ConsumedRecord<byte[], byte[]> record, string topic, string error, CancellationToken stopping)
+    {
+        const string Prefix = ForwardedHeaders.DeadLetterPrefix;
+        var letter = new ForwardedRecord(topic, record.Key, record.Value, record.Headers)
+        {
+            Context = [.. DescribeOrigin(record, Prefix), CreateHeader(Prefix + "error", error)],
+        };
+        return forwarder.SendAsync(letter, stopping);
+    }
+
+    private Task SendRetryAsync(
+        ConsumedRecord<byte[], byte[]> record, RetryTopic retry, string error, CancellationToken stopping)
+    {
+        // The origin must arrive whole, because the record is restored from it.
+        List<KeyValuePair<string, byte[]?>> headers =
+        [
+            .. ForwardedHeaders.SelectForRetry(record.Headers),
+            .. DescribeOrigin(record, RetryPrefix),
+            CreateHeader(RetryPrefix + "timestamp", record.Timestamp.ToString("O", CultureInfo.InvariantCulture)),
+        ];
+        var errorHeader = CreateHeader(RetryPrefix + "error", error);
+        if (retry.ScheduleTopic is not null)
+        {
+            return ScheduleRetryAsync(record, retry, [.. headers, ForwardedSize.ShortenText(errorHeader)], stopping);
+        }
+
+        var forwarded = new ForwardedRecord(retry.Name, record.Key, record.Value, headers) { Context = [errorHeader] };
+        return forwarder.SendAsync(forwarded, stopping);
     }
 
     private async Task ScheduleRetryAsync(

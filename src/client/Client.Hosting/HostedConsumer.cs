@@ -53,11 +53,11 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly Backlog _backlog;
+    private readonly TaskCompletionSource _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IHostedConsumer[] _allConsumers = [];
     private volatile Consumer<byte[], byte[]>? _consumer;
     private volatile HandlerRunner? _handlers;
     private volatile string? _readError;
-    private volatile bool _hasJoined;
 
     /// <exception cref="NotSupportedException">There is no serde for the keys or the values.</exception>
     public HostedConsumer(ConsumerRegistration<TKey, TValue> registration, IServiceProvider services)
@@ -112,6 +112,16 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        var setup = new ConsumerSetup(_client, Group, _registration.Topics, _options);
+        var startup = new ConsumerStartup(setup, _services, _time, _logger);
+        if (await startup.TryPrepareTopicsAsync(stoppingToken).ConfigureAwait(false))
+        {
+            await ConsumeAsync(startup, stoppingToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task ConsumeAsync(ConsumerStartup startup, CancellationToken stoppingToken)
+    {
         string[] retryTopics = [.. _options.RetryTopics.Select(topic => topic.Name)];
         // Cancelled if no broker is reachable during shutdown, so that the final commit and sends do not delay it.
         using var abortOnOutage = new CancellationTokenSource();
@@ -119,16 +129,18 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
             _ => CancelIfClusterUnreachable(abortOnOutage), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         // A failed record's offset is committed once the record is in a retry or dead-letter topic. That write must
         // therefore be durable, regardless of the application's acks and transaction settings.
-        await using var sender = _client.With(
-            _client.Options with { Producer = _client.Options.Producer.WithAllAcks() });
+        var sending = RecordForwarder.LiftSizeLimit(_client.Options.Producer.WithAllAcks());
+        await using var sender = _client.With(_client.Options with { Producer = sending });
+        await using var forwarder = new RecordForwarder(sender, sending);
         // Aborting a dead-letter send loses nothing, because the original record's offset is not committed.
         _ = abortOnOutage.Token.Register(() => _ = sender.AbortAsync());
-        var failedRecords = new FailedRecords(sender, Group, _options, _time, _logger);
+        var failedRecords = new FailedRecords(sender, forwarder, Group, _options, _time, _logger);
         // Read bytes, so that a record that the serde cannot read can still be sent to the dead-letter topic.
         // Stay in the group during slow handlers: a member that left could not commit, and would reprocess the record
         // forever.
         await using var consumer = _client.CreateConsumer<byte[], byte[]>(Group, _options.Consumer with
         {
+            ReadCommitted = _options.ReadsCommitted,
             StaysWhileWorking = true,
             Work = _backlog,
             ReplayFrom = _options.ReplayFrom,
@@ -149,6 +161,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         var workers = Enumerable.Range(0, _options.Workers)
             .Select(_ => Task.Run(() => worker.RunAsync(_backlog, ending), CancellationToken.None))
             .ToList();
+        var checks = startup.LogWarningsAsync(_joined.Task, ending.Token);
         try
         {
             await ReadIntoBacklogAsync(consumer, failedRecords, ending.Token).ConfigureAwait(false);
@@ -169,6 +182,8 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         {
             NotCommitted(_logger, Group, _client.Outage ?? e.Message);
         }
+
+        await checks.ConfigureAwait(false);
     }
 
     private string? FindUnhealthyReason()
@@ -183,7 +198,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
 
     private string? FindDegradedReason()
     {
-        if (!_hasJoined)
+        if (!_joined.Task.IsCompleted)
         {
             return "It has not joined its group yet.";
         }
@@ -242,7 +257,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
 
     private Task OnGroupJoinedAsync()
     {
-        _hasJoined = true;
+        _joined.TrySetResult();
         _readError = null;
         return Task.CompletedTask;
     }

@@ -13,7 +13,8 @@ public sealed record HostedConsumerOptions
     /// What was processed is committed every <see cref="ConsumerOptions.AutoCommitInterval"/>, when partitions are
     /// revoked, and when the host stops.
     /// </summary>
-    public ConsumerOptions Consumer { get; init; } = new();
+    /// <remarks><see cref="ConsumerOptions.ReadCommitted"/> counts as true unless it is set to false.</remarks>
+    public ConsumerOptions Consumer { get; init; } = new() { ReadCommitted = true };
 
     /// <summary>How many calls of the handler may run at once, 1 or more.</summary>
     /// <remarks>
@@ -85,8 +86,12 @@ public sealed record HostedConsumerOptions
     public Func<UnreadableRecordException, IServiceProvider, CancellationToken, Task>? OnUnreadable { get; init; }
 
     /// <summary>How often a record is processed before it goes to <see cref="DeadLetterTopic"/>.</summary>
-    /// <remarks>With <see cref="RetryTopics"/> it has no effect: a record gets one attempt in each topic.</remarks>
+    /// <remarks>
+    /// With <see cref="RetryTopics"/>, a record gets one attempt in each topic instead, unless it does not fit there.
+    /// </remarks>
     public int MaxAttempts { get; init; } = 5;
+
+    internal bool ReadsCommitted => Consumer.ExplicitReadCommitted ?? true;
 
     /// <exception cref="ArgumentException">The message names the option.</exception>
     internal void Check(IReadOnlySet<string> topics)
@@ -118,7 +123,8 @@ public sealed record HostedConsumerOptions
 
 /// <summary>A topic in which failed records wait for their next attempt.</summary>
 /// <param name="Name">
-/// The topic. It must keep records for longer than <paramref name="Delay"/>, and must not be compacted.
+/// The topic, which the consumer creates if it is missing. The consumer stops the host if the topic is compacted, or
+/// deletes records before they are due.
 /// </param>
 /// <param name="Delay">
 /// How long a record waits after its failure, up to 10 days; with a schedule topic, up to 365.
@@ -130,4 +136,7 @@ public sealed record RetryTopic(string Name, TimeSpan Delay)
     /// and enter the retry topic when they are due. Null for none. Schedule topics require Milena brokers.
     /// </summary>
     public string? ScheduleTopic { get; init; }
+
+    /// <summary>The part of the delay that a record spends in the retry topic itself.</summary>
+    internal TimeSpan WaitInTopic => ScheduleTopic is null ? Delay : TimeSpan.Zero;
 }

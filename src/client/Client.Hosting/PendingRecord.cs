@@ -25,6 +25,9 @@ internal sealed class PendingRecord(ConsumedRecord<byte[], byte[]> read)
     /// <summary>Those of <see cref="FailedAttempts"/> that failed for a reason other than a lack of memory.</summary>
     public int Faults { get; set; }
 
+    /// <summary>Whether its next retry topic has rejected the record, which is then retried in its place.</summary>
+    public bool IsRejectedByRetryTopic { get; set; }
+
     /// <summary>Whether the record must not share a batch, so that its failure fails no other record.</summary>
     public bool RequiresOwnBatch { get; set; }
 

@@ -152,8 +152,15 @@ internal sealed partial class Worker<TKey, TValue>(
         Task RunPipelineAsync(IServiceProvider scope, CancellationToken token)
         {
             var next = () => registration.Handle(batch, scope, token);
+            var innermostFirst = scope.GetServices<IConsumerMiddleware>().Reverse().ToList();
+            foreach (var guard in innermostFirst.Skip(1).OfType<IHandlerGuard>())
+            {
+                var handle = next;
+                next = () => guard.GuardHandlerAsync(_group, handle, token);
+            }
+
             HandlerContext? context = null;
-            foreach (var middleware in scope.GetServices<IConsumerMiddleware>().Reverse())
+            foreach (var middleware in innermostFirst)
             {
                 context ??= new HandlerContext(_group, [.. batch.Select(ToUntypedRecord)], attempt)
                 {

@@ -44,7 +44,7 @@ public sealed partial class HostedConsumerTests
     {
         await Observer.Admin.CreateTopicAsync(
             "narrow-dead",
-            configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" },
+            configs: new Dictionary<string, string> { ["max.message.bytes"] = "70" },
             cancellation: Deadline);
         await SendAsync("narrow", 1);
         using var host =

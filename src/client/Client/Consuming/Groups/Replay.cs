@@ -37,9 +37,10 @@ internal sealed partial class Replay(
             var start = first.Offset >= 0 ? first.Offset : ends[partition].Offset;
             if (!found.Offsets.TryGetValue(partition, out var committed) || start < committed.Offset)
             {
+                var repeatsRecords = found.Offsets.ContainsKey(partition);
                 found.Offsets[partition] = new CommittedOffset(start);
                 found.Moved.Add(partition);
-                Replaying(_logger, partition, from, start);
+                Replaying(_logger, repeatsRecords ? LogLevel.Warning : LogLevel.Information, partition, from, start);
             }
         }
 
@@ -53,7 +54,7 @@ internal sealed partial class Replay(
                 cancellation);
     }
 
-    [LoggerMessage(
-        Level = LogLevel.Information, Message = "{Partition} is replayed from {Time:O}, which is offset {Offset}")]
-    private static partial void Replaying(ILogger logger, TopicPartition partition, DateTimeOffset time, long offset);
+    [LoggerMessage(Message = "{Partition} is replayed from {Time:O}, which is offset {Offset}")]
+    private static partial void Replaying(
+        ILogger logger, LogLevel level, TopicPartition partition, DateTimeOffset time, long offset);
 }

@@ -1,0 +1,110 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Milena.Model;
+
+namespace Milena.Client.Hosting;
+
+/// <summary>Prepares and checks the topics of a hosted consumer.</summary>
+/// <remarks>It runs in the background, so that a host starts while its cluster is unreachable.</remarks>
+internal sealed partial class ConsumerStartup(
+    ConsumerSetup consumer, IServiceProvider services, TimeProvider time, ILogger logger)
+{
+    /// <summary>The wait is bounded, because the start of another service may wait for this consumer.</summary>
+    private static readonly TimeSpan HostStartTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Waits for the cluster for as long as it takes.</summary>
+    /// <returns>False if the host has stopped first.</returns>
+    /// <exception cref="InvalidOperationException">A retry topic would lose records.</exception>
+    public async Task<bool> TryPrepareTopicsAsync(CancellationToken stopping)
+    {
+        var failureTopics = new FailureTopics(consumer.Client, consumer.Topics, consumer.Options, logger);
+        while (!stopping.IsCancellationRequested)
+        {
+            try
+            {
+                await WaitForTopicOwnersAsync(stopping).ConfigureAwait(false);
+                await failureTopics.PrepareAsync(stopping).ConfigureAwait(false);
+                return true;
+            }
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+            {
+                break;
+            }
+            catch (ClientException e) when (e.IsRetriable)
+            {
+                NotPrepared(logger, consumer.Group, e.Message);
+                await Task.Delay(consumer.Options.RetryBackoff, time, stopping)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Runs each <see cref="IConsumerCheck"/>, and logs what it finds.</summary>
+    /// <param name="joined">Completes when the consumer has joined its group, so that the cluster is reachable.</param>
+    public async Task LogWarningsAsync(Task joined, CancellationToken stopping)
+    {
+        foreach (var check in services.GetServices<IConsumerCheck>().Append(new AbandonedRetriesCheck()))
+        {
+            try
+            {
+                await joined.WaitAsync(stopping).ConfigureAwait(false);
+                await foreach (var warning in check.FindWarningsAsync(consumer, stopping).ConfigureAwait(false))
+                {
+                    AtRisk(logger, consumer.Group, warning);
+                }
+            }
+            catch (Exception) when (stopping.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (ClientException e)
+            {
+                NotChecked(logger, consumer.Group, e.Message);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Reading a missing topic creates it with default settings. So the host's other services, such as a journal, get
+    /// the time to create it with theirs.
+    /// </summary>
+    private async Task WaitForTopicOwnersAsync(CancellationToken stopping)
+    {
+        if (services.GetService<IHostApplicationLifetime>() is not { } host)
+        {
+            return;
+        }
+
+        using var started = CancellationTokenSource.CreateLinkedTokenSource(host.ApplicationStarted, stopping);
+        try
+        {
+            started.Token.ThrowIfCancellationRequested();
+            // Do not cancel the request itself, because the application shares its connection.
+            var topics = await consumer.Client.Admin.DescribeTopicsAsync(consumer.Topics, cancellation: stopping)
+                .WaitAsync(started.Token)
+                .ConfigureAwait(false);
+            if (topics.Errors.Values.Any(error => error.Code == ErrorCode.UnknownTopicOrPartition))
+            {
+                await Task.Delay(HostStartTimeout, time, started.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
+        {
+            // The host has started.
+        }
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Group {Group}: the topics cannot be prepared, and the consumer tries again: {Reason}")]
+    private static partial void NotPrepared(ILogger logger, string group, string reason);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Group {Group}: {Warning}")]
+    private static partial void AtRisk(ILogger logger, string group, string warning);
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "Group {Group}: a check of its topics is skipped: {Reason}")]
+    private static partial void NotChecked(ILogger logger, string group, string reason);
+}
