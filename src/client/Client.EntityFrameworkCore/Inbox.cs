@@ -59,15 +59,17 @@ public static class Inbox
     /// <param name="group">As in <c>AddMilenaConsumer</c>. Call this method once for each group.</param>
     /// <param name="configure">Changes the options, which all inboxes of the application share.</param>
     /// <remarks>
-    /// The inbox is a middleware. Add it after those that catch a handler's exceptions, or it would commit what a
-    /// failed handler has changed. A wrong option, or a group without a hosted consumer, fails the host's start with an
+    /// The inbox is a middleware. It never commits the changes of a failed handler, even if other middleware catches
+    /// the exception. A wrong option, or a group without a hosted consumer, fails the host's start with an
     /// <see cref="OptionsValidationException"/>.
     /// </remarks>
     public static IServiceCollection AddMilenaInbox<TContext>(
         this IServiceCollection services, string group, Action<InboxOptions>? configure = null)
         where TContext : DbContext =>
         services.AddMilenaInbox<TContext>(configure)
-            .AddScoped<IConsumerMiddleware>(scope => new Middleware<TContext>(scope, group))
+            .AddScoped<IConsumerMiddleware>(scope => new InboxMiddleware<TContext>(scope, group))
+            .AddSingleton<IConsumerCheck>(
+                provider => new InboxCheck(group, provider.GetRequiredService<IOptions<InboxOptions>>()))
             .AddSingleton<IValidateOptions<InboxOptions>>(provider => new GroupCheck(provider, group));
 
     /// <summary>
@@ -79,7 +81,8 @@ public static class Inbox
     /// </param>
     /// <param name="record">
     /// The record. It is identified by its header <c>outbox.id</c>, or else by topic, partition, offset and timestamp.
-    /// If key and value are byte arrays, they are compared too.
+    /// If key and value are byte arrays, they are compared too. Read it with
+    /// <see cref="ConsumerOptions.ReadCommitted"/>, because the inbox cannot tell that a record was aborted.
     /// </param>
     /// <param name="group">Each group handles a record once.</param>
     /// <param name="handle">
@@ -124,23 +127,6 @@ public static class Inbox
                 : $"The hosted consumers' groups are '{string.Join("', '", groups)}'.";
             return ValidateOptionsResult.Fail(
                 $"AddMilenaInbox names the group '{group}', which has no hosted consumer. " + advice);
-        }
-    }
-
-    private sealed class Middleware<TContext>(IServiceProvider scope, string group) : IConsumerMiddleware
-        where TContext : DbContext
-    {
-        public Task InvokeAsync(HandlerContext context, Func<Task> next, CancellationToken stopping)
-        {
-            if (context.Group != group)
-            {
-                return next();
-            }
-
-            var database = scope.GetRequiredService<TContext>();
-            return context.SerializedRecords is { } serialized
-                ? InboxTransaction.RunAsync(database, serialized, group, next, stopping)
-                : InboxTransaction.RunAsync(database, context.Records, group, next, stopping);
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Milena.Model;
 
 namespace Milena.Client.EntityFrameworkCore;
 
@@ -7,7 +8,7 @@ namespace Milena.Client.EntityFrameworkCore;
 /// <param name="Id">A hash of the record's <c>outbox.id</c>, or else of its position and timestamp.</param>
 /// <param name="ContentId">
 /// A hash that also covers key and value, because a restored or recreated topic can give the same position and
-/// timestamp to another record. Null for a record of the outbox, and if the bytes are unknown.
+/// timestamp to another record, and an application can copy an <c>outbox.id</c>. Null if the bytes are unknown.
 /// </param>
 internal sealed record InboxIdentity(Guid Id, Guid? ContentId, string Topic, int Partition, long Offset)
 {
@@ -15,16 +16,16 @@ internal sealed record InboxIdentity(Guid Id, Guid? ContentId, string Topic, int
 
     public static InboxIdentity Create<TKey, TValue>(ConsumedRecord<TKey, TValue> record, string group)
     {
-        var outboxId = OutboxHeaders.FindRecordId(record.Topic, record.Headers);
-        var position = FormattableString.Invariant(
+        var outboxId = ForwardedHeaders.FindOutboxId(record.Headers, record.Topic);
+        var identity = outboxId ?? FormattableString.Invariant(
             $"{record.Topic} {record.Partition} {record.Offset} {record.Timestamp.ToUnixTimeMilliseconds()}");
         Guid? contentId = null;
-        if (outboxId is null && HashPart(record.Key) is { } key && HashPart(record.Value) is { } value)
+        if (HashPart(record.Key) is { } key && HashPart(record.Value) is { } value)
         {
-            contentId = HashId(group, $"{position} {key} {value}");
+            contentId = HashId(group, $"{identity} {key} {value}");
         }
 
-        return new(HashId(group, outboxId ?? position), contentId, record.Topic, record.Partition, record.Offset);
+        return new(HashId(group, identity), contentId, record.Topic, record.Partition, record.Offset);
     }
 
     private static Guid HashId(string group, string identity) =>

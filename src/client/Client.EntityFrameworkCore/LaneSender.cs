@@ -1,5 +1,3 @@
-using Milena.Model;
-
 namespace Milena.Client.EntityFrameworkCore;
 
 /// <summary>
@@ -12,15 +10,12 @@ namespace Milena.Client.EntityFrameworkCore;
 internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
 {
     /// <summary>
-    /// Sends runs of several rows. When the broker rejects a batch, all runs in it fail. Single rows use the client's
-    /// producer instead, so that a rejected run cannot fail them.
+    /// Sends runs of several rows. When the broker rejects a batch, all runs in it fail. Single rows use the
+    /// forwarder instead, so that a rejected run cannot fail them.
     /// </summary>
     private readonly Producer _runProducer = client.CreateProducer(client.Options.Producer);
 
-    /// <summary>Whether an error is caused by the content of a record, and not by its topic or the cluster.</summary>
-    public static bool IsRejection(ErrorCode code) =>
-        code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord
-            or ErrorCode.InvalidTimestamp;
+    private readonly RecordForwarder _forwarder = new(client, client.Options.Producer);
 
     /// <param name="canSendBatch">Whether another batch may be sent.</param>
     /// <returns>How many rows were acknowledged, and the error of the next row if that has failed.</returns>
@@ -36,7 +31,7 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
             {
                 sent += await SendRunAsync(run, cancellation).ConfigureAwait(false);
             }
-            catch (ClientException e) when (run.Count > 1 && IsRejection(e.Code))
+            catch (ClientException e) when (run.Count > 1 && RecordForwarder.IsRejection(e.Code))
             {
                 // Nothing was written. Halve the run until it isolates the invalid row or fits the topic's size limit.
                 maxRows = run.Count / 2;
@@ -54,7 +49,11 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
         return (sent, null);
     }
 
-    public ValueTask DisposeAsync() => _runProducer.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _runProducer.DisposeAsync().ConfigureAwait(false);
+        await _forwarder.DisposeAsync().ConfigureAwait(false);
+    }
 
     private static List<OutboxRecord> TakeRun(List<OutboxRecord> lane, int start, int maxRows)
     {
@@ -82,9 +81,11 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
                 .ConfigureAwait(false);
         }
 
-        await client.Producer.SendAsync(
-            first.Topic, first.Key, first.Value, OutboxHeaders.Unpack(first.Headers), partition: null,
-            DateTimeOffset.FromUnixTimeMilliseconds(first.TimestampMs), cancellation).ConfigureAwait(false);
+        var record = new ForwardedRecord(first.Topic, first.Key, first.Value, OutboxHeaders.Unpack(first.Headers))
+        {
+            Timestamp = DateTimeOffset.FromUnixTimeMilliseconds(first.TimestampMs),
+        };
+        await _forwarder.SendAsync(record, cancellation).ConfigureAwait(false);
         return 1;
     }
 }

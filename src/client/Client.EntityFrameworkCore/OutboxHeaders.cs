@@ -1,4 +1,4 @@
-using System.Text;
+using Milena.Model;
 
 namespace Milena.Client.EntityFrameworkCore;
 
@@ -7,8 +7,6 @@ namespace Milena.Client.EntityFrameworkCore;
 /// </summary>
 internal static class OutboxHeaders
 {
-    private const string IdHeader = "outbox.id";
-
     /// <summary>Gives the record a new id, and packs its headers.</summary>
     /// <returns>
     /// For each header: the name as a <see cref="BinaryWriter"/> string, the value's length (Int32, -1 for null), and
@@ -17,7 +15,7 @@ internal static class OutboxHeaders
     public static byte[] Pack(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         var part = new RecordPart(topic, isKey: false, headers);
-        part.SetHeader(IdHeader, Encoding.UTF8.GetBytes($"{topic}/{Guid.NewGuid():N}"));
+        part.SetHeader(ForwardedHeaders.OutboxId, ForwardedHeaders.CreateOutboxId(topic));
         using var bytes = new MemoryStream();
         using var writer = new BinaryWriter(bytes);
         foreach (var (name, value) in part.Headers)
@@ -42,16 +40,5 @@ internal static class OutboxHeaders
         }
 
         return headers;
-    }
-
-    /// <returns>
-    /// The outbox id, or null if no outbox has sent the record to this topic. An id that names another topic is
-    /// ignored: stream processors copy an input record's headers to all its output records, so that id is not unique.
-    /// </returns>
-    public static string? FindRecordId(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
-    {
-        var bytes = new RecordPart(topic, isKey: false, headers).FindHeader(IdHeader);
-        var id = Encoding.UTF8.GetString(bytes ?? []);
-        return id.StartsWith($"{topic}/", StringComparison.Ordinal) ? id : null;
     }
 }

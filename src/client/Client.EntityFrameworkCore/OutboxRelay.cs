@@ -164,7 +164,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         // If the error is not caused by the record's content, postpone the whole topic. Every record of the topic would
         // fail the same way, often after a timeout, which would starve the other topics.
         var holdsTopic = error is TimeoutException
-            || (error is ClientException failure && !LaneSender.IsRejection(failure.Code));
+            || (error is ClientException failure && !RecordForwarder.IsRejection(failure.Code));
         var ids = rows.ConvertAll(row => row.Id);
         var failures = rows[0].Failures + 1;
         var reason = error.Message.Truncate(Outbox.MaxErrorCharacters);

@@ -11,7 +11,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices.Databases;
 
-public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
+public abstract partial class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
 {
     [SkippableFact]
     public async Task A_record_is_sent_when_its_transaction_commits_and_not_when_it_is_rolled_back()
@@ -119,7 +119,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             expected: "the broker knows the limit");
         // Queue more records behind the oversized one than the relay reads in one pass.
         var blockedRecords = Enumerable.Range(0, 300).Select(number => ((string?)"alice", $"{number}")).ToList();
-        await StoreInOutboxAsync([("alice", new string('x', 5000)), .. blockedRecords, ("bob", "pears")]);
+        await StoreInOutboxAsync([("alice", new Random(1).GetHexString(5000)), .. blockedRecords, ("bob", "pears")]);
         using var host = await StartInstanceAsync(
             services => services.AddHealthChecks().AddMilenaOutbox<SalesDb>(maxWait: TimeSpan.Zero));
 

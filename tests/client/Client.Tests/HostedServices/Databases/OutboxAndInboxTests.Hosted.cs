@@ -1,0 +1,95 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Milena.Client.EntityFrameworkCore;
+using Milena.Client.Hosting;
+using Milena.Support;
+
+namespace Milena.Client.Tests.HostedServices.Databases;
+
+public abstract partial class OutboxAndInboxTests
+{
+    [SkippableFact]
+    public async Task An_outbox_id_marks_a_copy_only_together_with_the_same_content()
+    {
+        await Observer.Admin.CreateTopicAsync(
+            Name, partitions: 1, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+        await StoreInOutboxAsync(("alice", "apples"));
+        var logs = new CapturedLogs();
+        using var host = await StartSellingAsync(services => services.AddSingleton<ILoggerFactory>(logs));
+        await WaitForOutboxCountAsync(0);
+        var original = Assert.Single(await ReadAsync());
+
+        foreach (var item in new[] { "apples", "follow-up", "follow-up" })
+        {
+            await Observer.SendAsync(Name, original.Key, item, original.Headers);
+        }
+
+        await WhenCommittedAsync(Name, 4);
+        Assert.Equal(["apples", "follow-up"], await ListSoldItemsAsync());
+        await logs.WhenLoggedAsync("keeps records for longer than the inbox's Retention");
+        await host.StopAsync();
+    }
+
+    [SkippableTheory]
+    [InlineData(false, new[] { "caught", "good" })]
+    [InlineData(true, new[] { "before", "good" })]
+    public async Task Inner_middleware_that_catches_exceptions_commits_nothing_of_a_failed_handler(
+        bool changesBefore, string[] expected)
+    {
+        await Observer.SendAsync(Name, "alice", "bad");
+        await Observer.SendAsync(Name, "alice", "good");
+
+        using var host = await StartSellingAsync(services => services.AddScoped<IConsumerMiddleware>(
+            scope => new Catching(scope.GetRequiredService<SalesDb>(), changesBefore)));
+
+        await WhenCommittedAsync(Name, 2);
+        Assert.Equal(expected, await ListSoldItemsAsync());
+        await host.StopAsync();
+    }
+
+    private Task<IHost> StartSellingAsync(Action<IServiceCollection> more)
+    {
+        var options = new HostedConsumerOptions
+        {
+            Consumer = new ConsumerOptions { AutoCommitInterval = TimeSpan.FromMilliseconds(50) },
+            MaxAttempts = 1,
+            DeadLetterTopic = $"{Name}-dead",
+        };
+        return StartInstanceAsync(services => more(
+            services.AddMilenaInbox<SalesDb>(Name).AddMilenaConsumer<string, string>(Name, Name, BookAsync, options)));
+
+        static async Task BookAsync(
+            ConsumedRecord<string, string> record, IServiceProvider scope, CancellationToken stopping)
+        {
+            var database = scope.GetRequiredService<SalesDb>();
+            database.Add(new Sale { Item = record.Value! });
+            await database.SaveChangesAsync(stopping);
+            if (record.Value == "bad")
+            {
+                database.Add(new Sale { Item = "unsaved" });
+                throw new IOException("The handler fails.");
+            }
+        }
+    }
+
+    private sealed class Catching(SalesDb database, bool changesBefore) : IConsumerMiddleware
+    {
+        public async Task InvokeAsync(HandlerContext context, Func<Task> next, CancellationToken stopping)
+        {
+            if (changesBefore)
+            {
+                database.Add(new Sale { Item = "before" });
+            }
+
+            try
+            {
+                await next();
+            }
+            catch (IOException)
+            {
+                database.Add(new Sale { Item = "caught" });
+            }
+        }
+    }
+}
