@@ -18,7 +18,7 @@ services.AddMilenaTopics([
 ]);
 services.AddMilenaOutbox<ShopDb>().AddMilenaInbox<ShopDb>(group: "invoicing");
 services.AddMilenaStreams("shop", Sales.Describe, options => options with { ExactlyOnce = true });
-services.AddMilenaConsumer<string, Sale, Invoicing>("shop-sales", group: "invoicing", new() { Consumer = new() { ReadCommitted = true } });
+services.AddMilenaConsumer<string, Sale, Invoicing>("shop-sales", group: "invoicing");
 services.AddHealthChecks().AddMilenaClient().AddMilenaStreams().AddMilenaConsumers().AddMilenaOutbox<ShopDb>();
 
 var app = builder.Build();

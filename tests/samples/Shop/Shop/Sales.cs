@@ -7,7 +7,9 @@ public static class Sales
     public static void Describe(StreamsBuilder streams, IServiceProvider services)
     {
         var customers = streams.Table<string, Customer>("shop-customers", store: "customers");
-        var sales = streams.Stream<string, Order>("shop-orders").LeftJoin(customers, (order, customer) =>
+        streams.AddKeyValueStore<string, long>("seen");
+        var orders = streams.Stream<string, Order>("shop-orders").ProcessValues(() => new FirstCopies(), ["seen"]);
+        var sales = orders.LeftJoin(customers, (order, customer) =>
             new Sale { Order = order, Name = customer?.Name ?? order.Customer, Country = customer?.Country ?? "unknown" });
         sales.To("shop-sales");
         sales.GroupBy((_, sale) => sale.Country)
@@ -27,4 +29,18 @@ public static class Sales
         StoreResultKind.Absent => Results.NotFound(),
         _ => Results.Problem(result.Reason ?? "Another instance has the key.", statusCode: 503),
     };
+
+    private sealed class FirstCopies : Processor<string, Order, string, Order>
+    {
+        public override void Process(Record<string, Order> record)
+        {
+            var seen = Context.KeyValueStore<string, long>("seen");
+            var id = record.Value.Id.ToString();
+            if (!seen.TryGet(id, out _))
+            {
+                seen.Put(id, record.Timestamp.ToUnixTimeMilliseconds());
+                Context.Forward(record);
+            }
+        }
+    }
 }
