@@ -13,6 +13,17 @@ public static class KeyIndexRules
     /// </summary>
     public static IReadOnlyList<string> Settings { get; } = [KeyIndexes.Setting, KeyIndexes.ConditionalOnlySetting];
 
+    /// <summary>
+    /// What a topic with a key index gets in place of the brokers' defaults, so that a key's history stays whole. The
+    /// controller stores these as the topic's own settings, which older brokers, backups and mirrors understand.
+    /// </summary>
+    public static IReadOnlyDictionary<string, string> Defaults { get; } = new Dictionary<string, string>
+    {
+        ["cleanup.policy"] = "delete",
+        ["retention.bytes"] = "-1",
+        ["retention.ms"] = "-1",
+    };
+
     public static bool IsOn(IReadOnlyDictionary<string, string> configs) => IsTrue(configs, KeyIndexes.Setting);
 
     /// <param name="configs">A topic's settings, whose values are valid.</param>

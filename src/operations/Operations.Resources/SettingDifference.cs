@@ -1,5 +1,7 @@
 using System.Globalization;
 using Milena.Client;
+using Milena.Model;
+using Milena.Settings;
 
 namespace Milena.Operations.Resources;
 
@@ -49,8 +51,9 @@ internal sealed class SettingDifference
             explicitSettings.Remove("min.insync.replicas");
         }
 
-        foreach (var (name, before) in explicitSettings.Where(
-            setting => !wanted.ContainsKey(setting.Key) && plan.TryPrune($"setting {setting.Key} of {owner}")))
+        var unwanted = explicitSettings.Where(
+            setting => !wanted.ContainsKey(setting.Key) && !IsKeyIndexDefault(setting.Value, current));
+        foreach (var (name, before) in unwanted.Where(setting => plan.TryPrune($"setting {setting.Key} of {owner}")))
         {
             Changes.Add(ConfigChange.Reset(name));
             Details.Add($"{name}: {ToExportedValue(before)} -> (default)");
@@ -75,6 +78,12 @@ internal sealed class SettingDifference
     /// </summary>
     private static bool IsUpToDate(ConfigEntry setting, string value, PlanOptions options) =>
         setting.IsSensitive ? !options.RenewsSecrets : HasValue(setting, value);
+
+    /// <summary>The controller stores these defaults as the topic's own settings, so a reset changes nothing.</summary>
+    private static bool IsKeyIndexDefault(ConfigEntry setting, IReadOnlyDictionary<string, ConfigEntry> all) =>
+        all.GetValueOrDefault(KeyIndexes.Setting)?.Value == "true"
+        && KeyIndexRules.Defaults.TryGetValue(setting.Name, out var value)
+        && HasValue(setting, value);
 
     private static string DescribeChange(ConfigEntry? before, Given value, bool isSecret)
     {

@@ -106,7 +106,8 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
                 continue;
             }
 
-            topic.Configs = DescribeTopicConfigs(topic.Name, requestedTopics[topic.Name].First().Configs);
+            var overrides = KeyIndexFeature.AddDefaults(requestedTopics[topic.Name].First().Configs);
+            topic.Configs = DescribeTopicConfigs(topic.Name, overrides);
         }
     }
 

@@ -1,5 +1,6 @@
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Settings;
 
 namespace Milena.Metadata.Configs;
@@ -12,6 +13,27 @@ public static class KeyIndexFeature
 {
     /// <summary>The feature by which a broker registers that it keeps key indexes.</summary>
     public const string Name = "milena.key-index";
+
+    /// <summary>Adds the <see cref="KeyIndexRules.Defaults"/> that a new topic with a key index does not set.</summary>
+    /// <param name="configs">The requested settings, which are valid.</param>
+    public static List<CreateTopicsRequest.CreatableTopicConfig> AddDefaults(
+        List<CreateTopicsRequest.CreatableTopicConfig> configs)
+    {
+        var requested = configs.ToDictionary(config => config.Name, config => config.Value!);
+        if (!KeyIndexRules.IsOn(requested))
+        {
+            return configs;
+        }
+
+        var defaults = KeyIndexRules.Defaults
+            .Where(setting => !requested.ContainsKey(setting.Key))
+            .Select(setting => new CreateTopicsRequest.CreatableTopicConfig
+            {
+                Name = setting.Key,
+                Value = setting.Value,
+            });
+        return [.. configs, .. defaults];
+    }
 
     /// <returns>An error message, or null if the change is allowed.</returns>
     internal static string? Check(

@@ -188,6 +188,7 @@ public static class AlterConfigsDecision
             }
         }
 
+        ResetToKeyIndexDefaults(changes, altered);
         if (CheckSettingsTogether(image, target, current, altered, context) is { } conflict)
         {
             return (ErrorCode.InvalidConfig, conflict);
@@ -215,6 +216,26 @@ public static class AlterConfigsDecision
         }
 
         return (ErrorCode.None, null);
+    }
+
+    /// <summary>
+    /// A tool that resets the settings which it does not know must not expose an event store to the brokers' retention.
+    /// </summary>
+    private static void ResetToKeyIndexDefaults(
+        List<Change> changes, ImmutableSortedDictionary<string, string>.Builder altered)
+    {
+        if (!KeyIndexRules.IsOn(altered))
+        {
+            return;
+        }
+
+        foreach (var reset in changes.Where(change => change.Operation == Operation.Delete))
+        {
+            if (KeyIndexRules.Defaults.TryGetValue(reset.Name, out var value))
+            {
+                altered[reset.Name] = value;
+            }
+        }
     }
 
     /// <returns>Why the resource cannot have this combination of settings; null if it can.</returns>

@@ -85,7 +85,7 @@ public static class CreateTopicsDecision
         var id = context.NewId();
         createdByCollisionKey[key] = topic.Name;
         records.Add(new TopicRecord { Name = topic.Name, TopicId = id });
-        records.AddRange(topic.Configs.Select(config => new ConfigRecord
+        records.AddRange(KeyIndexFeature.AddDefaults(topic.Configs).Select(config => new ConfigRecord
         {
             ResourceType = (sbyte)ConfigResourceType.Topic,
             ResourceName = topic.Name,

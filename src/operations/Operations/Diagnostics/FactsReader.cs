@@ -57,11 +57,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
 
         var settings = await ReadSettingsAsync(facts.Topics, responding, cancellation).ConfigureAwait(false);
         var topics = facts.Topics
-            .Select(
-                topic => topic with
-                {
-                    Settings = GetSettingValues(settings.GetValueOrDefault(ConfigResource.Topic(topic.Topic.Name))),
-                })
+            .Select(topic => AddSettings(topic, settings.GetValueOrDefault(ConfigResource.Topic(topic.Topic.Name))))
             .ToList();
 
         var reachable = facts.ReachablePartitions();
@@ -152,6 +148,12 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         }
 
         return values;
+    }
+
+    private static TopicFacts AddSettings(TopicFacts topic, IReadOnlyDictionary<string, ConfigEntry>? settings)
+    {
+        var own = (settings?.Values ?? []).Where(setting => setting.Source == ConfigSource.Topic);
+        return topic with { Settings = GetSettingValues(settings), OwnSettings = [.. own.Select(entry => entry.Name)] };
     }
 
     private static Dictionary<string, string> GetSettingValues(IReadOnlyDictionary<string, ConfigEntry>? settings) =>

@@ -120,6 +120,7 @@ public static class Checks
         new SingleCopies(),
         new NoBrokerToSpare(),
         new UncleanElections(),
+        new ExpiringKeyHistories(),
         new MixedVersions(),
         new FreeMemory(),
         new MissingReports(),

@@ -19,7 +19,6 @@ public sealed class EventStoreExampleTests(NodeFixture node)
         await client.Admin.CreateTopicAsync("accounts", partitions: 8, configs: new Dictionary<string, string>
         {
             ["milena.key.index"] = "true",
-            ["retention.ms"] = "-1",
         });
 
         var version = await client.Keys.AppendAsync("accounts", "alice", KeyVersion.None, "opened");
