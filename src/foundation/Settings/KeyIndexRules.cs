@@ -11,7 +11,8 @@ public static class KeyIndexRules
     /// The key index settings. They are preserved when a client replaces all settings of a topic. Otherwise a tool that
     /// does not know them would permanently disable the index.
     /// </summary>
-    public static IReadOnlyList<string> Settings { get; } = [KeyIndexes.Setting, KeyIndexes.ConditionalOnlySetting];
+    public static IReadOnlyList<string> Settings { get; } =
+        [KeyIndexes.Setting, KeyIndexes.ConditionalOnlySetting, KeyPartitioner.Setting];
 
     /// <summary>
     /// What a topic with a key index gets in place of the brokers' defaults, so that a key's history stays whole. The
@@ -35,6 +36,13 @@ public static class KeyIndexRules
             return $"{KeyIndexes.ConditionalOnlySetting}=true needs {KeyIndexes.Setting}=true: the topic could not be written otherwise.";
         }
 
+        var wanted = KeyPartitioner.Parse(configs.GetValueOrDefault(KeyPartitioner.Setting));
+        if (wanted == KeyPartitioning.Crc32 && KeyPartitioner.FindRequired(configs) == KeyPartitioning.None)
+        {
+            return $"{KeyPartitioner.Setting}=crc32 has no effect without {KeyIndexes.Setting}=true or "
+                + $"{Schedules.TargetSetting}. Leave it at murmur2.";
+        }
+
         return null;
     }
 
@@ -45,6 +53,13 @@ public static class KeyIndexRules
         if (partitions > 1 && IsOn(after) && !IsOn(before))
         {
             return $"A topic with several partitions can get {KeyIndexes.Setting}=true only when it is created, because its keys may be in any of them. "
+                + "Create a new topic, and copy the records.";
+        }
+
+        var required = KeyPartitioner.FindRequired(after);
+        if (partitions > 1 && required != KeyPartitioning.None && required != KeyPartitioner.FindRequired(before))
+        {
+            return $"{KeyPartitioner.Setting} is set when a topic is created, because its keys would move. "
                 + "Create a new topic, and copy the records.";
         }
 

@@ -123,6 +123,11 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
     private TopicRestorePlan PlanTopic(BackupTopic saved, ExistingTopic? existing, bool canMark)
     {
         var isIndexed = IsIndexed(saved, existing);
+        if (isIndexed || saved.Settings.ContainsKey(Schedules.TargetSetting))
+        {
+            RequireSamePartitioner(saved, existing);
+        }
+
         var plan = new TopicRestorePlan(saved, existing)
         {
             Definition = existing is null or { HasTemporarySettings: true } ? DefineTopic(saved, canMark) : null,
@@ -133,6 +138,22 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
             OmitsDeleted = (isIndexed || saved.IsPurgedByOwner) && !options.IncludeDeleted,
         };
         return existing is null ? plan : AdaptToExistingTopic(plan, existing);
+    }
+
+    /// <summary>Records keep their partitions, in which brokers would reject them under another partitioner.</summary>
+    private void RequireSamePartitioner(BackupTopic saved, ExistingTopic? existing)
+    {
+        var original = saved.Settings.GetValueOrDefault(KeyPartitioner.Setting);
+        var wanted = existing is null
+            ? options.Settings.GetValueOrDefault(KeyPartitioner.Setting)
+            : existing.FindSetting(KeyPartitioner.Setting);
+        var differs = wanted is not null && KeyPartitioner.Parse(wanted) != KeyPartitioner.Parse(original);
+        if (differs && saved.Partitions.Count > 1)
+        {
+            throw new BackupException(
+                $"The topic '{saved.Name}' cannot be restored with {KeyPartitioner.Setting}={wanted}, because the "
+                    + "backup has its keys in other partitions. Nothing was changed.");
+        }
     }
 
     private static TopicRestorePlan AdaptToExistingTopic(TopicRestorePlan plan, ExistingTopic existing)

@@ -88,7 +88,21 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         }
 
         AddAuthorizedOperations(context, request, response);
+        if (request.IncludeKeyPartitioning)
+        {
+            AddKeyPartitioning(image, response);
+        }
+
         return response;
+    }
+
+    private static void AddKeyPartitioning(MetadataImage image, MetadataResponse response)
+    {
+        foreach (var topic in response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None))
+        {
+            var settings = image.ConfigOf(ConfigResource.Topic(topic.Name!));
+            topic.KeyPartitioning = (sbyte)KeyPartitioner.FindRequired(settings);
+        }
     }
 
     private static bool IsRequestedById(MetadataRequest.MetadataRequestTopic topic) =>

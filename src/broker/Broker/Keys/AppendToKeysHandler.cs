@@ -136,7 +136,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         var schemaCheck = _requirements.FindForTopic(leader.TopicPartition.Topic) is { } requirement
             ? new SchemaCheck(requirement, schemas)
             : null;
-        var keyCheck = new OneKey(KeyTopics.CreatePlacementCheck(broker, leader), schemaCheck);
+        var keyCheck = new OneKey(new KeyPlacement(broker.Image, leader.TopicPartition), schemaCheck);
         var rules = leader.Log.Settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds());
         var validation = BatchValidator.Validate(batch, rules with { RecordCheck = keyCheck });
         using var recompressed = validation.Replacement;

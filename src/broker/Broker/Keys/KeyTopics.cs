@@ -63,47 +63,4 @@ internal static class KeyTopics
             ErrorCode.InvalidConfig,
             $"The topic {topic.Name} has no key index. Create a topic with {KeyIndexes.Setting}=true.");
     }
-
-    /// <summary>Creates the check that keys belong in the leader's partition.</summary>
-    public static KeyPlacement CreatePlacementCheck(BrokerContext broker, Replica leader, IRecordCheck? next = null) =>
-        new(leader.Id.Partition, broker.Image.FindTopic(leader.Id.TopicId)?.Partitions.Length ?? 1, next);
-}
-
-/// <summary>
-/// Rejects keys that a lookup could never find: keys that hash to another partition, and keys that are too long.
-/// </summary>
-/// <param name="next">The next check to apply to each record; null for none.</param>
-internal sealed class KeyPlacement(int partition, int partitions, IRecordCheck? next) : IRecordCheck
-{
-    public string? FindProblem(in RecordView record)
-    {
-        if (record.HasKey && FindProblem(record.Key) is { } problem)
-        {
-            return problem;
-        }
-
-        return next?.FindProblem(record);
-    }
-
-    public string? FindProblem(ReadOnlySpan<byte> key) =>
-        KeyIndexes.CheckLimits(key.Length) ?? CheckPartition(key, partition, partitions, "topic with a key index");
-
-    /// <param name="kind">Describes the topic in the error message, such as "topic with a key index".</param>
-    /// <returns>Null if the key belongs in the partition.</returns>
-    public static string? CheckPartition(ReadOnlySpan<byte> key, int partition, int partitions, string kind)
-    {
-        if (partitions == 1)
-        {
-            return null;
-        }
-
-        var expectedPartition = Murmur2Hash.PartitionOf(key, partitions);
-        if (expectedPartition == partition)
-        {
-            return null;
-        }
-
-        return $"This key belongs in partition {expectedPartition} of the {kind}, not in {partition}. "
-            + "Use the partitioner of Kafka's Java client; with librdkafka, set partitioner=murmur2_random.";
-    }
 }

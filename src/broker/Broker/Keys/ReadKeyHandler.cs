@@ -83,7 +83,7 @@ public sealed class ReadKeyHandler(BrokerContext broker)
             return "The version must be -1 or more, and the number of records 0 or more.";
         }
 
-        return KeyTopics.CreatePlacementCheck(broker, leader).FindProblem(request.Key.Span);
+        return new KeyPlacement(broker.Image, leader.TopicPartition).FindProblem(request.Key.Span);
     }
 
     private static long GetTimestampMs(in RecordBatchHeader header, in RecordView record)

@@ -17,9 +17,7 @@ namespace Milena.Broker.Producing;
 internal readonly record struct ProducedBatch(
     RequestContext Context, ProduceRequest Request, Guid TopicId, ProduceRequest.PartitionProduceData Data)
 {
-    /// <summary>
-    /// True for a batch of <see cref="RestoreRecordsHandler"/>. Its keys were checked when they were first written.
-    /// </summary>
+    /// <summary>True for a batch of <see cref="RestoreRecordsHandler"/>.</summary>
     public bool KeepsOffsets { get; init; }
 }
 
@@ -277,9 +275,12 @@ internal sealed class BatchAppender(
         {
             recordCheck = new ScheduleCheck(broker, leader.TopicPartition, scheduleTarget, schemaCheck, header, rules);
         }
-        else if (settings.KeyIndex && !keepsOffsets)
+        else if (settings.KeyIndex)
         {
-            recordCheck = KeyTopics.CreatePlacementCheck(broker, leader, next: schemaCheck);
+            recordCheck = new KeyPlacement(broker.Image, leader.TopicPartition, next: schemaCheck)
+            {
+                AllowsLongKeys = keepsOffsets,
+            };
         }
 
         return recordCheck is null ? rules : rules with { RecordCheck = recordCheck };

@@ -23,8 +23,7 @@ internal sealed class ScheduleCheck : IRecordCheck
     private static readonly byte[] KeyHeader = Encoding.ASCII.GetBytes(Schedules.KeyHeader);
     private static readonly byte[] OutboxIdHeader = Encoding.ASCII.GetBytes(ForwardedHeaders.OutboxId);
 
-    private readonly int _partition;
-    private readonly int _partitionCount;
+    private readonly KeyPlacement _placement;
     private readonly int _maxBytes;
     private readonly bool _isPaused;
     private readonly string _target;
@@ -47,8 +46,7 @@ internal sealed class ScheduleCheck : IRecordCheck
         in BatchRules rules)
     {
         var image = broker.Image;
-        _partition = partition.Partition;
-        _partitionCount = image.FindTopic(partition.Topic)?.Partitions.Length ?? 1;
+        _placement = new KeyPlacement(image, partition);
         _maxBytes = rules.MaxMessageBytes;
         _isPaused = ScheduleTopics.IsPaused(image, partition.Topic)
             || RestoringTopics.IsRestoring(image, partition.Topic);
@@ -155,7 +153,7 @@ internal sealed class ScheduleCheck : IRecordCheck
         }
 
         // Enforce the partitioning, because a cancellation works only in the partition of the record that it cancels.
-        return KeyPlacement.CheckPartition(record.Key, _partition, _partitionCount, "schedule topic");
+        return _placement.CheckPartition(record.Key, "schedule topic");
     }
 
     private string? ParseDueTime(bool isAbsolute, ReadOnlySpan<byte> text, long timestampDelta, out long dueMs)

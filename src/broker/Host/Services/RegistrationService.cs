@@ -108,6 +108,7 @@ internal sealed class RegistrationService(
         yield return CreateOnOffFeature(AlterConfigsDecision.ListenerLimitsFeature);
         yield return CreateOnOffFeature(ScheduleTopics.Feature);
         yield return CreateOnOffFeature(KeyIndexFeature.Name);
+        yield return CreateOnOffFeature(KeyIndexFeature.PartitionerName);
         yield return CreateOnOffFeature(LogIdFeature.Name);
     }
 

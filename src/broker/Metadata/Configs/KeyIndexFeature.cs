@@ -14,6 +14,9 @@ public static class KeyIndexFeature
     /// <summary>The feature by which a broker registers that it keeps key indexes.</summary>
     public const string Name = "milena.key-index";
 
+    /// <summary>The feature by which a broker registers that it follows a topic's partitioner.</summary>
+    public const string PartitionerName = "milena.key-partitioner";
+
     /// <summary>Adds the <see cref="KeyIndexRules.Defaults"/> that a new topic with a key index does not set.</summary>
     /// <param name="configs">The requested settings, which are valid.</param>
     public static List<CreateTopicsRequest.CreatableTopicConfig> AddDefaults(
@@ -44,6 +47,13 @@ public static class KeyIndexFeature
             && image.FindBrokerWithout(Name) is { } outdatedBroker)
         {
             return $"{KeyIndexes.Setting} cannot be set while broker {outdatedBroker.Id} runs an earlier version.";
+        }
+
+        if (after.ContainsKey(KeyPartitioner.Setting)
+            && !before.ContainsKey(KeyPartitioner.Setting)
+            && image.FindBrokerWithout(PartitionerName) is { } murmur2Broker)
+        {
+            return $"{KeyPartitioner.Setting} cannot be set while broker {murmur2Broker.Id} runs an earlier version.";
         }
 
         return null;

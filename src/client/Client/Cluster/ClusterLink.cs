@@ -496,6 +496,7 @@ internal sealed partial class ClusterLink(
             var request = new MetadataRequest
             {
                 AllowAutoTopicCreation = mayCreate,
+                IncludeKeyPartitioning = true,
                 Topics = [.. names.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })]
             };
             using var response =

@@ -11,6 +11,14 @@ internal readonly record struct PartitionView(
 
 internal sealed record TopicView(string Name, Guid Id, PartitionView[] Partitions)
 {
+    /// <summary>What the brokers require of a schedule topic, or of a topic with a key index.</summary>
+    public KeyPartitioning KeyPartitioning { get; init; }
+
+    /// <summary>The partition in which such a topic keeps a key. Brokers of 0.4.0 know only murmur2.</summary>
+    public int FindPartitionOfKey(ReadOnlySpan<byte> key) => KeyPartitioning == KeyPartitioning.Crc32
+        ? Partitioners.PartitionByCrc32(key, Partitions.Length)
+        : Murmur2Hash.PartitionOf(key, Partitions.Length);
+
     public TopicView KeepNewerLeaders(TopicView earlier)
     {
         return this with { Partitions = [.. Partitions.Select(PickHigherEpoch)] };
@@ -94,5 +102,8 @@ internal sealed record ClusterView(
         [.. topic.Partitions.OrderBy(partition => partition.PartitionIndex)
             .Select(
                 partition => new PartitionView(
-                    partition.PartitionIndex, partition.LeaderId, partition.LeaderEpoch, partition.ReplicaNodes))]);
+                    partition.PartitionIndex, partition.LeaderId, partition.LeaderEpoch, partition.ReplicaNodes))])
+    {
+        KeyPartitioning = (KeyPartitioning)topic.KeyPartitioning,
+    };
 }

@@ -89,7 +89,7 @@ internal sealed class KeyCalls(ClusterLink cluster)
         {
             cancellation.ThrowIfCancellationRequested();
             var view = await cluster.GetExistingTopicAsync(topic, cancellation).ConfigureAwait(false);
-            var partition = view.Partitions[Murmur2Hash.PartitionOf(key.Span, view.Partitions.Length)];
+            var partition = view.Partitions[view.FindPartitionOfKey(key.Span)];
             var problem = partition.Leader < 0
                 ? CreateError(topic, ErrorCode.LeaderNotAvailable, message: null)
                 : await Logs.FindErrorAsync(pins, view, partition, cancellation).ConfigureAwait(false);

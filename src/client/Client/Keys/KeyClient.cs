@@ -182,6 +182,10 @@ public sealed class KeyClient
     internal Task<LogHistory> ReadHistoryAsync(string topic, CancellationToken cancellation) =>
         _calls.Logs.ReadHistoryAsync(new TopicPartition(topic, 0), cancellation);
 
+    /// <summary>The topic's cached metadata, which tells the partition of each key.</summary>
+    internal ValueTask<TopicView> GetTopicAsync(string topic, CancellationToken cancellation) =>
+        _cluster.GetExistingTopicAsync(topic, cancellation);
+
     private ISerde<T> GetDefaultSerde<T>() => Serdes.For<T>(_cluster.Options.DefaultSerdes);
 
     private async Task<KeyPage<TKey, TValue>> FetchPageAsync<TKey, TValue>(

@@ -55,7 +55,7 @@ public static class Partitioners
     /// <summary>Ignores keys (<c>partitioner.ignore.keys</c>).</summary>
     public static Partitioner Random { get; } = static (_, _, _, _) => null;
 
-    private static int PartitionByCrc32(ReadOnlySpan<byte> key, int partitions) =>
+    internal static int PartitionByCrc32(ReadOnlySpan<byte> key, int partitions) =>
         (int)(Crc32.HashToUInt32(key) % (uint)partitions);
 
     private static int PartitionByFnv1a(ReadOnlySpan<byte> key, int partitions)

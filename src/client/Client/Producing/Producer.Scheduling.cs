@@ -86,7 +86,7 @@ public sealed partial class Producer
 
         async Task<OwnedRecord> CreateScheduleRecordAsync()
         {
-            var (target, partitions) = await _scheduleTargets.FindAsync(topic, cancellation).ConfigureAwait(false);
+            var (target, view) = await _scheduleTargets.FindAsync(topic, cancellation).ConfigureAwait(false);
             var preparing = PrepareSerdes(target, key, value, keys, values, headers, cancellation)
                 ?? Task.CompletedTask;
             var record = await SerializeWhenPreparedAsync(
@@ -103,8 +103,8 @@ public sealed partial class Producer
                 };
             }
 
-            // The broker requires the key's Murmur2 partition, regardless of this producer's partitioner.
-            return record with { Partition = Murmur2Hash.PartitionOf(record.Key, partitions) };
+            // Brokers of 0.4.0 require the key's partition too, but their metadata does not say so.
+            return record with { Partition = view.FindPartitionOfKey(record.Key) };
         }
     }
 }

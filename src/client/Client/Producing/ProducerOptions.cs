@@ -22,6 +22,7 @@ public sealed record ProducerOptions
 
     /// <summary>
     /// Chooses partitions; <see cref="Partitioners"/> has those of other clients (<c>partitioner.class</c>).
+    /// Keys for a schedule topic or a topic with a key index follow that topic's partitioner instead.
     /// </summary>
     public Partitioner Partitioner { get; init; } = Partitioners.Murmur2Random;
 

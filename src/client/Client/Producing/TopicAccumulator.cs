@@ -231,7 +231,7 @@ internal sealed class TopicAccumulator(
     private int ChoosePartition(in OutgoingRecord record, TopicView view)
     {
         var count = view.Partitions.Length;
-        var partition = record.Partition ?? options.Partitioner(topic, record.Key, record.HasKey, count)
+        var partition = record.Partition ?? ApplyPartitioner(record, view)
             ?? _sticky.GetPartitionForRecord(view, record.Bytes, _queues.GetValueOrDefault);
         if (partition < 0 || partition >= count)
         {
@@ -239,6 +239,17 @@ internal sealed class TopicAccumulator(
         }
 
         return partition;
+    }
+
+    private int? ApplyPartitioner(in OutgoingRecord record, TopicView view)
+    {
+        // The brokers would reject the key in any other partition.
+        if (record.HasKey && view.KeyPartitioning != KeyPartitioning.None)
+        {
+            return view.FindPartitionOfKey(record.Key);
+        }
+
+        return options.Partitioner(topic, record.Key, record.HasKey, view.Partitions.Length);
     }
 
     private ClientException CreateUnknownPartitionError(TopicView view, int partition) => new(

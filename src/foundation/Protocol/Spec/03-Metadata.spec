@@ -7,6 +7,7 @@ request
   AllowAutoTopicCreation bool 4+ = true                       # whether topics that do not exist may be created, if the broker is set to
   IncludeClusterAuthorizedOperations bool 8-10                # whether to say what the client may do with the cluster
   IncludeTopicAuthorizedOperations bool 8+                    # whether to say what the client may do with each topic
+  IncludeKeyPartitioning bool 9+ tag 10000 9+ ignorable       # Milena's own: whether to say how each topic's keys must be partitioned
 
 response
   ThrottleTimeMs int32 3+ ignorable                           # how long the client is to wait before its next request, in ms, because of a quota
@@ -31,5 +32,6 @@ response
       IsrNodes []int32 0+                                     # those of them that are in sync
       OfflineReplicas []int32 5+ ignorable                    # those on brokers that are away
     TopicAuthorizedOperations int32 8+ = -2147483648  # what the client may do with the topic, in bits by AclOperation's numbers; the smallest int32 where not asked
+    KeyPartitioning int8 9+ tag 10000 9+ ignorable            # Milena's own: 1 for murmur2, 2 for CRC-32; 0 for any, or where not asked
   ClusterAuthorizedOperations int32 8-10 = -2147483648  # what the client may do with the cluster, in bits by AclOperation's numbers; the smallest int32 where not asked
   ErrorCode error 13+ ignorable                               # what went wrong, 0 for nothing

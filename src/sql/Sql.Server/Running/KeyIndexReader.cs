@@ -125,9 +125,9 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
         RecordRange range,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var description = await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation);
+        var view = await client.Keys.GetTopicAsync(topic, cancellation);
         var keysByPartition = keys
-            .GroupBy(key => new TopicPartition(topic, Murmur2Hash.PartitionOf(key, description.Partitions.Count)))
+            .GroupBy(key => new TopicPartition(topic, view.FindPartitionOfKey(key)))
             .Where(group => range.HasPartition(group.Key.Partition))
             .OrderBy(group => group.Key.Partition)
             .ToList();
