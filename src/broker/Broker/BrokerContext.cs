@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Milena.Broker.Producing;
 using Milena.Broker.Telemetry;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
@@ -67,6 +68,8 @@ public sealed record BrokerContext(
 
     internal ActiveSiteRule ActiveSite { get; } = new(Metadata, BrokerId, Time);
 
+    private RejectionLog Rejections { get; } = new(Logs.CreateLogger<RejectionLog>(), Time);
+
     /// <summary>The client quotas. One instance counts for all listeners.</summary>
     /// <remarks>
     /// The burst covers <c>quota.window.num</c> - 1 windows, because Kafka averages a new client's usage over that
@@ -87,6 +90,23 @@ public sealed record BrokerContext(
         TimeSpan.FromSeconds(Settings.GetInt("controller.quota.window.size.seconds"))
             * Settings.GetInt("controller.quota.window.num"),
         Time);
+
+    /// <inheritdoc cref="RejectionLog.ReportOutcome"/>
+    /// <param name="topic">Empty if the request names the topic by its id.</param>
+    internal void LogRejection(RequestContext client, Guid topicId, ErrorCode error, string? reason, string topic = "")
+    {
+        if (error == ErrorCode.None)
+        {
+            return;
+        }
+
+        if (ResolveTopic(ref topic, topicId) != ErrorCode.None)
+        {
+            topic = Uuid.ToText(topicId);
+        }
+
+        Rejections.ReportOutcome(topic, client.ClientId, error, reason);
+    }
 
     /// <inheritdoc cref="ClientQuotas.FindFetchAllowance"/>
     internal int? FindFetchAllowance(RequestContext client) =>

@@ -31,9 +31,10 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         // Start all appends before awaiting any, so that they share writes and commits.
         var pendingAppends = request.Appends.ConvertAll(append => AppendBatchAsync(context, append, request.TimeoutMs));
         var response = new AppendToKeysResponse();
-        foreach (var pending in pendingAppends)
+        foreach (var (append, pending) in request.Appends.Zip(pendingAppends))
         {
             var result = await pending;
+            broker.LogRejection(context, append.TopicId, result.Error, result.Message);
             response.Results.Add(
                 new() { ErrorCode = result.Error, ErrorMessage = result.Message, Version = result.Version });
         }

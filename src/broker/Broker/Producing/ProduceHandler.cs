@@ -23,6 +23,7 @@ public sealed class ProduceHandler(
         [new(Operation.Write, ResourceType.Topic), new(Operation.Write, ResourceType.TransactionalId)])
 {
     private const short LeaderHintVersion = 10;
+    private const int MaxLoggedReasonsPerBatch = 100;
 
     private readonly BatchAppender _appender = new(broker, schemas, transactions);
 
@@ -157,6 +158,11 @@ public sealed class ProduceHandler(
                 append.Leader?.TopicPartition.Topic, error == ErrorCode.None, append.RecordCount, append.Bytes);
         }
 
+        if (firstError != ErrorCode.None)
+        {
+            LogRejections(context, response);
+        }
+
         if (request.Acks == 0)
         {
             // With acks=0 there is no response, so an error is reported by closing the connection. The client then
@@ -181,6 +187,22 @@ public sealed class ProduceHandler(
         }
 
         return response;
+    }
+
+    private void LogRejections(RequestContext context, ProduceResponse response)
+    {
+        foreach (var topic in response.Responses)
+        {
+            foreach (var partition in topic.PartitionResponses)
+            {
+                var reasons = partition.RecordErrors.Select(record => record.BatchIndexErrorMessage)
+                    .DefaultIfEmpty(partition.ErrorMessage);
+                foreach (var reason in reasons.Distinct().Take(MaxLoggedReasonsPerBatch))
+                {
+                    broker.LogRejection(context, topic.TopicId, partition.ErrorCode, reason, topic.Name);
+                }
+            }
+        }
     }
 
     private static void SetOutcome(ProduceResponse.PartitionProduceResponse response, in AppendOutcome outcome)

@@ -31,6 +31,7 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
         RequestContext context, RestoreRecordsRequest request)
     {
         var (error, message) = await RestorePartitionAsync(context, request);
+        broker.LogRejection(context, request.TopicId, error, message);
         return new RestoreRecordsResponse { ErrorCode = error, ErrorMessage = message };
     }
 
@@ -120,7 +121,8 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
         }
         else
         {
-            outcome = AppendOutcome.Failed(append.Response.ErrorCode, append.Response.ErrorMessage);
+            var recordProblem = append.Response.RecordErrors.FirstOrDefault()?.BatchIndexErrorMessage;
+            outcome = AppendOutcome.Failed(append.Response.ErrorCode, recordProblem ?? append.Response.ErrorMessage);
         }
 
         broker.Replicas.Traffic.Produced(
