@@ -15,7 +15,7 @@ namespace Milena.Schemas.Serdes;
 /// needed to read one schema id. The frame is the bytes that identify the schema.
 /// </remarks>
 internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> format, SchemaSerdeOptions options)
-    : IRecordSerde<T>
+    : IRecordSerde<T>, IComparableSerde<T>
 {
     private const byte IdMagicByte = 0;
 
@@ -140,11 +140,23 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
     }
 
+    private Target GetPreparedTarget(T value, RecordPart part) =>
+        FindTarget(part, format.SchemaOf(value))
+        ?? throw new InvalidOperationException(
+            $"{nameof(PrepareToWriteAsync)} has to complete before the value is written.");
+
+    public byte[] SerializeForComparison(T value, RecordPart part)
+    {
+        var target = GetPreparedTarget(value, part);
+        var data = new ArrayBufferWriter<byte>();
+        data.Write(target.Frame);
+        target.Write(value, data);
+        return data.WrittenSpan.ToArray();
+    }
+
     public void Write(T value, IBufferWriter<byte> destination, ref RecordPart part)
     {
-        var target = FindTarget(part, format.SchemaOf(value))
-            ?? throw new InvalidOperationException(
-                $"{nameof(PrepareToWriteAsync)} has to complete before the value is written.");
+        var target = GetPreparedTarget(value, part);
         var header = part.IsKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
         if (options.IdInHeader)
         {

@@ -28,6 +28,8 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
                 $"a request has {request.Appends.Count} conditional appends, and the limit is {KeyIndexes.MaxAppendsPerRequest}");
         }
 
+        var image = broker.Image;
+
         // Start all appends before awaiting any, so that they share writes and commits.
         var pendingAppends = request.Appends.ConvertAll(append => AppendBatchAsync(context, append, request.TimeoutMs));
         var response = new AppendToKeysResponse();
@@ -35,11 +37,34 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         {
             var result = await pending;
             broker.LogRejection(context, append.TopicId, result.Error, result.Message);
-            response.Results.Add(
-                new() { ErrorCode = result.Error, ErrorMessage = result.Message, Version = result.Version });
+            var hasVersion = result.Error is ErrorCode.None or KeyIndexes.Conflict;
+            var log = hasVersion ? KeyTopics.FindHistory(image, append.TopicId)?.Version : null;
+            response.Results.Add(CreateResult(result, log.GetValueOrDefault()));
         }
 
         return response;
+    }
+
+    private static AppendToKeysResponse.KeyAppendResult CreateResult(KeyResult result, LogVersion log) => new()
+    {
+        ErrorCode = result.Error,
+        ErrorMessage = result.Message,
+        Version = result.Version,
+        LogId = log.LogId,
+        ForkId = log.ForkId,
+        HasOtherCount = result.Difference == AppendDifference.RecordCount,
+        HasOtherValues = result.Difference == AppendDifference.ValueBytes,
+    };
+
+    private bool IsVersionLost(AppendToKeysRequest.KeyAppend append)
+    {
+        if (append.LogId == Guid.Empty || KeyTopics.FindHistory(broker.Image, append.TopicId) is not { } history)
+        {
+            return false;
+        }
+
+        var divergence = history.FindDivergence(append.PartitionIndex, new LogVersion(append.LogId, append.ForkId));
+        return divergence is { } firstLostOffset && append.ExpectedVersion >= firstLostOffset;
     }
 
     private static string? FindProblem(AppendToKeysRequest.KeyAppend append, ReadOnlySpan<byte> batch)
@@ -156,7 +181,10 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
             keyCheck.Key!.Value,
             keyCheck.AppendId,
             append.IsIdNew,
-            append.ExpectedVersion);
+            append.ExpectedVersion)
+        {
+            IsVersionLost = IsVersionLost(append),
+        };
     }
 
     /// <summary>

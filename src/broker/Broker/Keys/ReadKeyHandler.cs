@@ -32,7 +32,8 @@ public sealed class ReadKeyHandler(BrokerContext broker)
         }
 
         var maxBytes = Math.Min(MaxBytes, broker.FindFetchAllowance(context) ?? MaxBytes);
-        var response = new ReadKeyResponse();
+        var log = KeyTopics.FindHistory(broker.Image, request.TopicId)?.Version ?? default;
+        var response = new ReadKeyResponse { LogId = log.LogId, ForkId = log.ForkId };
         var copiedBytes = 0L;
         var freeBuffer = Memory<byte>.Empty;
         var result = await broker.Replicas.Keys.ReadAsync(

@@ -8,7 +8,11 @@ namespace Milena.Replication;
 /// <param name="Version">The key's version; also with <see cref="KeyIndexes.Conflict"/>.</param>
 /// <param name="NextVersion">Where a read continues; -1 if it is complete.</param>
 public readonly record struct KeyResult(
-    ErrorCode Error, string? Message = null, long Version = KeyVersion.None, long NextVersion = -1);
+    ErrorCode Error, string? Message = null, long Version = KeyVersion.None, long NextVersion = -1)
+{
+    /// <summary>How an append differs from the stored one with its id.</summary>
+    public AppendDifference Difference { get; init; }
+}
 
 /// <summary>A validated batch whose records all have one key.</summary>
 /// <param name="AppendId">Null if the batch has none.</param>
@@ -16,7 +20,11 @@ public readonly record struct KeyResult(
 /// Whether the append id was generated for this append, so that only its retries share it.
 /// </param>
 public sealed record KeyAppend(
-    Memory<byte> Batch, int RecordCount, KeyHash Key, KeyHash? AppendId, bool IsIdNew, long ExpectedVersion);
+    Memory<byte> Batch, int RecordCount, KeyHash Key, KeyHash? AppendId, bool IsIdNew, long ExpectedVersion)
+{
+    /// <summary>Whether the log has forked since the expected version was read, so that it must not match.</summary>
+    public bool IsVersionLost { get; init; }
+}
 
 /// <summary>Takes one record of a read by key.</summary>
 /// <returns>Whether more records are wanted.</returns>
@@ -238,7 +246,8 @@ public sealed class KeyRequests
             var latest = await view.FindLatestAsync(end);
             version = latest?.Offset ?? start - 1;
             var isAbsentAsExpected = expected == KeyVersion.None && latest is null;
-            versionMatches = expected == version || isAbsentAsExpected;
+            var isSameVersion = expected == version && !append.IsVersionLost;
+            versionMatches = isSameVersion || isAbsentAsExpected;
         }
 
         // If an earlier attempt of this append succeeded, it changed the key's version, so its retry sees a mismatch.
@@ -271,9 +280,15 @@ public sealed class KeyRequests
             await WaitForCommitAsync(replica, epoch, version + 1);
         }
 
+        var difference = AppendDifference.None;
+        if (firstAttempt is not null && !append.IsIdNew)
+        {
+            difference = await AppendComparison.CompareAsync(view, append, version);
+        }
+
         ConfirmLeadership(replica, log, epoch);
         var error = firstAttempt is null ? KeyIndexes.Conflict : ErrorCode.None;
-        return new KeyResult(error, Version: version);
+        return new KeyResult(error, Version: version) { Difference = difference };
     }
 
     /// <returns>

@@ -38,7 +38,8 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     /// <summary>The header of the batch that <see cref="MoveToAsync"/> has read.</summary>
     public RecordBatchHeader Header => _header!.Value;
 
-    private ReadOnlySpan<byte> Records =>
+    /// <summary>The uncompressed records of that batch.</summary>
+    public ReadOnlySpan<byte> Records =>
         _decompressedRecords is null ? _batch!.Span[RecordBatchHeader.Size..] : _decompressedRecords.Span;
 
     public static KeyRequestException CreateNotIndexedError(Replica replica, string? failure = null)

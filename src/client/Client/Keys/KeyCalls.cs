@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
+using AppendResult = Milena.Protocol.AppendToKeysResponse.KeyAppendResult;
 
 namespace Milena.Client;
 
@@ -11,42 +12,51 @@ namespace Milena.Client;
 internal sealed class KeyCalls(ClusterLink cluster)
 {
     private readonly ConcurrentDictionary<int, KeyAppendSender> _senders = new();
+    private readonly VersionOrigins _origins = new();
 
     public LogPinCheck Logs { get; } = new(new AdminClient(cluster));
 
     /// <param name="batch">The record batch. It contains an append id, which makes retries idempotent.</param>
-    public Task<long> AppendAsync(
+    public Task<AppendResult> AppendAsync(
         LogPins pins,
         string topic,
         byte[] key,
         long expectedVersion,
         byte[] batch,
         bool isIdNew,
-        CancellationToken cancellation) => SendToLeaderWithRetriesAsync(
-            pins,
-            topic,
-            key,
-            async (topicId, partition, token) =>
-            {
-                var sender = _senders.GetOrAdd(
-                    partition.Leader, static (broker, link) => new KeyAppendSender(link, broker), cluster);
-                var append = new AppendToKeysRequest.KeyAppend
-                {
-                    TopicId = topicId,
-                    PartitionIndex = partition.Index,
-                    ExpectedVersion = expectedVersion,
-                    IsIdNew = isIdNew,
-                    Records = new Records(batch),
-                };
-                var result = await sender.SendAsync(append, token).ConfigureAwait(false);
-                if (result.ErrorCode == KeyIndexes.Conflict)
-                {
-                    throw new VersionConflictException(topic, expectedVersion, result.Version);
-                }
+        CancellationToken cancellation)
+    {
+        // Retries keep the first attempt's origin. A read may meanwhile return the same number from another log.
+        LogVersion? origin = pins.Contains(topic) ? default(LogVersion) : null;
+        return SendToLeaderWithRetriesAsync(pins, topic, key, SendAppendAsync, cancellation);
 
-                return (result.ErrorCode, result.ErrorMessage, result.Version);
-            },
-            cancellation);
+        async Task<(ErrorCode, string?, AppendResult)> SendAppendAsync(
+            Guid topicId, PartitionView leader, CancellationToken token)
+        {
+            var partition = new TopicPartition(topic, leader.Index);
+            origin ??= _origins.FindLog(partition, expectedVersion);
+            var append = new AppendToKeysRequest.KeyAppend
+            {
+                TopicId = topicId,
+                PartitionIndex = leader.Index,
+                ExpectedVersion = expectedVersion,
+                LogId = origin.Value.LogId,
+                ForkId = origin.Value.ForkId,
+                IsIdNew = isIdNew,
+                Records = new Records(batch),
+            };
+            var sender = _senders.GetOrAdd(
+                leader.Leader, static (broker, link) => new KeyAppendSender(link, broker), cluster);
+            var result = await sender.SendAsync(append, token).ConfigureAwait(false);
+            _origins.RememberLog(partition, result.Version, new LogVersion(result.LogId, result.ForkId));
+            if (result.ErrorCode == KeyIndexes.Conflict)
+            {
+                throw new VersionConflictException(topic, expectedVersion, result.Version);
+            }
+
+            return (result.ErrorCode, result.ErrorMessage, result);
+        }
+    }
 
     /// <param name="request">The request. This method sets its topic id and partition.</param>
     public Task<Answer<ReadKeyResponse>> ReadAsync(
@@ -69,6 +79,11 @@ internal sealed class KeyCalls(ClusterLink cluster)
             if (error != ErrorCode.None)
             {
                 response.Dispose();
+            }
+            else
+            {
+                var log = new LogVersion(response.Message.LogId, response.Message.ForkId);
+                _origins.RememberLog(new TopicPartition(topic, partition.Index), response.Message.Version, log);
             }
 
             return (error, message, response);

@@ -73,6 +73,7 @@ public sealed class KeyClient
     /// The key's new version, once the records are committed. The records have consecutive versions that end there.
     /// </returns>
     /// <exception cref="VersionConflictException">The key has another version.</exception>
+    /// <exception cref="AppendIdConflictException">The earlier append with this id has other values.</exception>
     /// <exception cref="ClientException">
     /// The append is refused or past a limit of <see cref="KeyIndexes"/>. If the error
     /// <see cref="ClientException.IsRetriable"/>, or the call is cancelled, the records may still be appended.
@@ -112,9 +113,22 @@ public sealed class KeyClient
         }
 
         var batch = BuildBatch(topic, key, records, keys, values, id);
-        return await _calls.AppendAsync(
+        var result = await _calls.AppendAsync(
             Pins, topic, keyBytes, expectedVersion, batch, isIdNew: appendId is null, cancellation)
             .ConfigureAwait(false);
+        var hasOtherContent = result.HasOtherCount;
+        if (result.HasOtherValues)
+        {
+            hasOtherContent = await new StoredValueCheck<TValue>(this, topic, values, cancellation)
+                .HasOtherValuesAsync(keyBytes, records, result.Version).ConfigureAwait(false);
+        }
+
+        if (hasOtherContent)
+        {
+            throw new AppendIdConflictException(topic, appendId!, result.Version);
+        }
+
+        return result.Version;
     }
 
     /// <summary>

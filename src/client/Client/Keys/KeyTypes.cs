@@ -30,9 +30,25 @@ public sealed class VersionConflictException(string topic, long expectedVersion,
 
     private static string FormatMessage(string topic, long expectedVersion, long actualVersion)
     {
+        if (expectedVersion == actualVersion)
+        {
+            return $"The topic '{topic}' was restored, cut over by force, or created again since version "
+                + $"{expectedVersion} was read. Read the key again from its start.";
+        }
+
         var expectation = expectedVersion == KeyVersion.None ? "a key without records." : $"version {expectedVersion}.";
         return $"The key has version {actualVersion} in the topic '{topic}', and the append expected " + expectation;
     }
+}
+
+/// <summary>The key has an append with this id and other values, so nothing was appended.</summary>
+public sealed class AppendIdConflictException(string topic, string appendId, long version) : ClientException(
+    ErrorCode.DuplicateResource,
+    $"The key has an append with the id '{appendId}' and other values, at version {version} in the topic '{topic}'. "
+        + "Nothing was appended. Give each append its own id.")
+{
+    /// <summary>The version that the earlier append has returned.</summary>
+    public long Version { get; } = version;
 }
 
 /// <summary>

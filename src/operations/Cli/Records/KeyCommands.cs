@@ -126,7 +126,7 @@ internal static class KeyCommands
         var id = new Option<string?>("--id")
         {
             HelpName = "TEXT",
-            Description = "a repeated append with the same id appends nothing, and succeeds",
+            Description = "a repeated append with the same id appends nothing; it fails if its values differ",
         };
         var valueFormat = RecordOptions.Format(
             "--value-format", "what values are, as for produce", ProduceCommand.Formats);

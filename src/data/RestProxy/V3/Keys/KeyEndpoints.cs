@@ -58,7 +58,10 @@ internal sealed class KeyEndpoints(Upstream upstream)
                 [
                     IfMatch,
                     new("If-None-Match", "With *, the key must have no record."),
-                    new(Preconditions.IdempotencyKey, "If the key has an append with this id, its version is returned and nothing is appended."),
+                    new(
+                        Preconditions.IdempotencyKey,
+                        "If the key has an append with this id, its version is returned and nothing is appended. "
+                            + "With other values, the status is 422."),
                 ],
                 Body = typeof(ProduceRecordRequest),
                 Response = typeof(KeyVersionData),
@@ -112,6 +115,10 @@ internal sealed class KeyEndpoints(Upstream upstream)
         {
             request.Http.Response.Headers.ETag = Preconditions.FormatEntityTag(e.ActualVersion);
             await RespondConflictAsync(request, e.Message, e.ActualVersion);
+        }
+        catch (AppendIdConflictException e)
+        {
+            throw new RejectedException(StatusCodes.Status422UnprocessableEntity, e.Message, e);
         }
     }
 

@@ -22,3 +22,5 @@ response
     Value bytes 0+                                            # its value
     HeaderCount int32 0+                                      # the number of its headers
     Headers bytes 0+                                          # its headers, encoded as in a batch
+  LogId uuid 0+ tag 0 0+                                      # the log of the version, all zero where unknown
+  ForkId int64 0+ tag 1 0+                                    # that log's newest fork, 0 for none
