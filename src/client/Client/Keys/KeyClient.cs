@@ -306,7 +306,7 @@ public sealed class KeyClient
             }
 
             var record = serialized.AsOutgoing(
-                headers, partition: null, (timestamp ?? now).ToUnixTimeMilliseconds(), isPosted: false);
+                headers, partition: null, RecordTimestamps.ToMilliseconds(timestamp ?? now), isPosted: false);
             builder.Add(record.TimestampMs, record.Key, isKeyNull: false, record.Value, !record.HasValue, headers);
             if (builder.UncompressedBytes > _cluster.Options.Producer.MaxRequestBytes)
             {

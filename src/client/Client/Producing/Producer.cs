@@ -81,7 +81,7 @@ public sealed partial class Producer : IAsyncDisposable
     /// Null: chosen by <see cref="ProducerOptions.Partitioner"/>. A partition that the topic does not have yet is
     /// waited for, up to <see cref="ProducerOptions.UnknownPartitionTimeout"/>.
     /// </param>
-    /// <param name="timestamp">The record's timestamp; null for the current time.</param>
+    /// <param name="timestamp">The record's timestamp, from 1970 on; null for the current time.</param>
     /// <param name="cancellation">Cancels the wait. A record that is already in a batch is still sent.</param>
     /// <returns>Completes when the record is acknowledged.</returns>
     /// <exception cref="ClientException">
@@ -517,5 +517,5 @@ public sealed partial class Producer : IAsyncDisposable
     }
 
     private long ResolveTimestampMs(DateTimeOffset? timestamp) =>
-        (timestamp ?? _cluster.Options.Time.GetUtcNow()).ToUnixTimeMilliseconds();
+        RecordTimestamps.ToMilliseconds(timestamp ?? _cluster.Options.Time.GetUtcNow());
 }

@@ -196,7 +196,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         processing.Set(ErrorStage.ValueConverter, _converters.ValueClass);
         var value = await _converters.Value.WriteAsync(
             record.Topic, headers, new SchemaAndValue(record.ValueSchema, record.Value), Abandoned);
-        return new OutgoingRecord(record.Topic, record.Partition, key, value, headers, record.Timestamp);
+        var timestamp = RecordTimestamps.DropIfBefore1970(record.Timestamp);
+        return new OutgoingRecord(record.Topic, record.Partition, key, value, headers, timestamp);
     }
 
     [LoggerMessage(

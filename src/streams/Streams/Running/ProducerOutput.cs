@@ -59,7 +59,7 @@ internal sealed class ProducerOutput(
         }
 
         var headers = record.Headers.Count == 0 ? null : record.Headers;
-        var timestamp = record.Timestamp;
+        var timestamp = RecordTimestamps.DropIfBefore1970(record.Timestamp);
         try
         {
             if (partition is { } chosen && chosen >= PartitionsOf(topic))
@@ -100,7 +100,7 @@ internal sealed class ProducerOutput(
             return;
         }
 
-        var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(timestampMs);
+        var timestamp = RecordTimestamps.DropIfBefore1970(DateTimeOffset.FromUnixTimeMilliseconds(timestampMs));
         var optionalHeaders = headers.Count == 0 ? null : headers;
         try
         {
