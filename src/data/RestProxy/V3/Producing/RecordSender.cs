@@ -18,6 +18,7 @@ internal sealed class RecordSender(
     private readonly ArrayBufferWriter<byte> _bytes = new();
     private bool _topicExists = exists;
     private bool _hasCreationTimedOut;
+    private bool _wasKnownToProducer;
 
     public bool TopicExists => _topicExists;
 
@@ -38,6 +39,7 @@ internal sealed class RecordSender(
             var timestamp = request.Timestamp ?? options.Time.GetUtcNow();
             var key = hasKey ? written[..keyBytes] : (ReadOnlyMemory<byte>?)null;
             var value = hasValue ? written[keyBytes..] : (ReadOnlyMemory<byte>?)null;
+            NoticeDeletedTopic();
             if (!_topicExists)
             {
                 await WaitForTopicAsync();
@@ -63,10 +65,23 @@ internal sealed class RecordSender(
         }
     }
 
+    /// <summary>A stream can outlive its topic. Its records would then wait for the producer's long timeout.</summary>
+    private void NoticeDeletedTopic()
+    {
+        if (!_topicExists)
+        {
+            return;
+        }
+
+        var isKnown = TopicCreation.IsKnown(producer, topic);
+        _topicExists = isKnown || !_wasKnownToProducer;
+        _wasKnownToProducer = isKnown;
+    }
+
     /// <exception cref="RejectedException">There is no such topic, and the brokers do not create it.</exception>
     private async ValueTask WaitForTopicAsync()
     {
-        if (!_hasCreationTimedOut)
+        if (!_hasCreationTimedOut || TopicCreation.IsKnown(producer, topic))
         {
             _topicExists = await TopicCreation.TryWaitForTopicAsync(producer, topic, options, cancellation);
             _hasCreationTimedOut = !_topicExists;
