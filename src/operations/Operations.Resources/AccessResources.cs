@@ -145,10 +145,14 @@ internal sealed class AccessResources(ResourceServers servers)
                 continue;
             }
 
+            // Only the brokers know which principal a certificate, a token or a group stands for.
+            var loss = rules.Any(IsAclAdministrationRule)
+                ? "It loses an ACL that lets it change ACLs. If this command runs as it, you may be locked out."
+                : "Its permissions change.";
             plan.Delete(
                 "rules of",
                 rules.Key,
-                "Its permissions change.",
+                loss,
                 async stop =>
                 {
                     foreach (var rule in rules)
@@ -187,6 +191,11 @@ internal sealed class AccessResources(ResourceServers servers)
     {
         var before = _users.FirstOrDefault(resource => resource.Name == user.Name);
         var unchanged = before is null || plan.Options.RenewsSecrets ? [] : before.Mechanisms;
+        if (user.Password.Text is not null && user.Mechanisms.Intersect(unchanged).Any())
+        {
+            plan.NoteUncomparedSecret();
+        }
+
         List<ScramMechanism> missing = [.. user.Mechanisms.Except(unchanged)];
         if (missing.Count > 0
             && plan.CheckValueAvailable(user, $"password of the user {user.Name}", user.Password, isSet: false))

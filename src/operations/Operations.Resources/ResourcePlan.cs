@@ -57,6 +57,9 @@ public sealed record PlanOptions(
 {
     /// <summary>If null, a plan that creates or replaces a stream or table cannot prune topics or subjects.</summary>
     public SqlTopicFinder? SqlTopics { get; init; }
+
+    /// <summary>Whether pruning may delete topics that running groups use.</summary>
+    public bool PrunesTopicsInUse { get; init; }
 }
 
 /// <summary>
@@ -130,7 +133,7 @@ public sealed class ResourcePlan
         await schemas.PruneAsync(cancellation);
         if (wanted.Topics is not null)
         {
-            await topics.PruneAsync(wanted.Topics, plan, cancellation);
+            await topics.PruneAsync(wanted, plan, cancellation);
         }
 
         if (plan._deletions.Count > earlierDeletionCount)
@@ -177,6 +180,15 @@ public sealed class ResourcePlan
         _errors.Add(new(resource?.Line ?? 0, Secrets.Hide(reason)));
 
     internal void AddNote(string note) => _notes.Add(note);
+
+    internal void NoteUncomparedSecret()
+    {
+        const string Note = "Existing passwords and secret settings cannot be compared. Only --secrets changes them.";
+        if (!_notes.Contains(Note))
+        {
+            AddNote(Note);
+        }
+    }
 
     /// <summary>
     /// Whether a value is available. A missing one is an error of the plan, unless the cluster already has a value,

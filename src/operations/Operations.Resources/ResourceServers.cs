@@ -35,7 +35,7 @@ public sealed record ResourceServers(
                 "schemas" => await new SchemaResources(Registry()).ExportAsync(set, note, cancellation),
                 "connectors" =>
                     set with { Connectors = await new ConnectorResources(this).ExportAsync(secrets, cancellation) },
-                "sql" => set with { Sql = await new SqlResources(this).ExportAsync(note, cancellation) },
+                "sql" => await new SqlResources(this).ExportAsync(set, note, cancellation),
                 _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "There is no such kind of resources."),
             };
 }

@@ -8,6 +8,9 @@ namespace Milena.Operations.Resources;
 /// </summary>
 public sealed record ResourceSet
 {
+    /// <summary>Whether an export lacks SQL statements that the user may not see.</summary>
+    public bool HasHiddenStatements { get; init; }
+
     /// <summary>The settings that apply to all brokers.</summary>
     public SettingsResource? Cluster { get; init; }
 

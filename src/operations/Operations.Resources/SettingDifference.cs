@@ -33,6 +33,11 @@ internal sealed class SettingDifference
 
             if (before is not null && IsUpToDate(before, value.Text!, plan.Options))
             {
+                if (before.IsSensitive)
+                {
+                    plan.NoteUncomparedSecret();
+                }
+
                 continue;
             }
 

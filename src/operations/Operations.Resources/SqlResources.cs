@@ -12,7 +12,10 @@ internal sealed class SqlResources(ResourceServers servers)
 
     private readonly List<Step> _steps = [];
 
-    public async Task<IReadOnlyList<SqlResource>> ExportAsync(Action<string> note, CancellationToken cancellation)
+    /// <summary>The sources and queries whose statements the server has withheld from this user.</summary>
+    private readonly List<string> _hiddenNames = [];
+
+    public async Task<ResourceSet> ExportAsync(ResourceSet set, Action<string> note, CancellationToken cancellation)
     {
         var statements = new List<string>();
         foreach (var existing in await ReadDeployedStatementsAsync(cancellation))
@@ -35,7 +38,16 @@ internal sealed class SqlResources(ResourceServers servers)
             statements.AddRange(settings.Select(setting => $"UNSET {QuoteLiteral(setting.Key)};"));
         }
 
-        return statements.ConvertAll(statement => new SqlResource(statement));
+        foreach (var name in _hiddenNames)
+        {
+            note($"The statement of {name} is left out: it reads a topic that you may not describe.");
+        }
+
+        return set with
+        {
+            Sql = statements.ConvertAll(statement => new SqlResource(statement)),
+            HasHiddenStatements = _hiddenNames.Count > 0,
+        };
 
         static string QuoteLiteral(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
     }
@@ -384,6 +396,8 @@ internal sealed class SqlResources(ResourceServers servers)
     {
         using var sql = new SqlClient(servers.Sql());
         var catalog = await SqlCatalog.LoadAsync(sql, cancellation);
+        _hiddenNames.AddRange(catalog.Sources.Where(source => source.Statement == "").Select(source => source.Name));
+        _hiddenNames.AddRange(catalog.Queries.Where(query => query.Statement == "").Select(query => query.Id));
         var types = (await SqlCatalog.LoadTypesAsync(sql, cancellation))
             .Select(statement => new Existing(new(statement), null));
         var queries = catalog.Queries.Select(query => new Existing(new(query.Statement), query)).ToList();

@@ -105,13 +105,24 @@ internal sealed partial class TopicResources(ResourceServers servers)
         }
     }
 
-    public async Task PruneAsync(IReadOnlyList<TopicResource> wanted, ResourcePlan plan, CancellationToken cancellation)
+    public async Task PruneAsync(ResourceSet wanted, ResourcePlan plan, CancellationToken cancellation)
     {
-        var topicsNotInFile = (await ListUserTopicsAsync(cancellation))
-            .ExceptBy(wanted.Select(topic => topic.Name), topic => topic.Name);
-        foreach (var topic in topicsNotInFile.Where(topic => !plan.UsedTopics.Contains(topic.Name)))
+        var obsolete = (await ListUserTopicsAsync(cancellation))
+            .ExceptBy(wanted.Topics!.Select(topic => topic.Name), topic => topic.Name)
+            .Where(topic => !plan.UsedTopics.Contains(topic.Name))
+            .ToList();
+        var checksUse = obsolete.Count > 0 && plan.Options is { Prune: true, PrunesTopicsInUse: false };
+        var users = checksUse ? await ActiveTopicUsers.ReadAsync(servers.Admin, wanted, cancellation) : null;
+        foreach (var topic in obsolete)
         {
             plan.Delete(Kind, topic.Name, "All its records are deleted.", stop => DeleteTopicAsync(topic, stop));
+            if (users?.FindGroup(topic.Name) is { } group)
+            {
+                plan.Reject(
+                    null,
+                    $"The topic '{topic.Name}' cannot be pruned while the group '{group}' uses it. Add the topic to "
+                        + "the file, stop the group, or add --prune-in-use.");
+            }
         }
     }
 

@@ -111,6 +111,7 @@ internal static class ResourceCommands
                 }
 
                 session.Terminal.Output.Write(ResourceWriter.TextOf(set));
+                return set.HasHiddenStatements ? ExitCodes.Failure : ExitCodes.Success;
             }, "It writes YAML to standard output, with the name of a variable in place of each secret.")
             {
                 only,
@@ -280,6 +281,11 @@ internal static class ResourceCommands
             Description = "also delete the resources and settings that the file does not name, in the sections that it has"
         };
 
+        private readonly Option<bool> _pruneInUse = new("--prune-in-use")
+        {
+            Description = "let --prune delete topics that running groups use",
+        };
+
         private readonly Option<bool> _secrets = new("--secrets")
         {
             Description = "also set the passwords of existing users and secret settings of brokers, which cannot be compared"
@@ -292,7 +298,7 @@ internal static class ResourceCommands
 
         public Argument<string> File { get; } = new("FILE") { Description = "the resources, in YAML or JSON" };
 
-        public IReadOnlyList<Option> All => [_prune, _secrets, _unchecked, .. _services.All];
+        public IReadOnlyList<Option> All => [_prune, _pruneInUse, _secrets, _unchecked, .. _services.All];
 
         /// <summary>
         /// Computes the plan and passes it to <paramref name="work"/>. Throws if the plan has errors.
@@ -309,6 +315,7 @@ internal static class ResourceCommands
                 session.Get(_prune), session.Get(_secrets), session.Get(_unchecked) ? null : DryRun.Run, login)
             {
                 SqlTopics = StatementTopics.Find,
+                PrunesTopicsInUse = session.Get(_pruneInUse),
             };
             using var connections = _services.Open(session);
             ResourcePlan plan;
