@@ -274,6 +274,28 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     }
 
     [Fact]
+    public async Task Joining_topics_with_different_partitioners_fails_and_names_them()
+    {
+        foreach (var hash in new[] { "crc32", "murmur2" })
+        {
+            Dictionary<string, string> settings = new()
+            {
+                ["milena.key.index"] = "true",
+                ["milena.key.partitioner"] = hash,
+            };
+            await Client.Admin.CreateTopicAsync(UniqueName(hash), partitions: 2, configs: settings);
+        }
+
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(UniqueName("crc32"))
+            .Join(builder.Table<string, string>(UniqueName("murmur2")), (left, right) => left + right)
+            .To(UniqueName("out"));
+        await using var app = builder.Start(Client, UniqueName("join"));
+        var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_deadline));
+        Assert.Contains($"{UniqueName("crc32")} has crc32", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Joining_topics_with_different_partition_counts_fails_and_names_them()
     {
         await CreateTopicAsync("three", 3);

@@ -73,6 +73,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
             AddRepartitionCounts(partitions, existing);
             CheckStatefulSourcesUnchanged(partitions);
             CheckCopartitioned(partitions);
+            await CheckPartitionersAsync(partitions, cancellation);
 
             var topics = setup.Topology.InternalTopics.Keys
                 .Select(topic => DefineRepartitionTopic(topic, partitions[setup.Names.ResolveTopic(topic)]))
@@ -241,6 +242,16 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
     private IEnumerable<SourceDefinition> FindSources(IReadOnlySet<string> names) =>
         setup.Topology.Nodes.OfType<SourceDefinition>().Where(source => names.Contains(source.Name));
+
+    private async Task CheckPartitionersAsync(Dictionary<string, int> partitions, CancellationToken cancellation)
+    {
+        var ownTopics = setup.Topology.InternalTopics.Keys.Select(setup.Names.ResolveTopic).ToHashSet();
+        foreach (var group in setup.Topology.Copartitioned)
+        {
+            var topics = GetCopartitionedTopics(group).Where(topic => partitions.GetValueOrDefault(topic) > 1);
+            await JoinedPartitioners.RequireSameAsync(setup.Client, topics, ownTopics, cancellation);
+        }
+    }
 
     private void CheckCopartitioned(Dictionary<string, int> partitions)
     {

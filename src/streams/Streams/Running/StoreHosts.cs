@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Model;
 
 namespace Milena.Streams;
 
@@ -75,8 +76,11 @@ public static class StoreHosts
         var described = await setup.Client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation);
         var partitionCount = described.Values.Values.Max(topic => topic.Partitions.Count);
         keys ??= setup.Topology.Stores[store].Keys as ISerde<TKey> ?? SerdeSource.Default.For<TKey>();
+        var source = await setup.Client.Keys.GetTopicAsync(topics[0], cancellation);
+        var usesCrc32 = source.KeyPartitioning == KeyPartitioning.Crc32;
+        var partitioner = usesCrc32 ? Partitioners.Consistent : Partitioners.Murmur2Random;
         using var bytes = new SerdeBytes<TKey>(keys, topics[0], isKey: true).Write(key);
-        var partition = Partitioners.Murmur2Random(topics[0], bytes.Span, hasKey: true, partitionCount);
+        var partition = partitioner(topics[0], bytes.Span, hasKey: true, partitionCount);
 
         var owner = group.Members.FirstOrDefault(member =>
             member.Partitions.Any(assigned => assigned.Partition == partition && topics.Contains(assigned.Topic)));
