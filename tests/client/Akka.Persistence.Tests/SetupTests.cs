@@ -109,7 +109,9 @@ public sealed partial class SetupTests(MilenaFixture milena)
     {
         var topic = Application.NewTopic();
         await Client.Admin.CreateTopicAsync(
-            topic, 2, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+            topic,
+            2,
+            configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true", ["retention.ms"] = "604800000" });
         await using var app = await Application.StartAsync(Client, topic);
 
         var error = await Assert.ThrowsAsync<ClientException>(() => app.RecoverAsync("a"));

@@ -120,6 +120,49 @@ public sealed class KeyClientTests(NodeFixture node)
         Assert.Equal(1, await AppendAsync("bob", KeyVersion.None));
     }
 
+    [Theory]
+    [InlineData("producer")]
+    [InlineData("zstd")]
+    public async Task A_known_append_id_succeeds_only_with_the_same_values(string compression)
+    {
+        var topic = await CreateTopicAsync(partitions: 1, ("compression.type", compression));
+        string?[][] contents = [["a"], ["b"], [""], [null], ["a", "a"], ["b", "a"], ["a", "b"], [null, "a"]];
+        var attempts = 0;
+        foreach (var (id, first) in contents.Index())
+        {
+            var version = await AppendAsync(id, first);
+            Assert.Equal(version, await AppendAsync(id, first));
+            foreach (var other in contents.Where(content => content != first))
+            {
+                var conflict = await Assert.ThrowsAsync<AppendIdConflictException>(() => AppendAsync(id, other));
+                Assert.Equal(version, conflict.Version);
+            }
+        }
+
+        Assert.Equal(contents.SelectMany(values => values), await ReadValuesAsync(topic, "alice"));
+
+        Task<long> AppendAsync(int id, string?[] values)
+        {
+            attempts++;
+            var time = DateTimeOffset.UnixEpoch.AddDays(attempts);
+            var records = values.Select(value => new KeyRecord<string>(value, [new("trace", [(byte)attempts])], time));
+            return Keys.AppendRecordsAsync(topic, "alice", KeyVersion.Any, records.ToList(), appendId: $"{id}");
+        }
+    }
+
+    [Fact]
+    public async Task A_timestamp_before_1970_is_refused()
+    {
+        var topic = await CreateTopicAsync();
+        var time = DateTimeOffset.UnixEpoch.AddDays(-1);
+        async Task SendAsync() => await Client.SendAsync(topic, "a", "v", timestamp: time);
+
+        await AssertFailsAsync("before 1970", SendAsync());
+        await AssertFailsAsync(
+            "before 1970",
+            Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, [new KeyRecord<string>("v", Timestamp: time)]));
+    }
+
     [Fact]
     public async Task Reads_see_only_committed_transactions_and_an_open_one_blocks_only_its_keys()
     {

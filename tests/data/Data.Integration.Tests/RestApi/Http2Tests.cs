@@ -3,7 +3,10 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Time.Testing;
+using Milena.Client;
 using Milena.Data.Integration.Tests.RestApi.V3;
+using Milena.RestProxy;
 using Milena.Support;
 using Milena.Testing;
 
@@ -30,6 +33,39 @@ public sealed class Http2Tests(MilenaFixture milena) : IClassFixture<MilenaFixtu
 
         Assert.Equal(HttpVersion.Version20, response.Version);
         Assert.Equal((0, 1), ((int)JsonNode.Parse(first!)!["offset"]!, (int)JsonNode.Parse(second)!["offset"]!));
+    }
+
+    [Fact]
+    public async Task An_open_stream_reports_a_deleted_topic_as_a_new_request_does()
+    {
+        var time = new FakeTimeProvider();
+        var options = new RestOptions { Time = time };
+        await using var admin = await ClusterInTest.StartAsync(milena.Broker);
+        await using var rest = await RestInTest.StartAsync(
+            milena.Broker, options, milena.Broker.CreateClient(new ClientOptions { AllowTopicCreation = false }));
+        var topic = await admin.CreateTopicAsync();
+        var record = "{}"u8.ToArray();
+        var body = new Pipe();
+        using var request = Post($"{admin.Path}/topics/{topic}/records", new DuplexContent(body.Reader));
+        await body.Writer.WriteAsync(record);
+        using var response = await rest.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        using var responses = new StreamReader(await response.Content.ReadAsStreamAsync());
+        await responses.ReadLineAsync().InTime();
+        (await admin.DeleteAsync($"/topics/{topic}")).Expect(204);
+        await milena.Broker.WaitForMetadataAsync();
+        await body.Writer.WriteAsync(record);
+        await responses.ReadLineAsync().InTime();
+
+        await body.Writer.WriteAsync(record);
+        await body.Writer.CompleteAsync();
+        var last = responses.ReadToEndAsync();
+        await Wait.UntilAsync(() =>
+        {
+            time.Advance(options.CreationTimeout);
+            return last.IsCompleted;
+        });
+
+        Assert.Equal(40401, (int?)JsonNode.Parse(await last)!["error_code"]);
     }
 
     [Fact]

@@ -363,6 +363,19 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await host.StopAsync();
     }
 
+    [Fact]
+    public async Task Schedules_and_cancels_follow_the_partitioner_of_their_topic()
+    {
+        var topic = await CreateAsync(Client, partitions: 4, settings: "milena.key.partitioner=crc32");
+
+        var cancel = await Client.CancelScheduleAsync(topic.Name, "kept");
+        var schedule = await Client.ScheduleAsync(topic.Name, "kept", "yes", deliverAt: Now);
+
+        Assert.Equal(Partitioners.Consistent("", "kept"u8, true, 4), schedule.Partition);
+        Assert.Equal(schedule.Partition, cancel.Partition);
+        Assert.Equal("yes", (await topic.ReceiveAsync(1))[0].Value);
+    }
+
     [SkippableFact]
     [Trait("Set", "Full")]
     public async Task Kcat_schedules_and_cancels_only_with_the_partitioner_of_Java()

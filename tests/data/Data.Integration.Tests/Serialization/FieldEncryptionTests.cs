@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
 using Milena.Data.Integration.Tests.RegistryApi;
+using Milena.Model;
 using Milena.Schemas;
 using Milena.Schemas.Rules;
 using Milena.Schemas.Serdes;
@@ -74,6 +75,22 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
             AssertNoPlaintext(bytes);
             Assert.Equal(value, await serdeOf(other).ReadAsync(bytes, topic));
         }
+    }
+
+    [Fact]
+    public async Task A_repeated_append_is_compared_by_its_decrypted_values()
+    {
+        const string Topic = "encrypted-events";
+        var client = milena.Broker.Client;
+        await RegisterAsync(Topic, PersonSchema, CreateRule());
+        await client.Admin.CreateTopicAsync(
+            Topic, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+
+        Assert.Equal(await AppendAsync(Alice), await AppendAsync(Alice));
+        await Assert.ThrowsAsync<AppendIdConflictException>(() => AppendAsync(Alice with { Mail = "bob@example.org" }));
+
+        Task<long> AppendAsync(Person person) => client.Keys.AppendRecordsAsync(
+            Topic, "a", KeyVersion.Any, [new KeyRecord<Person>(person)], _registry.Avro<Person>(Latest), appendId: "1");
     }
 
     /// <summary>

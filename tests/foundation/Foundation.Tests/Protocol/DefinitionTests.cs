@@ -105,7 +105,8 @@ public sealed class DefinitionTests
         return
         [
             $"{path}{field.Name} {facts}",
-            .. field.Fields.SelectMany(below => Describe(below, $"{path}{field.Name}.")),
+            .. field.Fields.Where(below => below.Tag < FirstOwnTag)
+                .SelectMany(below => Describe(below, $"{path}{field.Name}.")),
         ];
     }
 

@@ -443,6 +443,40 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
+    public async Task Pruning_spares_the_retention_of_an_indexed_topic_and_a_topic_in_use()
+    {
+        var file = node.Write("topics: {ledger: {settings: {milena.key.index: true}}}");
+        AssertSuccess(await node.RunAsync("apply", file));
+        var unchanged = AssertSuccess(await node.RunAsync("plan", file, "--prune", "--prune-in-use"));
+        Assert.DoesNotContain("~ topic ledger", unchanged.Lines);
+
+        await using var client = MilenaClient.Connect(node.Server);
+        await client.SendAsync("ledger", "alice", "opened");
+        await using var consumer = client.CreateConsumer<string, string>(["ledger"], "bookkeeping");
+        await consumer.FirstAsync(Wait.Token());
+        var noTopics = node.Write("topics: {}");
+
+        var refused = await node.RunAsync("apply", noTopics, "--prune", "--yes");
+        var forced = await node.RunAsync("plan", noTopics, "--prune", "--prune-in-use");
+
+        Assert.Equal(ExitCodes.Failure, refused.ExitCode);
+        Assert.Contains("the group 'bookkeeping' uses it", refused.Errors, StringComparison.Ordinal);
+        Assert.Contains("- topic ledger", AssertSuccess(forced).Lines);
+    }
+
+    [Fact]
+    public async Task An_export_fails_if_the_server_withholds_a_statement()
+    {
+        await using var sql = await MockHttpServer.StartAsync(context => context.Response.WriteAsync(
+            """[{"@type": "source_descriptions", "types": {}, "sourceDescriptions": [{"name": "PAY"}]}]"""));
+
+        var run = await Run.OfAsync(["export", "--only", "sql", "--server", node.Server, "--sql", $"{sql.Address}"]);
+
+        Assert.Contains("The statement of PAY is left out", run.Errors, StringComparison.Ordinal);
+        Assert.Equal(ExitCodes.Failure, run.ExitCode);
+    }
+
+    [Fact]
     public async Task A_partial_failure_reports_the_changes_already_made()
     {
         var run = await node.RunAsync("apply", node.Write("""

@@ -60,6 +60,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         var settings = CreateKeyIndexSettings(
             ("cleanup.policy", isCompacted ? "compact,delete" : policy),
             ("segment.ms", "1"),
+            (KeyPartitioner.Setting, seed % 2 == 0 ? "murmur2" : "crc32"),
             ("min.cleanable.dirty.ratio", "0"));
         await Source.Admin.CreateTopicAsync(topic, Partitions, configs: settings);
         await Source.Keys.AppendRecordsAsync<string, string>(
@@ -265,6 +266,19 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
 
         Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
         Assert.Equal(before, await DescribeAsync(Target, topic));
+    }
+
+    [Fact]
+    public async Task A_key_is_not_restored_into_a_partition_where_no_read_finds_it()
+    {
+        var partition = new TopicPartition("misplaced-restored", 1 - Murmur2Hash.PartitionOf("alice"u8, Partitions));
+        await Target.Admin.CreateTopicAsync(partition.Topic, Partitions, configs: CreateKeyIndexSettings());
+        using var writer = new OffsetKeepingWriter(Target, partition, end: 0, maxBatchBytes: 1000);
+        await writer.AddAsync(RecordAt(partition, 0, "alice"), Wait.Token());
+
+        var error = await Assert.ThrowsAsync<ClientException>(async () => await writer.SkipToAsync(2, Wait.Token()));
+
+        Assert.Contains("belongs in partition", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -69,6 +69,9 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         Assert.Equal(
             (412, "\"0\""),
             StatusOf(await PostAsync("key=a", RecordJson, ("If-None-Match", "*"), ("Idempotency-Key", "second"))));
+
+        const string OtherRecord = """{"value":{"type":"STRING","data":"something else"}}""";
+        Assert.Equal(422, (await PostAsync("key=a", OtherRecord, ("Idempotency-Key", "first"))).Body.Status);
     }
 
     [Fact]
