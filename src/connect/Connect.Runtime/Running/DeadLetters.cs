@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -22,7 +23,9 @@ internal sealed class DeadLetters : IAsyncDisposable
     private readonly string _topic;
     private readonly int? _replicas;
     private readonly bool _hasContext;
-    private readonly Producer _producer;
+    private readonly RecordForwarder _forwarder;
+    private readonly CancellationTokenSource _closing = new();
+    private ImmutableHashSet<Task> _sends = [];
     private bool _topicExists;
 
     /// <summary>
@@ -31,13 +34,13 @@ internal sealed class DeadLetters : IAsyncDisposable
     /// </summary>
     private readonly ConditionalWeakTable<SinkRecord, ConsumedRecord<byte[], byte[]>> _originals = [];
 
-    private DeadLetters(TaskSetup setup, ConfigValues config, string topic, Producer producer)
+    private DeadLetters(TaskSetup setup, ConfigValues config, string topic, RecordForwarder forwarder)
     {
         _setup = setup;
         _topic = topic;
         _replicas = config.Find(Replicas) is null ? null : config.GetInt(Replicas);
         _hasContext = config.GetBoolean(WithContext);
-        _producer = producer;
+        _forwarder = forwarder;
     }
 
     /// <returns>Null where no topic is named.</returns>
@@ -49,7 +52,9 @@ internal sealed class DeadLetters : IAsyncDisposable
             return null;
         }
 
-        return new DeadLetters(setup, config, topic, client.CreateProducer(options));
+        // The task waits for its dead letters, so they must not linger.
+        var forwarder = new RecordForwarder(client, options with { Linger = TimeSpan.Zero });
+        return new DeadLetters(setup, config, topic, forwarder);
     }
 
     /// <summary>Remembers the original of a record for as long as the record is in use.</summary>
@@ -75,14 +80,18 @@ internal sealed class DeadLetters : IAsyncDisposable
     {
         if (!_topicExists)
         {
-            await CreateTopicAsync(cancellation);
+            await DeadLetterTopic.CreateIfMissingAsync(_setup, _topic, _replicas, cancellation);
             _topicExists = true;
         }
 
         ConnectMetrics.CountDeadLetter(_setup);
-        var headers = _hasContext ? [.. record.Headers, .. CreateContextHeaders(record, failure)] : record.Headers;
-        await _producer.PostAsync(
-            _topic, record.Key, record.Value, headers, timestamp: record.Timestamp, cancellation: cancellation);
+        var letter = new ForwardedRecord(_topic, record.Key, record.Value, record.Headers)
+        {
+            Context = _hasContext ? [.. CreateContextHeaders(record, failure)] : [],
+            Timestamp = record.Timestamp,
+        };
+        ImmutableInterlocked.Update(
+            ref _sends, (sends, send) => sends.Add(send), _forwarder.SendAsync(letter, _closing.Token));
     }
 
     /// <summary>
@@ -91,18 +100,40 @@ internal sealed class DeadLetters : IAsyncDisposable
     /// <exception cref="ClientException">A record could not be written.</exception>
     public async Task FlushAsync(CancellationToken cancellation)
     {
+        var sends = _sends;
         try
         {
-            await _producer.FlushAsync(cancellation);
+            await Task.WhenAll(sends).WaitAsync(cancellation);
         }
-        catch (ClientException)
+        catch (ClientException e)
         {
             ConnectMetrics.CountDeadLetterFailure(_setup);
+            if (RecordForwarder.IsTooLarge(e.Code))
+            {
+                throw new ClientException(
+                    e.Code, $"A record does not fit the dead letter queue {_topic}. Raise its max.message.bytes.", e);
+            }
+
             throw;
+        }
+        finally
+        {
+            // A flush that was cancelled has reported nothing, so the next one must cover its records.
+            if (!cancellation.IsCancellationRequested)
+            {
+                ImmutableInterlocked.Update(ref _sends, all => all.Except(sends));
+            }
         }
     }
 
-    public ValueTask DisposeAsync() => _producer.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        // No offset was committed past an unflushed record, so its failure loses nothing.
+        await _closing.CancelAsync();
+        await Task.WhenAll(_sends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _forwarder.DisposeAsync();
+        _closing.Dispose();
+    }
 
     private IEnumerable<KeyValuePair<string, byte[]?>> CreateContextHeaders(
         ConsumedRecord<byte[], byte[]> record, RecordFailure failure)
@@ -123,14 +154,5 @@ internal sealed class DeadLetters : IAsyncDisposable
         ];
         return context.Select(
             entry => KeyValuePair.Create(HeaderPrefix + entry.Name, (byte[]?)Encoding.UTF8.GetBytes(entry.Value)));
-    }
-
-    private async Task CreateTopicAsync(CancellationToken cancellation)
-    {
-        var admin = _setup.Parts.Client.Admin;
-        if (await StateTopics.FindAsync(admin, _topic, cancellation) is null)
-        {
-            await StateTopics.CreateAsync(admin, _topic, partitions: 1, _replicas, configs: null, cancellation);
-        }
     }
 }

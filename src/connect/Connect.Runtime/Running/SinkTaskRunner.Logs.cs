@@ -9,18 +9,9 @@ internal sealed partial class SinkTaskRunner
     /// <summary>Waits outside the consumer group, so that a restore or a failback can set its offsets.</summary>
     private async Task WaitForActiveSiteAsync(CancellationToken stopping)
     {
-        var (topics, pattern) = RunnerSettings.ReadTopics(Settings);
-        if (pattern is not null)
-        {
-            await RetryClusterCallAsync(
-                async () =>
-                {
-                    var listed = await _admin.ListTopicsAsync(cancellation: stopping);
-                    topics = [.. listed.Select(topic => topic.Name).Where(name => pattern.IsMatch(name))];
-                },
-                stopping);
-        }
-
+        string[] topics = [];
+        await RetryClusterCallAsync(
+            async () => topics = await SinkTopics.ListTopicsAsync(Settings, _admin, stopping), stopping);
         await _standby.WaitUntilActiveAsync(topics, stopping);
     }
 

@@ -308,7 +308,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.Client.Admin.CreateTopicAsync(
             "small-letters", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" });
         await connect.Client.SendAsync("lost", "1", "1");
-        await connect.Client.SendAsync("lost", "1", $"{{{new string('x', 1000)}");
+        await connect.Client.SendAsync("lost", "1", $"{{{new Random(1).GetHexString(1000)}");
         await connect.Client.SendAsync("lost", "1", "2");
         await connect.CreateAsync(
             "lost-letters",
@@ -346,6 +346,61 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         putMayFinish.SetResult();
 
         Assert.Equal(1, ConnectInTest.OffsetOf(await offsets));
+    }
+
+    [Theory]
+    [InlineData(1_048_588, false)]
+    [InlineData(3_000_000, false)]
+    [InlineData(20_000, true)]
+    public async Task The_largest_record_of_a_topic_becomes_a_dead_letter(int maxBytes, bool queueExists)
+    {
+        var name = $"largest-{maxBytes}";
+        var limit = new Dictionary<string, string> { ["max.message.bytes"] = $"{maxBytes}" };
+        await connect.Client.Admin.CreateTopicAsync(name, 1, configs: limit);
+        if (queueExists)
+        {
+            await connect.Client.Admin.CreateTopicAsync($"{name}-dead", 1, configs: limit);
+        }
+
+        var overhead = ForwardedSize.MeasureBatch(null, new byte[maxBytes], []) - maxBytes;
+        var value = new byte[maxBytes - overhead];
+        new Random(1).NextBytes(value);
+        await using var producer = connect.Client.CreateProducer(
+            new ProducerOptions { MaxRequestBytes = 2 * maxBytes, Compression = CompressionCodec.None });
+        await producer.SendAsync(name, null, value, partition: 0);
+
+        await connect.CreateAsync(
+            name,
+            ("connector.class", Sink),
+            ("topics", name),
+            ("errors.tolerance", "all"),
+            ("errors.deadletterqueue.topic.name", $"{name}-dead"),
+            ("errors.deadletterqueue.context.headers.enable", "true"));
+
+        await connect.WhenCommittedAsync(name, 1);
+        await using var consumer = connect.Client.CreateConsumer<byte[], byte[]>([$"{name}-dead"], group: null);
+        var letter = await consumer.NextAsync(Wait.Token());
+        Assert.True(value.AsSpan().SequenceEqual(letter.Value));
+        Assert.Equal(!queueExists, letter.Headers.Any(header => header.Key == "__connect.errors.offset"));
+    }
+
+    [Theory]
+    [InlineData("isolated", "true", null, "kept")]
+    [InlineData("unisolated", "true", "read_uncommitted", "aborted")]
+    [InlineData("repeating", "false", null, "aborted")]
+    public async Task An_exactly_once_sink_reads_committed_records_by_default(
+        string name, string once, string? isolation, string first)
+    {
+        await using var producer = connect.Client.CreateProducer(new ProducerOptions { TransactionalId = name });
+        var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync(name, null, "\"aborted\""u8.ToArray());
+        await transaction.AbortAsync();
+        await connect.Client.SendAsync(name, "1", "\"kept\"");
+        (string, string)[] overrides = isolation is null ? [] : [("consumer.override.isolation.level", isolation)];
+
+        await connect.CreateAsync(name, [("connector.class", Sink), ("topics", name), ("once", once), .. overrides]);
+
+        Assert.Equal(first, (await WaitForRecordsAsync(name, 1))[0].Value);
     }
 
     private static string? HeaderOf(ConsumedRecord<string, string> record, string name) =>

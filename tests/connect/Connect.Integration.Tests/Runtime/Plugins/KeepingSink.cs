@@ -32,6 +32,8 @@ public sealed class KeepingSink : SinkConnector
         int max, CancellationToken cancellation) =>
         new([.. Enumerable.Range(0, max).Select(_ => new Dictionary<string, string?>())]);
 
+    public override bool WritesExactlyOnce(ConfigValues config) => config.Settings.GetValueOrDefault("once") == "true";
+
     public override SinkTask CreateTask() => new KeepingTask();
 
     private sealed class KeepingTask : SinkTask
