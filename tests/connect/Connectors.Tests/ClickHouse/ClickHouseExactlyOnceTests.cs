@@ -96,8 +96,11 @@ public sealed class ClickHouseExactlyOnceTests : IAsyncLifetime
 
     private static long GetId(SinkRecord record) => (long)((Dictionary<object, object?>)record.Value!)["id"]!;
 
-    private static SinkRecord CreateRecord(int partition, long offset, long id) => new(
-        new RecordOrigin("orders", partition, offset), null, null, null, new Dictionary<object, object?> { ["id"] = id });
+    private static SinkRecord CreateRecord(int partition, long offset, long id)
+    {
+        var value = new Dictionary<object, object?> { ["id"] = id };
+        return new SinkRecord(new RecordOrigin("orders", partition, offset), null, null, null, value);
+    }
 
     private static SinkRecord[] CreateRecords(int count) =>
         [.. Enumerable.Range(0, count).Select(offset => CreateRecord(0, offset, id: offset))];

@@ -36,7 +36,8 @@ internal static class Deduplication
 
     /// <returns>Whether the table is replicated.</returns>
     /// <exception cref="ConnectException">The table would store a repeated insert again.</exception>
-    public static async Task<bool> CheckTableAsync(ClickHouseServer server, string table, CancellationToken cancellation)
+    public static async Task<bool> CheckTableAsync(
+        ClickHouseServer server, string table, CancellationToken cancellation)
     {
         var rows = await server.QueryAsync(
             "SELECT engine, engine_full FROM system.tables "

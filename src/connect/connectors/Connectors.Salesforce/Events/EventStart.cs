@@ -12,7 +12,9 @@ internal sealed record EventStart(DateTimeOffset Time)
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
 
     public static EventStart? FindIn(IReadOnlyDictionary<string, object?>? offset) =>
-        offset?.GetValueOrDefault(OffsetKey) is long timeMs ? new(DateTimeOffset.FromUnixTimeMilliseconds(timeMs)) : null;
+        offset?.GetValueOrDefault(OffsetKey) is long timeMs
+            ? new(DateTimeOffset.FromUnixTimeMilliseconds(timeMs))
+            : null;
 
     public Dictionary<string, object?> AddTo(IReadOnlyDictionary<string, object?> offset) =>
         new(offset) { [OffsetKey] = Time.ToUnixTimeMilliseconds() };
