@@ -154,8 +154,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         await using var handlers = new HandlerRunner(_services, _options, _time, _logger);
         _handlers = handlers;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
-        // Stop the backlog immediately on cancellation, without waiting for the read loop. Otherwise workers would
-        // spin, taking and returning records that they can no longer process.
+        // Stop the backlog immediately on cancellation, without waiting for the read loop.
         await using var stop = ending.Token.Register(_backlog.Stop);
         var worker = new Worker<TKey, TValue>(_registration, handlers, failedRecords, _time, _logger);
         var workers = Enumerable.Range(0, _options.Workers)

@@ -33,7 +33,8 @@ internal sealed partial class Worker<TKey, TValue>(
     {
         try
         {
-            while (await backlog.TakeAsync().ConfigureAwait(false) is { } taken)
+            // A cancelled handler may continue inside the token's callbacks, before the one that stops the backlog.
+            while (!ending.IsCancellationRequested && await backlog.TakeAsync().ConfigureAwait(false) is { } taken)
             {
                 ConsumerMetrics.RecordBusy(_group, 1);
                 try
