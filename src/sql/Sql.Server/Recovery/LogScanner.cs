@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Sql.Execution;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Recovery;
@@ -10,7 +11,7 @@ internal sealed class LogScanner(MilenaClient client, CancellationToken cancella
     /// <summary>Whether the query's part of a log lacks consecutive offsets before its last fork.</summary>
     public async Task<bool> HasGapBeforeForkAsync(MarkedLog log)
     {
-        foreach (var (partition, (from, end)) in await FetchRangesAsync(log))
+        foreach (var (partition, (from, end)) in await FetchRangesAsync(log.Name))
         {
             var start = Math.Max(from, log.FindStart(partition) ?? 0);
             var forkStarts = log.History.Forks.All.Select(fork => fork.GetStartOffset(partition.Partition));
@@ -27,7 +28,7 @@ internal sealed class LogScanner(MilenaClient client, CancellationToken cancella
     /// <summary>Whether a table had rows where the query's part starts. A rebuild leaves none of its own.</summary>
     public async Task<bool> HasEarlierRowsAsync(MarkedLog sink, SqlOptions options)
     {
-        foreach (var (partition, (from, end)) in await FetchRangesAsync(sink))
+        foreach (var (partition, (from, end)) in await FetchRangesAsync(sink.Name))
         {
             var start = Math.Min(end, sink.FindStart(partition) ?? 0);
             using var memory = new MemoryAccount(options.Memory, $"To be rebuilt, the table in the topic {sink.Name}");
@@ -40,9 +41,24 @@ internal sealed class LogScanner(MilenaClient client, CancellationToken cancella
         return false;
     }
 
+    /// <summary>Counts the rows of a table that have not been written since its rebuild began.</summary>
+    public async Task<long> CountLeftoverRowsAsync(string topic, LogMark mark, SqlOptions options)
+    {
+        var count = 0L;
+        foreach (var (partition, (from, end)) in await FetchRangesAsync(topic))
+        {
+            var rebuildStart = mark.RebuildStarts!.ElementAtOrDefault(partition.Partition);
+            using var memory = new MemoryAccount(options.Memory, $"To be rebuilt, the table in the topic {topic}");
+            count += (await ReadKeysAsync(partition, from, end, memory, rebuildStart)).Count;
+        }
+
+        return count;
+    }
+
     /// <summary>Reads the keys that have a row. Waits for the open transactions in the range.</summary>
+    /// <param name="writtenBefore">Leaves out the keys whose last record is at this offset or later.</param>
     public async Task<HashSet<byte[]>> ReadKeysAsync(
-        TopicPartition partition, long from, long end, MemoryAccount memory)
+        TopicPartition partition, long from, long end, MemoryAccount memory, long writtenBefore = long.MaxValue)
     {
         var keys = new HashSet<byte[]>(RecordKeyComparer.Instance);
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
@@ -53,11 +69,12 @@ internal sealed class LogScanner(MilenaClient client, CancellationToken cancella
             foreach (var record in records.Where(record => record.Offset < end && record.Key is not null))
             {
                 var key = record.Key!;
-                if (record.Value is not null && keys.Add(key))
+                var isWanted = record.Value is not null && record.Offset < writtenBefore;
+                if (isWanted && keys.Add(key))
                 {
                     memory.Add(Sizes.Entry + key.Length);
                 }
-                else if (record.Value is null && keys.Remove(key))
+                else if (!isWanted && keys.Remove(key))
                 {
                     memory.Add(-Sizes.Entry - key.Length);
                 }
@@ -67,8 +84,8 @@ internal sealed class LogScanner(MilenaClient client, CancellationToken cancella
         return keys;
     }
 
-    private Task<Dictionary<TopicPartition, (long From, long End)>> FetchRangesAsync(MarkedLog log) =>
-        new ViewTopics(client).FetchOffsetRangesAsync([log.Name], isStable: false, cancellation);
+    private Task<Dictionary<TopicPartition, (long From, long End)>> FetchRangesAsync(string topic) =>
+        new ViewTopics(client).FetchOffsetRangesAsync([topic], isStable: false, cancellation);
 
     /// <remarks>A single unused offset is taken for the marker of a transaction.</remarks>
     private async Task<bool> HasGapAsync(TopicPartition partition, long from, long end)

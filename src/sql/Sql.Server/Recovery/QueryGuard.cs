@@ -93,6 +93,14 @@ internal sealed partial class QueryGuard(
         return !hasMismatch;
     }
 
+    /// <summary>Reports the rows that the last rebuild has not overwritten; null if there are none.</summary>
+    public WorkHealth? FindLeftoverRows()
+    {
+        var latest = catalog.Queries.FirstOrDefault(plan => plan.Id == query.Id) ?? query;
+        var count = MarkedLog.GetMark(latest, query.Sink.Topic).LeftoverRows;
+        return count == 0 ? null : WorkHealth.Unverified(RecoveryPlanner.DescribeLeftoverRows(query, count));
+    }
+
     /// <summary>Finds the inputs in which a gap stops the query; null if there are none.</summary>
     public HashSet<string>? FindGaplessTopics()
     {
@@ -210,7 +218,7 @@ internal sealed partial class QueryGuard(
         }
 
         Rebuilding(logger, query.Id, mismatch.Reason);
-        await catalog.WriteStepAsync(query, planner.CreateRebuild(), cancellation);
+        await catalog.WriteStepAsync(query, planner.CreateRebuild(isAutomatic: true), cancellation);
         cancellation.ThrowIfCancellationRequested();
         throw new SqlException($"The rebuild of {query.Sink.Name} was not carried out. The node's log says why.");
     }
@@ -225,9 +233,21 @@ internal sealed partial class QueryGuard(
         var progress = new QueryProgress(client, query, _group, HoldInterval, mayContinue: () => IsRebuilding);
         if (await progress.TryCatchUpAsync(cancellation))
         {
-            var step = new RecoverQuery(query.Id, query.Group, RecoveryStep.CaughtUp);
-            await catalog.WriteStepAsync(query, step, cancellation);
+            await catalog.WriteStepAsync(query, await CreateLastStepAsync(cancellation), cancellation);
         }
+    }
+
+    private async Task<RecoverQuery> CreateLastStepAsync(CancellationToken cancellation)
+    {
+        var topic = query.Sink.Topic;
+        var marks = new Dictionary<string, LogMark>();
+        if (MarkedLog.GetMark(query, topic) is { KeepsRows: true } mark)
+        {
+            var count = await new LogScanner(client, cancellation).CountLeftoverRowsAsync(topic, mark, options);
+            marks[topic] = mark with { KeepsRows = false, RebuildStarts = null, LeftoverRows = count };
+        }
+
+        return new RecoverQuery(query.Id, query.Group, RecoveryStep.CaughtUp) { Logs = marks };
     }
 
     private async Task CheckPeriodicallyAsync(CancellationToken cancellation)

@@ -26,7 +26,7 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
     /// <param name="obstacle">Why the query does not rebuild by itself; null if the mismatch says it.</param>
     public static SqlException CreateStopError(Plan query, Mismatch mismatch, string? obstacle = null)
     {
-        var resume = $"RESUME `{query.Id.Replace("`", "``", StringComparison.Ordinal)}`";
+        var resume = FormatResume(query);
         var effect = query.IsCumulative ? "replace its rows by those" : "write again all results";
         List<string> sentences = [$"{query.Sink.Name} cannot be kept current: {mismatch.Reason}."];
         if (obstacle is not null)
@@ -42,6 +42,11 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
 
         return new SqlException(string.Join(' ', sentences));
     }
+
+    public static string DescribeLeftoverRows(Plan query, long count) =>
+        $"The query runs, but its rebuild has not computed {count} of its table's rows. They come from other "
+        + $"producers, or from records that are gone. Run {FormatResume(query)} KEEP STATE; to keep them, "
+        + $"or {FormatResume(query)} REBUILD; to delete them.";
 
     /// <returns>Why a rebuild could lose or double results; null if it cannot.</returns>
     public async Task<string?> FindObstacleAsync(SqlOptions options, CancellationToken cancellation)
@@ -62,13 +67,26 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
             ?? await FindForeignRowsAsync(check.Sink!, options, cancellation);
     }
 
-    public RecoverQuery CreateRebuild() => new(_query.Id, _query.Group, RecoveryStep.Rebuild)
+    /// <param name="isAutomatic">
+    /// Others may write to a table too, so only a user may have its rows deleted. A view owns its topic.
+    /// </param>
+    public RecoverQuery CreateRebuild(bool isAutomatic)
     {
-        // Random, because a backup or a mirror may have brought the group of another site's rebuild.
-        NewGroup = $"{_query.Id}_{RandomNumberGenerator.GetHexString(12, lowercase: true)}",
-        Logs = check.Inputs.Union([check.Sink!]).ToDictionary(log => log.Name, log => log.CreateMark(check.LogStarts)),
-        AlwaysRepartitions = CanRepartition && check.ResizedInputs.Any(),
-    };
+        var sink = check.Sink!;
+        var marks = check.Inputs.Union([sink]).ToDictionary(log => log.Name, log => log.CreateMark(check.LogStarts));
+        if (isAutomatic && _query is { View: null, Sink.IsTable: true })
+        {
+            marks[sink.Name] = marks[sink.Name] with { KeepsRows = true };
+        }
+
+        return new RecoverQuery(_query.Id, _query.Group, RecoveryStep.Rebuild)
+        {
+            // Random, because a backup or a mirror may have brought the group of another site's rebuild.
+            NewGroup = $"{_query.Id}_{RandomNumberGenerator.GetHexString(12, lowercase: true)}",
+            Logs = marks,
+            AlwaysRepartitions = CanRepartition && check.ResizedInputs.Any(),
+        };
+    }
 
     /// <summary>Creates the step that a user has chosen.</summary>
     /// <exception cref="SqlException">The step would not continue the query.</exception>
@@ -98,7 +116,7 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
 
         if (choice == RecoveryChoice.Rebuild)
         {
-            return CreateRebuild();
+            return CreateRebuild(isAutomatic: false);
         }
 
         if (await check.FindMismatchAsync(cancellation) is { CanKeepState: false })
@@ -113,11 +131,16 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
         };
     }
 
+    private static string FormatResume(Plan query) =>
+        $"RESUME `{query.Id.Replace("`", "``", StringComparison.Ordinal)}`";
+
     private LogMark CreateKeptMark(MarkedLog log)
     {
         var mark = log.CreateMark(check.LogStarts) with
         {
             IsIncomplete = log.Mark.IsIncomplete || log.IsAnotherLog || log.HasLostStart(check.LogStarts),
+            KeepsRows = log.Mark.KeepsRows,
+            RebuildStarts = log.Mark.RebuildStarts,
         };
 
         // Keeping the state does not make a table's earlier rows the query's own.

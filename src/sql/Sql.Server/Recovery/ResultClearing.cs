@@ -27,6 +27,23 @@ internal sealed class ResultClearing(
     public async Task RunAsync()
     {
         await WaitForQueriesToStopAsync();
+        var mark = MarkedLog.GetMark(query, _topic);
+        var newMark = mark.KeepsRows ? await MarkRebuildStartsAsync(mark) : await ClearResultsAsync();
+        var step = new RecoverQuery(query.Id, query.Group, RecoveryStep.Cleared)
+        {
+            Logs = new Dictionary<string, LogMark> { [_topic] = newMark },
+        };
+        await catalog.WriteStepAsync(query, step, cancellation);
+    }
+
+    private async Task<LogMark> MarkRebuildStartsAsync(LogMark mark)
+    {
+        var ranges = (await FixRangesAsync()).OrderBy(range => range.Key.Partition);
+        return mark with { RebuildStarts = [.. ranges.Select(range => range.Value.End)] };
+    }
+
+    private async Task<LogMark> ClearResultsAsync()
+    {
         var ownsResults = query.IsCumulative && catalog.FindWriters(_topic).Count() == 1;
         if (ownsResults && query.Sink.IsTable)
         {
@@ -39,12 +56,7 @@ internal sealed class ResultClearing(
 
         var sink = await ReadSinkAsync();
         var ends = (await FixRangesAsync()).ToDictionary(range => range.Key, range => range.Value.End);
-        var mark = sink.CreateMark(ends) with { IsRewritten = ownsResults && !query.Sink.IsTable };
-        var step = new RecoverQuery(query.Id, query.Group, RecoveryStep.Cleared)
-        {
-            Logs = new Dictionary<string, LogMark> { [_topic] = mark },
-        };
-        await catalog.WriteStepAsync(query, step, cancellation);
+        return sink.CreateMark(ends) with { IsRewritten = ownsResults && !query.Sink.IsTable };
     }
 
     /// <remarks>The readers stop too, so that no join looks up a row while it is deleted.</remarks>

@@ -204,7 +204,7 @@ internal sealed class QueryView(
             return problem;
         }
 
-        return running.IsStalled ? WorkHealth.Stalled : running.Guard.Health;
+        return running.IsStalled ? WorkHealth.Stalled : running.Guard.Health ?? running.Guard.FindLeftoverRows();
     }
 
     private bool HasCoordinator(Plan plan) => findCoordinatorProblem(host.GroupOf(plan)) is null;

@@ -83,4 +83,14 @@ internal sealed record Rebuild(Plan Previous, bool IsCleared = false);
 /// <param name="IsIncomplete">Whether the state also holds records that the log no longer has.</param>
 /// <param name="IsRewritten">Whether a rebuild has emptied the stream, and writes its rows again.</param>
 internal sealed record LogMark(
-    Guid TopicId, string? Version, IReadOnlyList<long> Starts, bool IsIncomplete = false, bool IsRewritten = false);
+    Guid TopicId, string? Version, IReadOnlyList<long> Starts, bool IsIncomplete = false, bool IsRewritten = false)
+{
+    /// <summary>Whether the present rebuild overwrites the table's rows without deleting them first.</summary>
+    public bool KeepsRows { get; init; }
+
+    /// <summary>With <see cref="KeepsRows"/>, the offset of each partition at which the new results begin.</summary>
+    public IReadOnlyList<long>? RebuildStarts { get; init; }
+
+    /// <summary>How many rows the last rebuild has not overwritten, until a user decides about them.</summary>
+    public long LeftoverRows { get; init; }
+}

@@ -67,6 +67,7 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
 
             await WhenRebuiltAsync(sql, before);
             await AssertTotalsAsync(sql);
+            Assert.DoesNotContain("UNVERIFIED", await ShowQueriesAsync(sql), StringComparison.Ordinal);
             await sql.RunAsync("REFRESH MATERIALIZED VIEW overall;");
             Assert.Equal([$"[{_counts.Values.Sum()}]"], await sql.QueryAsync("SELECT * FROM overall;"));
         }
@@ -174,6 +175,33 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
 
         await ResumeAndExpectFailureAsync(sql, "had rows before the query began");
         Assert.Contains("later", await SelectTextAsync(sql), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_table_keeps_and_reports_the_rows_of_other_producers_until_a_user_decides()
+    {
+        await using var sql = await CreateAsync(Table);
+        await broker.Client.SendAsync(Output, "foreign", """{"N":1}""");
+        _counts["foreign"] = 1;
+        await SellAsync("a", "b");
+        await AssertTotalsAsync(sql);
+        var query = await PauseAsync(sql);
+        await CauseAsync(Event.LostState, query);
+
+        await sql.RunAsync("RESUME ALL;");
+
+        query = await WhenRebuiltAsync(sql, query);
+        await AssertTotalsAsync(sql);
+        Assert.Contains("has not computed 1 of", await ShowQueriesAsync(sql), StringComparison.Ordinal);
+
+        await sql.RunAsync($"RESUME {query.Id} KEEP STATE;");
+        await AssertTotalsAsync(sql);
+        Assert.DoesNotContain("UNVERIFIED", await ShowQueriesAsync(sql), StringComparison.Ordinal);
+
+        await sql.RunAsync($"RESUME {query.Id} REBUILD;");
+        await WhenRebuiltAsync(sql, query);
+        _counts.Remove("foreign");
+        await AssertTotalsAsync(sql);
     }
 
     [Fact]
@@ -325,6 +353,9 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
     private static Task<Plan> WhenRebuiltAsync(SqlInTest sql, Plan before) =>
         sql.WhenAsync(() => FindQueryAsync(sql), query => query.Group != before.Group && query.Rebuild is null);
 
+    private static async Task<string> ShowQueriesAsync(SqlInTest sql) =>
+        (await sql.RunAsync("SHOW QUERIES;")).ToJsonString();
+
     private static async Task<string> SelectTextAsync(SqlInTest sql) =>
         (await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT * FROM totals;" })).Text;
 
@@ -395,7 +426,8 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
                 break;
             case Event.ForkedResult:
                 // The copy of the results is ahead of the copy of the input.
-                var ahead = await broker.Client.SendAsync(Output, "\"stale\"", """{"N":1}""");
+                var key = query.View is null ? "a" : "\"stale\"";
+                var ahead = await broker.Client.SendAsync(Output, key, """{"N":1000}""");
                 await Admin.AlterConfigAsync(
                     ConfigResource.Topic(Output), "milena.forks", $"2000000000:{ahead.Offset + 1}");
                 break;
