@@ -12,6 +12,9 @@ internal sealed record LogHistory(Guid TopicId, Guid LogId, TopicForks Forks)
     /// <summary>The topic setting that mirrors and restores give to a copy with the original's offsets.</summary>
     public const string IdSetting = "milena.log.id";
 
+    /// <summary>The topic setting that a restore sets to true if its backup lacks records between others.</summary>
+    public const string IncompleteSetting = "milena.log.incomplete";
+
     /// <summary>The version for all partitions. Prefer <see cref="GetVersion"/> beside a single offset.</summary>
     public LogVersion Version => new(LogId, Forks.All.IsEmpty ? 0 : Forks.All[^1].Id);
 

@@ -79,6 +79,7 @@ internal static partial class StatefulFeatures
     public static StatefulFeature Queries { get; } = new("SQL queries")
     {
         Topics = SqlTopics,
+        HiddenTopicSettings = [LogHistory.IncompleteSetting],
     };
 
     public static StatefulFeature Views { get; } = Queries with { Name = "materialized views", StoresOffsets = true };
@@ -117,7 +118,7 @@ internal static partial class StatefulFeatures
     ];
 
     public static IReadOnlyList<string> HiddenTopicSettings { get; } =
-        [.. All.SelectMany(feature => feature.HiddenTopicSettings)];
+        [.. All.SelectMany(feature => feature.HiddenTopicSettings).Distinct()];
 
     private static StateTopic[] ConnectorTopics =>
     [

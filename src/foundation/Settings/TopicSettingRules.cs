@@ -32,7 +32,7 @@ public static class TopicSettingRules
     /// The settings that brokers return only when requested by name, and preserve when a client replaces all settings.
     /// </summary>
     public static IReadOnlyList<string> Unlisted { get; } =
-        [Note, TopicForks.Setting, LogHistory.IdSetting, Standby.Setting];
+        [Note, TopicForks.Setting, LogHistory.IdSetting, LogHistory.IncompleteSetting, Standby.Setting];
 
     /// <returns>An error message, or null if the setting is valid.</returns>
     public static string? Check(string name, string? value)

@@ -188,6 +188,11 @@ public sealed record BackupPartition(
     [JsonInclude]
     internal IReadOnlyList<OffsetSpan> Uncommitted { get; init; } = [];
 
+    /// <summary>Whether the cluster has deleted offsets after the first run began, and before one read them.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal bool HasGap { get; init; }
+
     /// <summary>The offsets of both consumer groups and share groups.</summary>
     internal IEnumerable<GroupPlace> Places =>
         Groups.Select(group => new GroupPlace(group.Key, IsShare: false, group.Value.Offset, group.Value.Note))

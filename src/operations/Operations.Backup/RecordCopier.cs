@@ -77,7 +77,7 @@ internal sealed class RecordCopier(
             if (raw.IsDeleted)
             {
                 var start = Math.Min(record.Offset + raw.DeletedOffsets, ranges[number].To);
-                partitions[number] = partitions[number] with { Start = start };
+                partitions[number] = partitions[number] with { Start = start, HasGap = true };
                 ReportDeletion(damage!, raw.DeletedOffsets);
                 continue;
             }

@@ -103,6 +103,11 @@ internal sealed class RestoreSettings(AdminClient admin)
 
         var marks = plan.KeepsOffsets ? TopicRestorePlan.ForkHistory(plan.Saved, time).ToSettings() : [];
         marks[Standby.Setting] = Standby.Restoring;
+        if (!plan.OmitsDeleted && plan.Saved.Partitions.Any(partition => partition.HasGap))
+        {
+            marks[LogHistory.IncompleteSetting] = "true";
+        }
+
         return marks;
     }
 

@@ -75,7 +75,8 @@ internal sealed class TopicCopy
     {
         var start = Math.Min(_moment.Starts[name], _moment.Ends[name]);
         saved ??= new BackupPartition(start, Files: [], new Dictionary<string, BackupOffset>());
-        return saved with { Start = start, End = Math.Max(saved.End, start) };
+        var hasGap = saved.HasGap || start > saved.End;
+        return saved with { Start = start, End = Math.Max(saved.End, start), HasGap = hasGap };
     }
 
     private async Task<List<OffsetSpan>> FindUncommittedAsync(

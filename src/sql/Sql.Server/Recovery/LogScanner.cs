@@ -11,12 +11,14 @@ internal sealed class LogScanner(MilenaClient client, CancellationToken cancella
     /// <summary>Whether the query's part of a log lacks consecutive offsets before its last fork.</summary>
     public async Task<bool> HasGapBeforeForkAsync(MarkedLog log)
     {
+        // A single unused offset is a transaction's marker, unless the backup is known to have missed records.
+        var maxUnused = await IsIncompleteAsync(log.Name) ? 0 : 1;
         foreach (var (partition, (from, end)) in await FetchRangesAsync(log.Name))
         {
             var start = Math.Max(from, log.FindStart(partition) ?? 0);
             var forkStarts = log.History.Forks.All.Select(fork => fork.GetStartOffset(partition.Partition));
             var copiedEnd = Math.Min(end, forkStarts.DefaultIfEmpty().Max());
-            if (start < copiedEnd && await HasGapAsync(partition, start, copiedEnd))
+            if (start < copiedEnd && await HasGapAsync(partition, start, copiedEnd, maxUnused))
             {
                 return true;
             }
@@ -87,8 +89,17 @@ internal sealed class LogScanner(MilenaClient client, CancellationToken cancella
     private Task<Dictionary<TopicPartition, (long From, long End)>> FetchRangesAsync(string topic) =>
         new ViewTopics(client).FetchOffsetRangesAsync([topic], isStable: false, cancellation);
 
-    /// <remarks>A single unused offset is taken for the marker of a transaction.</remarks>
-    private async Task<bool> HasGapAsync(TopicPartition partition, long from, long end)
+    /// <remarks>A topic counts as incomplete if the server may not read its settings.</remarks>
+    private async Task<bool> IsIncompleteAsync(string topic)
+    {
+        var resource = ConfigResource.Topic(topic);
+        var found = await client.Admin.DescribeConfigsAsync(
+            [resource], [LogHistory.IncompleteSetting], cancellation: cancellation);
+        return found.Errors.GetValueOrDefault(resource)?.Code == ErrorCode.TopicAuthorizationFailed
+            || found[resource].GetValueOrDefault(LogHistory.IncompleteSetting)?.Value == "true";
+    }
+
+    private async Task<bool> HasGapAsync(TopicPartition partition, long from, long end, int maxUnused)
     {
         await using var consumer =
             client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading with { ReadCommitted = false });
@@ -99,7 +110,7 @@ internal sealed class LogScanner(MilenaClient client, CancellationToken cancella
             var records = await consumer.PollAsync(cancellation);
             foreach (var record in records.Where(record => record.Offset < end))
             {
-                if (record.Offset > expected + 1)
+                if (record.Offset > expected + maxUnused)
                 {
                     return true;
                 }
@@ -108,6 +119,6 @@ internal sealed class LogScanner(MilenaClient client, CancellationToken cancella
             }
         }
 
-        return end > expected + 1;
+        return end > expected + maxUnused;
     }
 }

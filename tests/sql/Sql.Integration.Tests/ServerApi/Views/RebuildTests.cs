@@ -233,6 +233,32 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
     }
 
     [Fact]
+    public async Task One_unused_offset_prevents_a_rebuild_only_if_the_backup_has_missed_records()
+    {
+        await using var sql = await CreateAsync(View);
+        await using var writer = broker.Client.CreateProducer(new ProducerOptions { TransactionalId = _service });
+        await using (await writer.BeginTransactionAsync())
+        {
+            await writer.SendAsync(Input, "aborted"u8.ToArray(), "{}"u8.ToArray());
+        }
+
+        await sql.WhenAsync(() => Admin.ListOffsetsAsync(Input, OffsetSpec.Latest), ends => ends[0].Offset == 2);
+        await SellAsync("a");
+        await AssertTotalsAsync(sql);
+        var query = await PauseAsync(sql);
+        await Admin.AlterConfigAsync(ConfigResource.Topic(Input), "milena.log.incomplete", "true");
+        await Admin.AlterConfigAsync(ConfigResource.Topic(Input), "milena.forks", "2000000000:3");
+        await Admin.AlterConfigAsync(ConfigResource.Topic(Output), "milena.forks", "2000000000:1");
+
+        await ResumeAndExpectFailureAsync(sql, "has a gap");
+
+        await Admin.AlterConfigAsync(ConfigResource.Topic(Input), "milena.log.incomplete", "false");
+        await sql.RunAsync("PAUSE ALL; RESUME ALL;");
+        await WhenRebuiltAsync(sql, query);
+        await AssertTotalsAsync(sql);
+    }
+
+    [Fact]
     public async Task A_running_view_stops_before_it_skips_deleted_records()
     {
         await using var sql = await CreateAsync(View);
