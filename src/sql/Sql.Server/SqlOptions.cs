@@ -87,6 +87,9 @@ public sealed record SqlOptions
     /// </summary>
     public string? QueriesFile { get; init; }
 
+    /// <summary>The id of the newest fork after which the queries of <see cref="QueriesFile"/> may continue.</summary>
+    internal long AcceptedForkId { get; init; }
+
     /// <summary>
     /// The directory that keeps the state of queries while the server is stopped (<c>ksql.streams.state.dir</c>); null
     /// for none.
@@ -186,6 +189,7 @@ public sealed record SqlOptions
             ConnectTimeout = ReadDuration("ksql.connect.request.timeout.ms", defaults.ConnectTimeout),
             AdvertisedAddress = ReadUrl("ksql.advertised.listener"),
             QueriesFile = ReadQueriesFilePath(),
+            AcceptedForkId = ReadPositiveNumber(KnownSettings.AcceptedFork) ?? 0,
             StateDirectory = settings.GetValueOrDefault("ksql.streams.state.dir"),
             ExtensionFolder = settings.GetValueOrDefault("ksql.extension.dir"),
             HasExtensions = !"false".Equals(

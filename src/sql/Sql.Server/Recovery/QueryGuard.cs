@@ -172,6 +172,11 @@ internal sealed partial class QueryGuard(
             return false;
         }
 
+        if (FileQueryRecovery.FindForkError(check, options) is { } forkError)
+        {
+            throw forkError;
+        }
+
         if (catalog.CanRecover && check.FindUnreadLoss() is { } loss)
         {
             throw RecoveryPlanner.CreateStopError(query, loss);
@@ -206,9 +211,7 @@ internal sealed partial class QueryGuard(
 
         if (!catalog.CanRecover)
         {
-            throw new SqlException(
-                $"{query.Sink.Name} cannot be kept current: {mismatch.Reason}. Stop the servers, delete the topic "
-                    + $"{query.Sink.Topic} and the group {_group} with its topics, and start them again.");
+            throw FileQueryRecovery.CreateStopError(query, mismatch, options);
         }
 
         var planner = new RecoveryPlanner(client, catalog, check);
@@ -268,7 +271,8 @@ internal sealed partial class QueryGuard(
         }
 
         var check = await StateCheck.ReadAsync(client, query, _group, cancellation);
-        return await check.FindMismatchAsync(cancellation) is not null;
+        return FileQueryRecovery.FindForkError(check, options) is not null
+            || await check.FindMismatchAsync(cancellation) is not null;
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The query {Query} is rebuilt from its input: {Reason}")]

@@ -7,6 +7,7 @@ internal static class KnownSettings
 {
     public const string DenyList = "ksql.properties.overrides.denylist";
     public const string ColumnCache = "ksql.query.pull.cache.max.bytes";
+    public const string AcceptedFork = "ksql.queries.file.accepted.fork";
 
     private static readonly string[] Prefixes = ["ksql.", "consumer.", "producer.", "topic."];
 
@@ -91,6 +92,7 @@ internal static class KnownSettings
         "ksql.max.push.queries",
         DenyList,
         "ksql.queries.file",
+        AcceptedFork,
         "ksql.query.retry.backoff.initial.ms",
         "ksql.query.retry.backoff.max.ms",
         "ksql.server.command.response.timeout.ms",

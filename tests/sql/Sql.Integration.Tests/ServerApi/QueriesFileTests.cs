@@ -1,3 +1,5 @@
+using Milena.Client;
+using Milena.Model;
 using Milena.Schemas;
 using Milena.Sql.Server;
 
@@ -37,6 +39,32 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
         await using var next = await StartAsync();
         await next.RunAsync("INSERT INTO parts VALUES ('RED');");
         await next.WhenRowsAsync("SELECT * FROM counts;", """["RED",2]""");
+    }
+
+    [Fact]
+    public async Task A_query_stops_after_a_restore_until_its_fork_is_accepted()
+    {
+        await File.WriteAllTextAsync(_file, Statements.Replace("file_", "restored_", StringComparison.Ordinal));
+        var history = new Dictionary<string, string>
+        {
+            ["milena.log.id"] = Uuid.ToText(Guid.NewGuid()),
+            ["milena.forks"] = "2000000000:0,0",
+        };
+        await broker.Client.Admin.CreateTopicAsync("restored_counts", 2, null, history);
+        var options = SqlInTest.Defaults with { QueriesFile = _file };
+        await using (var stopped = await SqlInTest.StartAsync(broker, "restored_", options))
+        {
+            var node = await stopped.NodeAsync();
+            var failures = await stopped.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
+            Assert.Contains(
+                "accepted.fork=2000000000.", failures.Values.Single().ErrorMessage, StringComparison.Ordinal);
+        }
+
+        var read = SqlOptions.Of(new Dictionary<string, string> { ["ksql.queries.file.accepted.fork"] = "2000000000" });
+        await using var sql =
+            await SqlInTest.StartAsync(broker, "restored_", options with { AcceptedForkId = read.AcceptedForkId });
+        await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
+        await sql.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
     }
 
     [Fact]
