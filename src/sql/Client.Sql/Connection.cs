@@ -15,6 +15,9 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     /// <summary>The media type of responses that have one line of JSON per row.</summary>
     public const string Delimited = "application/vnd.ksqlapi.delimited.v1";
 
+    /// <summary>As <see cref="Delimited"/>, with the rows that are deleted from a table.</summary>
+    public const string Changes = "application/vnd.milena.changes.v1";
+
     public const string KsqlJson = "application/vnd.ksql.v1+json";
 
     /// <summary>ksqlDB's code for "only over HTTP/2".</summary>

@@ -57,7 +57,8 @@ public sealed class SqlClient : IDisposable
 
     /// <summary>
     /// The rows of a <c>SELECT</c>. With <c>EMIT CHANGES</c> they continue until the loop is left or
-    /// <paramref name="cancellation"/> is canceled, which ends the query on the server.
+    /// <paramref name="cancellation"/> is canceled, which ends the query on the server. For the rows that are deleted
+    /// from a table, use <see cref="OpenChangesAsync"/>.
     /// </summary>
     public async IAsyncEnumerable<SqlRow> QueryAsync(
         SqlStatement sql, [EnumeratorCancellation] CancellationToken cancellation = default)
@@ -83,7 +84,15 @@ public sealed class SqlClient : IDisposable
 
     /// <summary>Begins a <c>SELECT</c>, and returns when its columns are known. The caller disposes it.</summary>
     public Task<SqlQuery> OpenQueryAsync(SqlStatement sql, CancellationToken cancellation = default) =>
-        SqlQuery.OpenAsync(_connection, BuildQueryRequest(sql), cancellation);
+        SqlQuery.OpenAsync(_connection, BuildQueryRequest(sql), Connection.Delimited, cancellation);
+
+    /// <summary>
+    /// As <see cref="OpenQueryAsync"/>, but <c>EMIT CHANGES</c> also returns the rows that are deleted from a table,
+    /// with <see cref="SqlRow.IsDeleted"/>. Select the key columns to tell which they are.
+    /// </summary>
+    /// <exception cref="SqlClientException">The server is ksqlDB, or Milena up to 0.4.0.</exception>
+    public Task<SqlQuery> OpenChangesAsync(SqlStatement sql, CancellationToken cancellation = default) =>
+        SqlQuery.OpenAsync(_connection, BuildQueryRequest(sql), Connection.Changes, cancellation);
 
     /// <summary>Ends a query that this or another client has begun.</summary>
     /// <param name="id">

@@ -47,6 +47,10 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
             {
                 yield return new SqlRow(Columns, [.. json.EnumerateArray()]);
             }
+            else if (json.TryGetProperty("deleted", out var values))
+            {
+                yield return new SqlRow(Columns, [.. values.EnumerateArray()]) { IsDeleted = true };
+            }
             else if (json.TryGetProperty("message", out _))
             {
                 _hasEnded = true;
@@ -86,12 +90,17 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
     }
 
     internal static async Task<SqlQuery> OpenAsync(
-        Connection connection, ReadOnlyMemory<byte> request, CancellationToken cancellation)
+        Connection connection, ReadOnlyMemory<byte> request, string mediaType, CancellationToken cancellation)
     {
-        var response = await connection.PostAsync("query-stream", request, Connection.Delimited, cancellation);
+        var response = await connection.PostAsync("query-stream", request, mediaType, cancellation);
         var lines = new LineReader(await response.Content.ReadAsStreamAsync(cancellation));
         try
         {
+            if (mediaType == Connection.Changes && response.Content.Headers.ContentType?.MediaType != mediaType)
+            {
+                throw new SqlClientException(0, "The server does not report deleted rows. Milena does after 0.4.0.");
+            }
+
             if (await lines.ReadAsync(cancellation) is not { } line)
             {
                 throw new SqlClientException(0, "The server has ended the query without a response.");

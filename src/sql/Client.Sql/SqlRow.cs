@@ -16,6 +16,12 @@ public sealed class SqlRow
     /// <summary>The columns, in the order of the values.</summary>
     public IReadOnlyList<SqlColumn> Columns { get; }
 
+    /// <summary>
+    /// Whether the row was deleted from its table. Only its key columns have values then. See
+    /// <see cref="SqlClient.OpenChangesAsync"/>.
+    /// </summary>
+    public bool IsDeleted { get; internal init; }
+
     /// <summary>A value as the server sent it in JSON.</summary>
     public JsonElement this[int index] => _values[index];
 

@@ -26,7 +26,8 @@ internal static class QueryEndpoint
     public static async Task StreamAsync(HttpContext context, SqlNode node)
     {
         var request = await KsqlRequest.ReadAsync(context);
-        var format = NegotiateFormat(context, ResponseFormat.Lines, ResponseFormat.Array, ResponseFormat.Objects);
+        var format = NegotiateFormat(
+            context, ResponseFormat.Lines, ResponseFormat.Array, ResponseFormat.Objects, ResponseFormat.Changes);
         await SendQueryResultAsync(context, node, request.Text, request.Settings, format);
     }
 

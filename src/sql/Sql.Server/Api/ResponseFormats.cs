@@ -12,6 +12,9 @@ internal abstract class ResponseFormat
     /// <summary>One line with the columns, then one line per row.</summary>
     public static ResponseFormat Lines { get; } = new LineFormat();
 
+    /// <summary>As <see cref="Lines"/>, with an object for each deleted row. ksqlDB lacks this format.</summary>
+    public static ResponseFormat Changes { get; } = new ChangeFormat();
+
     /// <summary>The columns and the rows in one array.</summary>
     public static ResponseFormat Array { get; } = new ArrayFormat();
 
@@ -121,7 +124,7 @@ internal abstract class ResponseFormat
         };
     }
 
-    private sealed class LineFormat : ResponseFormat
+    private class LineFormat : ResponseFormat
     {
         public override string MediaType => "application/vnd.ksqlapi.delimited.v1";
 
@@ -135,6 +138,27 @@ internal abstract class ResponseFormat
 
         public override void WriteRow(Utf8JsonWriter writer, RowStream stream, ResultRow row) =>
             WriteValues(writer, stream, row);
+    }
+
+    private sealed class ChangeFormat : LineFormat
+    {
+        public override string MediaType => "application/vnd.milena.changes.v1";
+
+        public override bool HasTombstones => true;
+
+        public override void WriteRow(Utf8JsonWriter writer, RowStream stream, ResultRow row)
+        {
+            if (!row.IsGone)
+            {
+                WriteValues(writer, stream, row);
+                return;
+            }
+
+            writer.WriteStartObject();
+            writer.WritePropertyName("deleted");
+            WriteValues(writer, stream, row);
+            writer.WriteEndObject();
+        }
     }
 
     private sealed class ArrayFormat : ResponseFormat

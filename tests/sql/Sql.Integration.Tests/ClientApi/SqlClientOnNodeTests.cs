@@ -37,6 +37,37 @@ public sealed class SqlClientOnNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Deleted_rows_are_returned_only_among_changes()
+    {
+        const string Select = "SELECT item, n FROM stock EMIT CHANGES";
+        using var sql = new SqlClient(_server);
+        await using var client = Client.MilenaClient.Connect(_cluster.BootstrapServers);
+        await sql.ExecuteAsync("""
+            CREATE TABLE stock (item STRING PRIMARY KEY, n INT)
+              WITH (KAFKA_TOPIC='stock', VALUE_FORMAT='JSON', PARTITIONS=1);
+            INSERT INTO stock VALUES ('apples', 1);
+            """);
+        var earliest = sql.With("auto.offset.reset", "earliest");
+        await using var changeQuery = await earliest.OpenChangesAsync(Select);
+        await using var changes = changeQuery.GetAsyncEnumerator(Wait.Token());
+        await using var rows = earliest.QueryAsync(Select).GetAsyncEnumerator(Wait.Token());
+        Assert.Equal(("apples", false), await ReadNextAsync(changes));
+        Assert.Equal(("apples", false), await ReadNextAsync(rows));
+
+        await client.SendAsync("stock", "apples"u8.ToArray(), (byte[]?)null);
+        Assert.Equal(("apples", true), await ReadNextAsync(changes));
+
+        await sql.ExecuteAsync("INSERT INTO stock VALUES ('pears', 2)");
+        Assert.Equal(("pears", false), await ReadNextAsync(rows));
+
+        static async Task<(string, bool)> ReadNextAsync(IAsyncEnumerator<SqlRow> results)
+        {
+            Assert.True(await results.MoveNextAsync());
+            return (results.Current.Get<string>("item"), results.Current.IsDeleted);
+        }
+    }
+
+    [Fact]
     public async Task Inserted_rows_are_returned_by_pull_queries_push_queries_and_PRINT()
     {
         using var sql = new SqlClient(_server);
