@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Text.Json.Serialization;
 
 namespace Milena.Connect.Runtime;
@@ -14,6 +15,17 @@ internal sealed record PackageList(long Offset, long Previous, IReadOnlyList<Sha
 
     /// <summary>The topic to which the list was written. Null if that is the original topic of its log.</summary>
     public Guid? TopicId { get; init; }
+
+    /// <summary>The log id for which the list was signed. Null in lists of releases up to 0.4.0.</summary>
+    public Guid? LogId { get; init; }
+
+    /// <summary>Reads <see cref="LogId"/> without parsing the JSON, whose signature is not checked yet.</summary>
+    public static Guid? FindLogId(ReadOnlySpan<byte> json)
+    {
+        var prefix = "\"logId\":\""u8;
+        var index = json.LastIndexOf(prefix);
+        return index >= 0 && Utf8Parser.TryParse(json[(index + prefix.Length)..], out Guid id, out _) ? id : null;
+    }
 }
 
 /// <summary>One version of a package, as the list stores it.</summary>

@@ -18,7 +18,8 @@ namespace Milena.Connect.Runtime;
 /// </code>
 /// A list also names its own offset. Readers therefore ignore a replayed list, and of two lists that are written at
 /// once they accept only the first. Restores and mirrors keep the log id and the offsets, so their copies are valid
-/// on a node that <see cref="HubOptions.AcceptsCopies"/>.
+/// on a node that <see cref="HubOptions.AcceptsCopies"/>. A list that was written to this very topic is valid under
+/// any log id. Otherwise a change of that setting could hide the newer lists, and so bring back an old one.
 /// </remarks>
 internal sealed class PackageLog : IAsyncDisposable
 {
@@ -116,7 +117,8 @@ internal sealed class PackageLog : IAsyncDisposable
     /// <exception cref="ClientException">The list may or may not have taken effect.</exception>
     public async Task<bool> TryWriteAsync(PackageList list, CancellationToken cancellation)
     {
-        var offset = await SendSignedAsync(ListKey, list with { TopicId = _history.TopicId }, cancellation);
+        var placed = list with { TopicId = _history.TopicId, LogId = _history.LogId };
+        var offset = await SendSignedAsync(ListKey, placed, cancellation);
         await CatchUpAsync(pastOpenTransactions: true, cancellation);
         if (offset < 0)
         {
@@ -173,26 +175,45 @@ internal sealed class PackageLog : IAsyncDisposable
     private async Task<long> SendSignedAsync<T>(string key, T content, CancellationToken cancellation)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(content, Json);
-        byte[] value = [.. ComputeSignature(key, json), .. json];
+        byte[] value = [.. ComputeSignature(_history.LogId, key, json), .. json];
         var delivery = await _producer.SendAsync(
             HubOptions.ListTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), headers: null, partition: 0,
             cancellation: cancellation);
         return delivery.Offset;
     }
 
-    private byte[] ComputeSignature(string key, ReadOnlySpan<byte> json)
+    private byte[] ComputeSignature(Guid logId, string key, ReadOnlySpan<byte> json)
     {
-        byte[] signed = [.. Encoding.ASCII.GetBytes($"{_history.LogId:N} {key} "), .. json];
+        byte[] signed = [.. Encoding.ASCII.GetBytes($"{logId:N} {key} "), .. json];
         return Encoding.ASCII.GetBytes(Convert.ToHexString(HMACSHA256.HashData(_key, signed)));
     }
 
+    private bool IsSignedFor(Guid logId, string key, ReadOnlySpan<byte> value) =>
+        CryptographicOperations.FixedTimeEquals(
+            ComputeSignature(logId, key, value[SignatureLength..]), value[..SignatureLength]);
+
     private bool IsCopy(PackageList? list) => (list?.TopicId ?? _history.LogId) != _history.TopicId;
 
-    private void ApplyList(PackageList list, ReadOnlySpan<byte> json)
+    private void ApplyList(byte[] value, long offset)
     {
-        if (IsCopy(list) && !_acceptsCopies)
+        var json = value[SignatureLength..];
+        Guid?[] logIds = [PackageList.FindLogId(json), _history.TopicId, _history.LogId];
+        if (Array.Find(logIds, id => id is not null && IsSignedFor(id.Value, ListKey, value)) is not { } logId)
         {
-            _foreignList = json.ToArray();
+            _foreignList = json;
+            return;
+        }
+
+        if (JsonSerializer.Deserialize<PackageList>(json, Json) is not { } list || list.Offset != offset)
+        {
+            return;
+        }
+
+        list = list with { TopicId = list.TopicId ?? logId };
+        var mayBeCopy = _acceptsCopies && logId == _history.LogId;
+        if (IsCopy(list) && !mayBeCopy)
+        {
+            _foreignList = json;
             return;
         }
 
@@ -202,28 +223,24 @@ internal sealed class PackageLog : IAsyncDisposable
 
     private void ApplyRecord(ConsumedRecord<string, byte[]> record)
     {
-        if (record is not { Key: ListKey or ReportKey, Value: { Length: > SignatureLength } value })
+        if (record.Value is not { Length: > SignatureLength } value)
         {
             return;
         }
 
-        var json = value.AsSpan(SignatureLength);
-        if (!CryptographicOperations.FixedTimeEquals(
-            ComputeSignature(record.Key, json), value.AsSpan(0, SignatureLength)))
+        if (record.Key == ListKey)
         {
-            if (record.Key == ListKey)
-            {
-                _foreignList = json.ToArray();
-            }
+            ApplyList(value, record.Offset);
         }
-        else if (record.Key == ListKey)
+        else if (record.Key == ReportKey && !IsListCopied && IsSignedFor(_history.LogId, ReportKey, value))
         {
-            if (JsonSerializer.Deserialize<PackageList>(json, Json) is { } list && list.Offset == record.Offset)
-            {
-                ApplyList(list, json);
-            }
+            ApplyReport(value.AsSpan(SignatureLength));
         }
-        else if (!IsListCopied && JsonSerializer.Deserialize<NodeReport>(json, Json) is { } report)
+    }
+
+    private void ApplyReport(ReadOnlySpan<byte> json)
+    {
+        if (JsonSerializer.Deserialize<NodeReport>(json, Json) is { } report)
         {
             var lastReportedList = _reports.GetValueOrDefault(report.Node)?.List ?? -1;
             if (report.List >= lastReportedList)

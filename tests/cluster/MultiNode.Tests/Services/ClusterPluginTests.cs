@@ -259,6 +259,31 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         Assert.Empty(GetSharedPackages(all));
     }
 
+    [SkippableFact]
+    public async Task A_change_of_the_log_id_brings_no_removed_package_back()
+    {
+        Skip.IfNot(TestProfile.IsNightly, NightlySkipReason);
+        Pack("Acme.Old");
+        Pack("Acme.Next");
+        await StartAsync(1, hasFeed: true);
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Old");
+        await ChangeAndRestartAsync(ConfigChange.Set("milena.log.id", Model.Uuid.ToText(Guid.NewGuid())));
+        await AssertSucceedsAsync(1, "DELETE", "connector-packages/Acme.Old");
+
+        await ChangeAndRestartAsync(ConfigChange.Reset("milena.log.id"));
+
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Next");
+        Assert.Equal("Acme.Next", Assert.Single(GetSharedPackages(await WaitForPackagesAsync(1, _ => true))).Id);
+
+        async Task ChangeAndRestartAsync(ConfigChange change)
+        {
+            await using var client = MilenaClient.Connect(_cluster.BootstrapServers);
+            await client.Admin.AlterConfigsAsync(ConfigResource.Topic(HubOptions.ListTopic), [change]);
+            await _cluster.StopAsync(1);
+            await StartAsync(1, hasFeed: true);
+        }
+    }
+
     private async Task MirrorAndCutOverAsync(InProcessCluster source)
     {
         await using var client = MilenaClient.Connect(_cluster.BootstrapServers);
