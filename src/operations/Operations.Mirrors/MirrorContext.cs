@@ -49,6 +49,13 @@ public sealed class MirrorContext
         set => _link.RejectedTopics = value;
     }
 
+    /// <inheritdoc cref="MirrorLink.BlockedTopics"/>
+    internal IReadOnlySet<string> BlockedTopics
+    {
+        get => _link.BlockedTopics;
+        set => _link.BlockedTopics = value;
+    }
+
     /// <summary>Changes the state of all these topics, or of none.</summary>
     /// <exception cref="ClientException">A topic's state has changed since it was read.</exception>
     public Task MoveAsync(

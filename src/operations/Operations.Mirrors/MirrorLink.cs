@@ -36,6 +36,9 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
     internal ConcurrentDictionary<Guid, (DateTimeOffset SwitchedAt, IReadOnlyList<long> Ends)> VerifiedEnds { get; } =
         new();
 
+    /// <summary>The topics whose records cannot flow back until an operator acts, as of the last round.</summary>
+    internal IReadOnlySet<string> BlockedTopics { get; set; } = new HashSet<string>();
+
     /// <summary>The chosen topics that the last round could not mirror.</summary>
     internal IReadOnlySet<string> RejectedTopics { get; set; } = new HashSet<string>();
 

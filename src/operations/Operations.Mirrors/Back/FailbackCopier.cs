@@ -32,6 +32,9 @@ internal sealed class FailbackCopier(IReadOnlyList<IFailbackPrerequisite> prereq
         if (dueTopics.Count > 0)
         {
             var completedTopics = await RunRoundAsync(context, dueTopics, cancellation);
+            context.BlockedTopics = topics.Where(topic => _topics[GetCutoverKey(topic)].Note is { IsWarning: true })
+                .Select(topic => topic.Name)
+                .ToHashSet();
             if (completedTopics.Count > 0)
             {
                 await HandBackTopicsAsync(context, completedTopics, cancellation);

@@ -96,13 +96,25 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
         var inputs = DescribeTopics(context);
         foreach (var topic in context.Topics.Where(topic => topic.State > MirrorState.Switched))
         {
-            inputs[topic.Name] = inputs[topic.Name] with { CommonEnds = null };
+            var isBlocked = topic.IsPaused || context.BlockedTopics.Contains(topic.Name);
+            inputs[topic.Name] = inputs[topic.Name] with
+            {
+                CommonEnds = isBlocked ? context.CommonEnds(topic) : null,
+                IsFailbackBlocked = isBlocked,
+            };
         }
 
         try
         {
             // A round may be using the other instance.
-            await CreateMirror(context).HandBackAsync([.. topics.Select(topic => topic.Name)], inputs, cancellation);
+            var mirror = CreateMirror(context);
+            var outputs = topics.Select(topic => topic.Name).ToList();
+            if (await mirror.FindHandBackObstacleAsync(outputs, inputs, cancellation) is { } obstacle)
+            {
+                throw new MirrorRejectedException(obstacle);
+            }
+
+            await mirror.HandBackAsync(outputs, inputs, cancellation);
         }
         catch (ClientException e) when (e.Code is ErrorCode.NonEmptyGroup or ErrorCode.UnknownMemberId)
         {

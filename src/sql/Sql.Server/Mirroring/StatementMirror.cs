@@ -25,6 +25,9 @@ public sealed record MirroredSqlTopic(bool IsWritable)
     /// <summary>By partition, where the records that both clusters share end; null while the topic follows.</summary>
     public IReadOnlyList<long>? CommonEnds { get; init; }
 
+    /// <summary>Whether its failback has begun, and cannot pass <see cref="CommonEnds"/> until a user acts.</summary>
+    public bool IsFailbackBlocked { get; init; }
+
     /// <summary>The ids of the topic's queries that were paused at the source before a failover.</summary>
     public IReadOnlyList<string> IdleQueries { get; init; } = [];
 }
@@ -201,6 +204,31 @@ public sealed class StatementMirror(
         }
     }
 
+    /// <summary>Finds a query that has read records which a blocked failback keeps from the source.</summary>
+    /// <returns>A sentence for the user; null if <see cref="HandBackAsync"/> would not wait for such records.</returns>
+    public async Task<string?> FindHandBackObstacleAsync(
+        IReadOnlyCollection<string> outputs,
+        IReadOnlyDictionary<string, MirroredSqlTopic> topics,
+        CancellationToken cancellation)
+    {
+        foreach (var (query, _) in await ListMovedQueriesAsync(outputs, topics, cancellation))
+        {
+            var offsets = await own.Admin.ListGroupOffsetsAsync(options.GroupOf(query), cancellation);
+            foreach (var (partition, offset) in offsets.Where(offset => query.Reads(offset.Key.Topic)))
+            {
+                var input = topics[partition.Topic];
+                var commonEnd = input.CommonEnds?.ElementAtOrDefault(partition.Partition);
+                if (input.IsFailbackBlocked && offset.Offset > commonEnd)
+                {
+                    return $"The query {query.Id} has read records of {partition.Topic} that do not flow back. "
+                        + $"Let them flow first, or finish without {query.Sink.Topic}.";
+                }
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>
     /// Gives the source the offsets and state of the queries that have moved here, and makes them copies again.
     /// </summary>
@@ -211,16 +239,7 @@ public sealed class StatementMirror(
         IReadOnlyDictionary<string, MirroredSqlTopic> topics,
         CancellationToken cancellation)
     {
-        var (sourceReplay, localReplay) = await CatchUpAsync(cancellation);
-
-        // A query without a saved start may be ksqlDB's, whose state has another format.
-        var moved =
-            from query in localReplay.Catalog.Queries
-            where IsTakenOver(query) && !query.IsUnstartedCopy && outputs.Contains(query.Sink.Topic)
-            join original in sourceReplay.Catalog.Queries on query.Id equals original.Id
-            where original.Begins is not null && HasSamePlan(query, original) && FindObstacle(query, topics) is null
-            select (query, original);
-        foreach (var (query, original) in moved)
+        foreach (var (query, original) in await ListMovedQueriesAsync(outputs, topics, cancellation))
         {
             await new QueryStateCopy(own, source, query, options.GroupOf(query), _sourceOptions.GroupOf(original))
                 .RunAsync(topics, cancellation);
@@ -265,6 +284,23 @@ public sealed class StatementMirror(
 
     private static bool HasSamePlan(Plan query, Plan original) =>
         query.Text == original.Text && query.AlwaysRepartitions == original.AlwaysRepartitions;
+
+    private async Task<List<(Plan Query, Plan Original)>> ListMovedQueriesAsync(
+        IReadOnlyCollection<string> outputs,
+        IReadOnlyDictionary<string, MirroredSqlTopic> topics,
+        CancellationToken cancellation)
+    {
+        var (sourceReplay, localReplay) = await CatchUpAsync(cancellation);
+
+        // A query without a saved start may be ksqlDB's, whose state has another format.
+        var moved =
+            from query in localReplay.Catalog.Queries
+            where IsTakenOver(query) && !query.IsUnstartedCopy && outputs.Contains(query.Sink.Topic)
+            join original in sourceReplay.Catalog.Queries on query.Id equals original.Id
+            where original.Begins is not null && HasSamePlan(query, original) && FindObstacle(query, topics) is null
+            select (query, original);
+        return [.. moved];
+    }
 
     private bool IsTakenOver(Plan query)
     {

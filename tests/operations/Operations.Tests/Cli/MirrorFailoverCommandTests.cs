@@ -76,6 +76,29 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
         Assert.Equal([4, 8, 16], results.Select(record => (int)JsonNode.Parse(record.Value!)!["N"]!));
     }
 
+    [SkippableFact]
+    public async Task Results_take_writes_again_if_the_failback_of_their_input_is_refused()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It runs nightly.");
+        await StartSitesAsync();
+        await StartMirrorAsync();
+        await ExecuteAsync(_source, "PAUSE ALL;");
+        await RunAsync("switch", "--all");
+        await AssertQueriesContinueAsync(_target, number: 4, total: 7);
+        await ExecuteAsync(_target, "PAUSE ALL;");
+        await Wait.UntilAsync(
+            () => _target.Admin.ListGroupsAsync(),
+            groups => groups.All(group => group.State == "Empty" || group.ProtocolType != "consumer"));
+        await ExecuteAsync(_source, "INSERT INTO numbers VALUES (0, 100);");
+
+        var run = await Run.OfAsync(
+            ["mirror", "back", Mirror, "--all", "--finish", "--wait", "3m", "--server", _target.Address]);
+
+        Assert.Contains("has read records of numbers that do not flow back", run.Errors, StringComparison.Ordinal);
+        await ExecuteAsync(_target, "RESUME ALL;");
+        await AssertQueriesContinueAsync(_target, number: 8, total: 15);
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
