@@ -49,7 +49,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         if (options.CheckOnly)
         {
             await groups.WarnOfMembersAsync(topics, cancellation).ConfigureAwait(false);
-            return CreateResult(plans.SelectMany(plan => plan.Saved.Partitions).Sum(partition => partition.Records));
+            return CreateResult(await CountRecordsAsync(plans, cancellation).ConfigureAwait(false));
         }
 
         if (!options.TopicsOnly)
@@ -126,6 +126,31 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 progress?.Invoke(bytesDone, totalBytes);
             }
         });
+    }
+
+    /// <summary>Counts what a restore would write. It reads only the partitions that may leave records out.</summary>
+    private async Task<long> CountRecordsAsync(List<TopicRestorePlan> plans, CancellationToken cancellation)
+    {
+        var reader = new BackupReader(store, reportProgress: _ => { });
+        var total = 0L;
+        foreach (var plan in plans)
+        {
+            foreach (var (number, partition) in plan.Saved.Partitions.Index())
+            {
+                var start = plan.KeepsOffsets ? plan.GetLogStartOffset(partition) : 0;
+                if (partition.Uncommitted.Count == 0 && partition.Files.All(file => file.First >= start))
+                {
+                    total += partition.Records;
+                    continue;
+                }
+
+                total += await reader.ReadRecordsAsync(plan.Saved, number, cancellation)
+                    .LongCountAsync(record => record.Offset >= start, cancellation)
+                    .ConfigureAwait(false);
+            }
+        }
+
+        return total;
     }
 
     /// <summary>Writes the topics' records and group offsets, and then releases the topics.</summary>

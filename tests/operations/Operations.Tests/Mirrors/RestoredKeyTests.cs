@@ -214,6 +214,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     {
         const string Topic = "deleted-restored";
         await FillAndDeleteAsync(Topic);
+        Assert.Equal(1, (await RestoreAsync(Target, All with { CheckOnly = true })).Records);
 
         var result = await RestoreAsync(Target, All);
         Assert.Equal((1, 1), (result.Records, await VersionAsync()));
