@@ -9,6 +9,7 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
     private readonly SemaphoreSlim _mutex = new(1);
     private readonly ChangeSignal _requested = new();
     private readonly ChangeSignal _completed = new();
+    private readonly TaskCompletionSource _attempted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _roundsStarted;
     private long _lastCompletedRound;
     private volatile Outcome _lastOutcome = new(At: null, Error: null, Notes: [], Topics: []);
@@ -21,6 +22,9 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
         long? At, string? Error, IReadOnlyList<MirrorNote> Notes, IReadOnlyList<MirrorTopic> Topics);
 
     public IMirrorCopier Copier => copier;
+
+    /// <summary>Completes when the first round has ended, with any outcome.</summary>
+    public Task FirstAttempt => _attempted.Task;
 
     public MirrorRound Round
     {
@@ -53,6 +57,7 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
             finally
             {
                 _mutex.Release();
+                _attempted.TrySetResult();
             }
 
             if (context is { Stored.IsPaused: true } || _lastOutcome.At != before.At)

@@ -29,7 +29,7 @@ public sealed class MirrorSupervisor : IAsyncDisposable
         _runs = new CopierRuns([.. wanted.Select(copier => new CopierRun(copier, link))]);
         _loops =
         [
-            .. _runs.All.Select(run => StartSupervised(() => run.RunAsync(_stopping.Token))),
+            .. _runs.All.Select(run => StartSupervised(() => RunCopierAsync(run))),
             StartSupervised(WatchSwitchesAsync),
             StartSupervised(() => new Failover.FailoverRun(link, _runs).RunAsync(_stopping.Token)),
         ];
@@ -70,6 +70,18 @@ public sealed class MirrorSupervisor : IAsyncDisposable
         SupervisedLoop.Restarts(
             (error, pause) => MirrorLog.Interrupted(_link.Log, _link.Name, pause, _link.Settings.Hide(error.Message)))
             .Start(loop, _stopping.Token);
+
+    /// <summary>In a new mirror the topics go first, or the other copiers would report them as missing.</summary>
+    private async Task RunCopierAsync(CopierRun run)
+    {
+        var topicRun = _runs.All.Single(other => other.Copier is TopicCopier);
+        if (run != topicRun && _link.FindContext() is { Topics.Count: 0 })
+        {
+            await topicRun.FirstAttempt.WaitAsync(_stopping.Token);
+        }
+
+        await run.RunAsync(_stopping.Token);
+    }
 
     /// <summary>Starts a separate task for each cutover, so that a slow cutover does not delay the others.</summary>
     private async Task WatchSwitchesAsync()

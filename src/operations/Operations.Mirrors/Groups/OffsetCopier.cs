@@ -233,6 +233,7 @@ internal sealed class OffsetCopier : IMirrorCopier
         var unmirrored = listed.Select(topic => topic.Name)
             .Where(name => !name.StartsWith('_') && StatefulFeatures.FindTopic(name) is not { IsPerSite: true })
             .Except(context.Topics.Select(topic => topic.Name))
+            .Where(name => !IsAboutToBeMirrored(context, name))
             .Order(StringComparer.Ordinal)
             .ToList();
         if (unmirrored.Count == 0)
@@ -243,6 +244,11 @@ internal sealed class OffsetCopier : IMirrorCopier
         var names = Diagnostics.Checks.Names(unmirrored);
         return [new("other topics", $"They are not mirrored, so groups continue without results in them: {names}.")];
     }
+
+    private static bool IsAboutToBeMirrored(MirrorContext context, string topic) =>
+        context.Settings.TakesTopic(topic)
+        && !context.RejectedTopics.Contains(topic)
+        && !context.Stored.Deleted.Contains(topic);
 
     private static IEnumerable<(GroupListing[] Groups, bool AreShare)> SelectMirroredGroups(
         MirrorContext context, IEnumerable<GroupListing> listed) =>

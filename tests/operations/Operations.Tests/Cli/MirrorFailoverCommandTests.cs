@@ -153,6 +153,10 @@ public sealed class MirrorFailoverCommandTests : IAsyncLifetime
         await RunAsync(
             "start", "--from", _source.Address, "--topics", "numbers,BIG,SUMS,TOTAL", "--groups", "*",
             "--sql", _source.SqlServiceId, "--connectors", $"{_source.UrlOf(ConnectModule.Port)}");
+        var firstStatus = await Wait.UntilAsync(
+            async () => (await Run.OfAsync(["mirror", "status", Mirror, "--server", _target.Address])).Output,
+            status => status.Contains("The query", StringComparison.Ordinal));
+        Assert.DoesNotContain("has not got", firstStatus, StringComparison.Ordinal);
         await _target.RunRoundAsync(Mirror);
         await WhenResultIsAsync(_target, "numbers", 2);
         await WhenResultIsAsync(_target, "SUMS", 3);
