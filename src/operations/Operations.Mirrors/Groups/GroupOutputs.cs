@@ -1,7 +1,4 @@
 using System.Text.RegularExpressions;
-using Milena.Client;
-using Milena.Model;
-using Milena.Operations.Mirrors.Positions;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Groups;
@@ -14,22 +11,7 @@ internal static partial class GroupOutputs
     public const string SinkPrefix = "connect-";
     public const string SqlPrefix = "_confluent-ksql-";
 
-    /// <param name="offsets">The group's offsets at the source.</param>
-    /// <returns>A predicate for missing records that may be the group's output; null if the group only reads.</returns>
-    public static Func<MissingRecords, bool>? CreateOutputFilter(
-        MirrorSettings settings, LocalGroup here, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
-    {
-        if (!MayWrite(settings, here))
-        {
-            return null;
-        }
-
-        // Of several inputs, one may be a retry or repartition topic. A group rarely writes to its only input.
-        var inputs = offsets.Keys.Union(here.Offsets.Keys).Select(partition => partition.Topic).ToHashSet();
-        var mayWriteInputs = inputs.Count > 1 || settings.IsWriterGroup(here.Id);
-        return missing => mayWriteInputs || !inputs.Contains(missing.Partition.Topic);
-    }
-
+    /// <summary>Whether the group may write to any topic, including those that it reads.</summary>
     public static bool MayWrite(MirrorSettings settings, LocalGroup group)
     {
         var isSink = group.Id.StartsWith(SinkPrefix, StringComparison.Ordinal);

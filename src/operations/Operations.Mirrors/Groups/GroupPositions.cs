@@ -41,10 +41,8 @@ internal sealed class GroupPositions
         foreach (var group in groups)
         {
             var offsets = source.GetValueOrDefault(group.Id) ?? [];
-            var mayWrite = outputs is null
-                ? GroupOutputs.CreateOutputFilter(context.Settings, group, offsets)
-                : _ => true;
-            if (mayWrite is null || offsets.Count == 0)
+            var mayWrite = outputs is not null || GroupOutputs.MayWrite(context.Settings, group);
+            if (!mayWrite || offsets.Count == 0)
             {
                 continue;
             }
@@ -64,8 +62,7 @@ internal sealed class GroupPositions
             var continuesAtSource = outputs is null && !offsets.Keys.Any(partition => forced.Contains(partition.Topic))
                 && offsets.Any(
                     offset => offset.Value.Offset != group.Offsets.GetValueOrDefault(offset.Key)?.SourceOffset);
-            var results = backlog.FindAll(
-                missing => mayWrite(missing) && !(continuesAtSource && switched.Contains(missing.Partition.Topic)));
+            var results = backlog.FindAll(missing => !(continuesAtSource && switched.Contains(missing.Partition.Topic)));
             tracked.Positions.Add(
                 offsets, results.ToDictionary(missing => missing.Partition, missing => missing.Required));
             tracked.WaitsForLostRecords = results.Exists(

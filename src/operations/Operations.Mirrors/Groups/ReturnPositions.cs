@@ -30,7 +30,7 @@ internal sealed class ReturnPositions
         {
             var offsets = group.Offsets.ToDictionary(
                 offset => offset.Key, offset => new CommittedOffset(offset.Value.Offset, offset.Value.Metadata));
-            if (GroupOutputs.CreateOutputFilter(context.Settings, group, offsets) is not { } mayWrite)
+            if (!GroupOutputs.MayWrite(context.Settings, group))
             {
                 continue;
             }
@@ -42,9 +42,7 @@ internal sealed class ReturnPositions
                 _groups[group.Id] = positions;
             }
 
-            positions.Add(
-                offsets,
-                backlog.Where(mayWrite).ToDictionary(missing => missing.Partition, missing => missing.Required));
+            positions.Add(offsets, backlog.ToDictionary(missing => missing.Partition, missing => missing.Required));
             positions.Release(sourceEnds);
             if (positions.IsPending)
             {

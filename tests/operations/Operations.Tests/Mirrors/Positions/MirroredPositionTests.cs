@@ -259,6 +259,22 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_group_repeats_the_records_whose_results_were_lost_in_its_only_input()
+    {
+        await StartAsync("p-loop");
+        await CommitAsync(Source, 4);
+        await RunGroupsRoundAsync();
+        await PauseTopicAsync(_name);
+        await SendAsync(Source, _name, 1);
+        await CommitAsync(Source, 9);
+        await RunGroupsRoundAsync();
+
+        await ForceCutoverAsync(_name, Output);
+
+        Assert.Equal(4, await GetOffsetAsync(Target));
+    }
+
+    [Fact]
     public async Task A_querys_offsets_are_copied_once_its_output_is_mirrored_even_after_the_last_round()
     {
         await StartAsync("p-query");
