@@ -99,6 +99,7 @@ public static class Checks
         new FailedConnectors(),
         new FailedQueries(),
         new StalledQueries(),
+        new LeftoverRows(),
         new DroppedRecords(),
         new HeldUpMirrors(),
         new IncompleteMirrors(),

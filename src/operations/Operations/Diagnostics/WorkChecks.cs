@@ -67,6 +67,20 @@ internal sealed class StalledQueries : ICheck
         { About = query.Id, Subject = new(SubjectKind.Query, query.Id) };
 }
 
+/// <summary>Finds tables with rows that their query's rebuild has not computed.</summary>
+internal sealed class LeftoverRows : ICheck
+{
+    public IEnumerable<Finding> Check(Facts facts) =>
+        from query in facts.Queries.Items
+        where query.HasLeftoverRows
+        select new Finding(
+            Danger.Warning,
+            $"The table of the query {query.Id} has rows that its rebuild has not computed.",
+            "They come from other producers, or from records that are gone. RESUME with REBUILD deletes them. "
+                + $"To keep them: milena sql -e {Checks.QuoteForShell($"RESUME {query.Id} KEEP STATE;")}")
+        { About = query.Id, Subject = new(SubjectKind.Query, query.Id) };
+}
+
 /// <summary>
 /// Reports connectors, queries and mirrors whose state cannot be read. Otherwise they would appear healthy.
 /// </summary>

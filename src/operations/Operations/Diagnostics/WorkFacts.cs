@@ -62,10 +62,14 @@ public sealed record QueryFacts(string Id, Condition Condition, string? Group = 
     /// <summary>Whether the query has unread input but has not committed for a long time.</summary>
     public bool IsStalled { get; init; }
 
+    /// <summary>Whether its table has rows that its last rebuild has not computed.</summary>
+    public bool HasLeftoverRows { get; init; }
+
     public static QueryFacts Of(CatalogQuery query) => new(query.Id, GetCondition(query), query.Group)
     {
         Dropped = query.Dropped,
         IsStalled = query.State == "STALLED",
+        HasLeftoverRows = query.State == "UNVERIFIED",
     };
 
     private static Condition GetCondition(CatalogQuery query) => query switch

@@ -121,6 +121,30 @@ public sealed class AlertAdviceTests : IDisposable
     }
 
     [SkippableFact]
+    [FollowsAdvice(typeof(LeftoverRows))]
+    public async Task Rows_that_a_rebuild_has_not_computed_are_reported_until_they_are_accepted()
+    {
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
+        _commands.AddServices();
+        Start();
+        await using var alerts = new AlertWatch(_node.Address);
+        await _commands.SucceedAsync("""
+            sql -e "CREATE STREAM orders (k STRING KEY, n INT)
+              WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE TABLE totals AS SELECT k, count(*) AS c FROM orders GROUP BY k;
+            INSERT INTO totals VALUES ('inserted', 1);"
+            """);
+
+        await _commands.SucceedAsync("config set topic TOTALS milena.forks=2000000000:1");
+
+        var finding = await alerts.WaitForAlertAsync<LeftoverRows>("To keep them");
+        await _commands.SucceedAsync(NodeCommands.ExtractCommand(finding));
+        await alerts.AllClearedAsync();
+        var rows = await _commands.SucceedAsync("sql -e 'SELECT * FROM totals;'");
+        Assert.Contains("inserted", rows, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
     [FollowsAdvice(typeof(SilentTier), typeof(LeftRecords), typeof(SilentCluster))]
     public async Task Tiered_storage_is_lost_and_then_replaced()
     {
