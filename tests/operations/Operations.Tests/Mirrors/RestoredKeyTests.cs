@@ -209,6 +209,29 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         Assert.Equal(await DescribeAsync(Source, Topic), await DescribeAsync(Target, Topic));
     }
 
+    [Theory]
+    [InlineData(1, "")]
+    [InlineData(2, "true")]
+    public async Task A_topic_is_incomplete_if_a_record_was_deleted_between_two_runs(int start, string expected)
+    {
+        const string Setting = "milena.log.incomplete";
+        var topic = $"missed-restored-{start}";
+        await Source.Admin.CreateTopicAsync(topic, 1);
+        await Source.SendAsync(topic, "key", "first");
+        await BackUpAsync(topic);
+        await Source.SendAsync(topic, "key", "second");
+        await Source.Admin.DeleteRecordsAsync(new TopicPartition(topic, 0), before: start);
+        await BackUpAsync(topic);
+        await BackUpAsync(topic);
+
+        await RestoreAsync(Target, All);
+
+        await clusters.Target.WaitForMetadataAsync(Wait.Token());
+        var resource = ConfigResource.Topic(topic);
+        var settings = await Target.Admin.DescribeConfigsAsync([resource], [Setting]);
+        Assert.Equal(expected, settings[resource].GetValueOrDefault(Setting)?.Value ?? "");
+    }
+
     [Fact]
     public async Task Records_that_the_source_has_deleted_return_on_request_and_from_an_older_backup()
     {
