@@ -18,6 +18,7 @@ namespace Milena.Operations.Mirrors.Groups;
 internal sealed class GroupPositions
 {
     private readonly Dictionary<string, TrackedGroup> _groups = [];
+    private readonly SavedRewindPoints _savedPoints = new();
 
     /// <summary>Takes note of the source's offsets. Call it between reading and writing them.</summary>
     /// <param name="outputs">The topics that the groups write to; null if they are not known.</param>
@@ -112,6 +113,9 @@ internal sealed class GroupPositions
                 offset => offset.Key, offset => new CommittedOffset(offset.Value.SourceOffset, offset.Value.Metadata));
     }
 
+    public Task SaveRewindPointsAsync(MirrorContext context, CancellationToken cancellation) =>
+        _savedPoints.SaveAsync(context, _groups.Values, cancellation);
+
     /// <summary>Describes the output records that a group's offsets wait for; null if none are held back.</summary>
     public (string Text, bool IsLost)? Describe(string group)
     {
@@ -136,8 +140,10 @@ internal sealed class GroupPositions
 
     /// <summary>The groups that a forced cutover would make skip records, by the topic that has lost them.</summary>
     public ILookup<string, string> ListSkippingGroups() => _groups
-        .Where(group => LacksPurgedRecords(group.Key) && group.Value.SkipsPurgedRecords)
+        .Where(group => SkipsPurgedRecords(group.Key))
         .ToLookup(group => group.Value.PurgedTopic!, group => group.Key);
+
+    public bool SkipsPurgedRecords(string group) => LacksPurgedRecords(group) && _groups[group].SkipsPurgedRecords;
 
     public bool LacksPurgedRecords(string group) =>
         _groups.GetValueOrDefault(group) is { Positions.IsPending: true, PurgedTopic: not null };

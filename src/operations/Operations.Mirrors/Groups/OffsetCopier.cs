@@ -62,6 +62,7 @@ internal sealed class OffsetCopier : IMirrorCopier
 
         _positions.Retain(listed.Select(group => group.Id));
         await SkippedRecords.UpdateMarksAsync(context, _positions, cancellation);
+        await _positions.SaveRewindPointsAsync(context, cancellation);
         TrackCommitsOnBothSides(transfer.CommittedOnBothSides, context.Time);
         return
         [
@@ -200,7 +201,7 @@ internal sealed class OffsetCopier : IMirrorCopier
             text += " If it writes none of them, add it to groups.readers.";
         }
 
-        return new(OffsetTransfer.SubjectOf(group.Id), text, isLost);
+        return new(OffsetTransfer.SubjectOf(group.Id), text, isLost || _positions.SkipsPurgedRecords(group.Id));
     }
 
     /// <summary>

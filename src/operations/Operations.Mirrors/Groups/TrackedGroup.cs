@@ -37,6 +37,9 @@ internal sealed class TrackedGroup(string id, bool isShare)
     /// <summary>Whether the inputs are not rewound in spite of <see cref="PurgedTopic"/>.</summary>
     public bool SkipsPurgedRecords { get; private set; }
 
+    /// <inheritdoc cref="RewindPoints.SafePosition"/>
+    public Offsets? SafePosition => _rewindPoints.SafePosition;
+
     public IEnumerable<string> RepartitionTopics =>
         Released.Keys.Select(partition => partition.Topic)
             .Distinct()
@@ -100,7 +103,7 @@ internal sealed class TrackedGroup(string id, bool isShare)
         }
 
         var inputs = Released.Where(input => !GroupOutputs.IsRepartition(id, input.Key.Topic)).ToList();
-        var safe = _rewindPoints.SafePosition;
+        var safe = SafePosition ?? FindSavedPosition(topics);
         if (safe is null)
         {
             PurgedTopic = purged[0].Topic;
@@ -119,6 +122,13 @@ internal sealed class TrackedGroup(string id, bool isShare)
             var earlier = safe.GetValueOrDefault(partition, new(0));
             Released[partition] = earlier.Offset < offset.Offset ? earlier : offset;
         }
+    }
+
+    private Dictionary<TopicPartition, CommittedOffset>? FindSavedPosition(IReadOnlyList<MirrorTopic> topics)
+    {
+        var metadata = GetStartMetadata(topics);
+        return SavedRewindPoints.Find(this, topics)
+            ?.ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value, metadata));
     }
 
     private bool HasState(IReadOnlyList<MirrorTopic> topics) =>

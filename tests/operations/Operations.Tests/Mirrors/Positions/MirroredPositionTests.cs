@@ -381,12 +381,13 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     [Theory]
     [InlineData(true, true, 2)]
     [InlineData(true, true, 2, true)]
+    [InlineData(true, true, 2, false, true)]
     [InlineData(false, false, 0)]
     [InlineData(false, true, 10)]
     public async Task Input_is_reread_if_repartition_records_were_purged_before_their_output_was_mirrored(
-        bool isPointKnown, bool hasState, long expected, bool hasIdleMarker = false)
+        bool isPointKnown, bool hasState, long expected, bool hasIdleMarker = false, bool withNewSupervisor = false)
     {
-        await StartAsync($"p-purged-{isPointKnown}-{hasState}-{hasIdleMarker}");
+        await StartAsync($"p-purged-{isPointKnown}-{hasState}-{hasIdleMarker}-{withNewSupervisor}");
         if (hasState)
         {
             await AddTopicAsync("s-changelog");
@@ -414,6 +415,13 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await PauseTopicAsync(Output);
         await SendAsync(Source, Output, 5);
         await CommitAsync(input: 10, repartition, 10);
+        if (withNewSupervisor)
+        {
+            await Target.Admin.ChangeMirrorAsync(
+                _name, new Dictionary<string, string?> { ["groups.wait.ms"] = "20000" });
+            await RunGroupsRoundAsync();
+        }
+
         await Source.Admin.DeleteRecordsAsync(repartition, before: 10);
         await SendAsync(Source, repartition.Topic, 1);
         await clusters.Target.WhenLeaderHasAsync(repartition.Topic, leader => leader.StartOffset == 10);
@@ -429,6 +437,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         var text = string.Join('\n', notes.Select(note => note.Note.Text));
         var namesPurge = text.Contains($"deleted from {repartition.Topic}", StringComparison.Ordinal);
         Assert.True(namesPurge != isPointKnown, text);
+        Assert.Equal(hasState && !isPointKnown, notes.Any(entry => entry.Note.IsWarning));
 
         var current = await Target.Admin.ListGroupOffsetsAsync(_name);
         (await Target.Admin.AlterGroupOffsetsAsync(_name, current)).ThrowIfFailed();
