@@ -15,7 +15,7 @@ internal static partial class GroupOutputs
     public static bool MayWrite(MirrorSettings settings, LocalGroup group)
     {
         var isSink = group.Id.StartsWith(SinkPrefix, StringComparison.Ordinal);
-        var isReader = settings.IsReaderGroup(group.Id) || group.IsShare || isSink;
+        var isReader = settings.IsReaderGroup(group.Id) || isSink;
         return !isReader || settings.IsWriterGroup(group.Id);
     }
 

@@ -204,7 +204,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
     /// Whether the request may come from a tool, while the group still runs at the source and has results in transit.
     /// </summary>
     private static bool MayOnlyBeInspected(MirrorContext context, LocalGroup group) =>
-        !group.Stored.HasMembers
+        group is { IsShare: false, Stored.HasMembers: false }
         && GroupOutputs.MayWrite(context.Settings, group)
         && context.Topics.Any(topic => !topic.HasLeftSource());
 

@@ -49,6 +49,8 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
         Assert.Contains("What these sinks would lose or repeat is not known: out.", drill, StringComparison.Ordinal);
         Assert.DoesNotContain("Share groups", drill, StringComparison.Ordinal);
 
+        (await RunAsync("change", "--set", "groups.readers=jobs")).Succeeded();
+
         // Pause the topic, so that the source gets three records ahead of the mirror.
         (await RunAsync("pause", "lines")).Succeeded();
         await File.AppendAllLinesAsync(input, ["2", "3", "4"]);

@@ -179,7 +179,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
     [Fact]
     public async Task A_blocked_failback_does_not_advance_offsets_over_diverged_records()
     {
-        var name = await StartAsync("g-differs");
+        var name = await StartAsync("g-differs", ("groups.readers", "g-differs.*"));
         await CommitAsync(Source, $"{name}-here", name, new(4));
         await clusters.SwitchAsync(name, name);
         await SendAsync(Source, name, 5);
@@ -296,11 +296,11 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
             found => found == expected,
             expected: $"{expected}");
 
-    private async Task<string> StartAsync(string name)
+    private async Task<string> StartAsync(string name, params (string Name, string Value)[] settings)
     {
         await Source.Admin.CreateTopicAsync(name, partitions: 1);
         await SendAsync(Source, name, 10);
-        await clusters.StartAsync(name, name, ("groups", $"{name}.*"));
+        await clusters.StartAsync(name, name, [("groups", $"{name}.*"), .. settings]);
         _mirror = name;
         await clusters.WhenCaughtUpAsync(name);
         return name;

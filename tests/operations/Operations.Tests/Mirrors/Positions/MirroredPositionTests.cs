@@ -65,7 +65,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     [Fact]
     public async Task Offsets_do_not_advance_over_records_written_to_the_source_during_failback()
     {
-        await StartAsync("p-stray");
+        await StartAsync("p-stray", ("groups.readers", "p-stray.*"));
         await clusters.SwitchAsync(_name, _name);
         await SendAsync(Target, _name, 2);
         await Target.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
@@ -122,7 +122,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     [Fact]
     public async Task A_share_group_with_a_member_gets_the_first_records_after_a_forced_switch()
     {
-        await StartAsync("p-share");
+        await StartAsync("p-share", ("groups.readers", "p-share"));
         await PauseTopicAsync(_name);
         await SendAsync(Source, _name, 20);
         await CommitAsync(Source, 30, isShare: true);
@@ -258,20 +258,22 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(new(8, metadata), (await Target.Admin.ListGroupOffsetsAsync(_name))[Input]);
     }
 
-    [Fact]
-    public async Task A_group_repeats_the_records_whose_results_were_lost_in_its_only_input()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_group_repeats_the_records_whose_results_were_lost_in_its_only_input(bool isShare)
     {
-        await StartAsync("p-loop");
-        await CommitAsync(Source, 4);
+        await StartAsync($"p-loop-{isShare}");
+        await CommitAsync(Source, 4, isShare);
         await RunGroupsRoundAsync();
         await PauseTopicAsync(_name);
         await SendAsync(Source, _name, 1);
-        await CommitAsync(Source, 9);
+        await CommitAsync(Source, 9, isShare);
         await RunGroupsRoundAsync();
 
         await ForceCutoverAsync(_name, Output);
 
-        Assert.Equal(4, await GetOffsetAsync(Target));
+        Assert.Equal(4, await GetOffsetAsync(Target, isShare));
     }
 
     [Fact]
