@@ -5,109 +5,65 @@ using Milena.Wire;
 namespace Milena.Client;
 
 /// <summary>A partition, identified by both topic id and topic name.</summary>
-internal readonly record struct SharePartitionKey(Guid TopicId, TopicPartition Partition);
+internal readonly record struct SharePartitionKey(Guid TopicId, TopicPartition Partition)
+{
+    /// <summary>Leaves the name out, because keys are hashed for every record.</summary>
+    public override int GetHashCode() => HashCode.Combine(TopicId, Partition.Partition);
+}
 
 /// <summary>
 /// One partition's data in a share fetch response: whole batches, and the offset ranges in them that this consumer has
 /// acquired.
 /// </summary>
-internal sealed class AcquiredRecords
+/// <param name="locks">The locks of the acquired offsets, in order.</param>
+internal sealed class AcquiredRecords(
+    List<RecordLock> locks, ReadOnlyMemory<byte> batches, bool checkCrcs, Action release)
 {
-    private readonly ShareLane _lane;
-    private readonly IReadOnlyList<ShareFetchResponse.AcquiredRecordsStruct> _ranges;
-    private readonly long _expiresAt;
-    private int _rangeIndex;
-    private long _nextOffset;
+    private int _index;
 
-    /// <param name="lastsUntil">
-    /// The timestamp at which the acquisition locks expire, and the broker gives the records to other consumers.
-    /// </param>
-    public AcquiredRecords(
-        ShareLane lane,
-        SharePartitionKey partition,
-        ShareFetchResponse.PartitionData data,
-        long lastsUntil,
-        bool checkCrcs,
-        Action release)
-    {
-        _lane = lane;
-        Partition = partition;
-        _ranges = data.AcquiredRecords;
-        _expiresAt = lastsUntil;
-        Session = lane.Session;
-        _nextOffset = _ranges[0].FirstOffset;
-        Records = new FetchedRecords(
-            PartitionPosition.At(partition.Partition, new CommittedOffset(_nextOffset)),
-            data.Records.Memory,
-            _nextOffset,
-            aborted: null,
-            checkCrcs,
-            release);
-    }
+    public FetchedRecords Records { get; } = new(
+        PartitionPosition.At(locks[0].Partition.Partition, new CommittedOffset(locks[0].Offset)),
+        batches,
+        locks[0].Offset,
+        aborted: null,
+        checkCrcs,
+        release);
 
-    public SharePartitionKey Partition { get; }
+    /// <summary>The lock that <see cref="TryAdvanceToAcquired"/> has found.</summary>
+    public RecordLock Current => locks[_index];
 
-    public FetchedRecords Records { get; }
-
-    /// <summary>The share session in which the records were acquired. When it ends, they return to the group.</summary>
-    public int Session { get; }
-
-    public bool IsExpired(TimeProvider time) => Session != _lane.Session || time.GetTimestamp() >= _expiresAt;
+    public bool IsExhausted => Records.NextOffset > locks[^1].Offset;
 
     /// <summary>
     /// Advances to a record's offset, and returns whether this consumer has acquired it. Acquired offsets that are
-    /// passed on the way have no record, and are acknowledged as gaps.
+    /// passed on the way have no record. They are acknowledged as gaps, or the broker would deliver them again.
     /// </summary>
-    public bool TryAdvanceToAcquired(long offset, out int deliveryCount)
+    public bool TryAdvanceToAcquired(long offset)
     {
-        deliveryCount = 0;
-        while (_rangeIndex < _ranges.Count && _ranges[_rangeIndex].LastOffset < offset)
+        for (; _index < locks.Count && Current.Offset < offset; _index++)
         {
-            AcknowledgeGapBefore(_ranges[_rangeIndex].LastOffset + 1);
-            _rangeIndex++;
-            _nextOffset = _rangeIndex < _ranges.Count ? _ranges[_rangeIndex].FirstOffset : long.MaxValue;
+            Current.Owner.Acknowledge(Current, ShareAckType.Gap);
         }
 
-        if (_rangeIndex == _ranges.Count || offset < _ranges[_rangeIndex].FirstOffset)
-        {
-            return false;
-        }
-
-        AcknowledgeGapBefore(offset);
-        _nextOffset = offset + 1;
-        deliveryCount = _ranges[_rangeIndex].DeliveryCount;
-        return true;
+        return _index < locks.Count && Current.Offset == offset;
     }
 
-    public void Acknowledge(long offset, Acknowledgement how) =>
-        _lane.QueueAcknowledgement(this, offset, offset, (sbyte)how);
-
-    public Task<ErrorCode> RenewAsync(long offset) => _lane.RenewAsync(this, offset);
+    /// <summary>Takes the lock of the record that was just read.</summary>
+    public RecordLock TakeCurrent() => locks[_index++];
 
     /// <summary>Call it when all records have been read.</summary>
     public void FinishReading()
     {
-        // Acknowledges the rest of the acquired ranges as gaps.
-        TryAdvanceToAcquired(long.MaxValue, out _);
-        Drop();
+        // Acknowledges the rest of the acquired offsets as gaps.
+        TryAdvanceToAcquired(long.MaxValue);
+        Records.Release();
     }
 
     /// <summary>Abandons the unread records. They return to the group when their locks expire.</summary>
     public void Drop()
     {
+        locks[0].Owner.LoseLocks(locks.Skip(_index));
         Records.Release();
-        _lane.OnFetchReleased();
-    }
-
-    /// <summary>
-    /// Acknowledges offsets without records as gaps. Otherwise the broker would deliver them again and again.
-    /// </summary>
-    private void AcknowledgeGapBefore(long offset)
-    {
-        if (_nextOffset < offset)
-        {
-            _lane.QueueAcknowledgement(this, _nextOffset, offset - 1, ShareLane.GapAckType);
-        }
     }
 }
 

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Milena.Model;
 using Milena.Platform;
 
@@ -11,8 +10,8 @@ namespace Milena.Client;
 /// <remarks>
 /// Only one caller may read records at a time; all other methods are thread-safe. Reading the next records implicitly
 /// accepts the previous ones, unless they were passed to <see cref="Acknowledge"/> or
-/// <see cref="ShareConsumerOptions.AcceptsByItself"/> is off. If a record's acquisition lock expires first, the record
-/// is redelivered to the group.
+/// <see cref="ShareConsumerOptions.AcceptsByItself"/> is off. The consumer renews a record's acquisition lock for up
+/// to <see cref="ShareConsumerOptions.MaxProcessingTime"/>, and never returns a record whose lock has expired.
 /// </remarks>
 public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKey, TValue>>, IAsyncDisposable
 {
@@ -20,9 +19,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     private readonly ShareConsumerOptions _options;
     private readonly FetchedRecordReader<TKey, TValue> _decoder;
     private readonly RecordFunc<ConsumedRecord<TKey, TValue>?> _decodeRecord;
-
-    /// <summary>The records that the application has not acknowledged.</summary>
-    private readonly ConcurrentDictionary<(TopicPartition Partition, long Offset), AcquiredRecords> _delivered = new();
+    private readonly RecordsInHand _inHand = new();
     private AcquiredRecords? _currentFetch;
     private Task? _serdePreparation;
 
@@ -55,23 +52,17 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// </exception>
     public async ValueTask<ConsumedRecord<TKey, TValue>> NextAsync(CancellationToken cancellation = default)
     {
-        AcceptDeliveredRecords();
-        while (true)
+        var count = 0;
+        _reader.Pace.BeginRead(isBatch: false);
+        try
         {
-            cancellation.ThrowIfCancellationRequested();
-            if (TryReadNextRecord(out var record))
-            {
-                return record;
-            }
-
-            if (_serdePreparation is { } preparation)
-            {
-                await preparation.WaitAsync(cancellation).ConfigureAwait(false);
-            }
-            else
-            {
-                await _reader.WaitAsync(cancellation).ConfigureAwait(false);
-            }
+            var record = await ReadRecordAsync(cancellation).ConfigureAwait(false);
+            count = 1;
+            return record;
+        }
+        finally
+        {
+            _reader.Pace.EndRead(count);
         }
     }
 
@@ -82,26 +73,18 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     public async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync(
         CancellationToken cancellation = default)
     {
-        var batch = new List<ConsumedRecord<TKey, TValue>> { await NextAsync(cancellation).ConfigureAwait(false) };
+        var batch = new List<ConsumedRecord<TKey, TValue>>(capacity: 1);
+        _reader.Pace.BeginRead(isBatch: true);
         try
         {
-            while (batch.TryEnsureCapacity(_options.MaxBatchRecords) && TryReadNextRecord(out var record))
-            {
-                batch.Add(record);
-            }
+            batch.Add(await ReadRecordAsync(cancellation).ConfigureAwait(false));
+            AddReadyRecords(batch);
+            return batch;
         }
-        catch (UnreadableRecordException e)
+        finally
         {
-            // Return the records read so far, and throw in the next call. Throwing now would lose them, because the
-            // next call accepts them.
-            _deferredError = e;
+            _reader.Pace.EndRead(batch.Count);
         }
-        catch (Exception e) when (Causes.IsOutOfMemory(e))
-        {
-            // The batch ends here, and the next call tries the same record again.
-        }
-
-        return batch;
     }
 
     /// <summary>
@@ -118,21 +101,20 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     }
 
     /// <summary>
-    /// Acknowledges a record. The acknowledgement is sent with the next request, or by <see cref="CommitAsync"/>.
+    /// Acknowledges a record. The acknowledgement is sent in the background; <see cref="CommitAsync"/> waits for it.
     /// </summary>
     /// <exception cref="InvalidOperationException">The record was already acknowledged.</exception>
     public void Acknowledge(ConsumedRecord<TKey, TValue> record, Acknowledgement how = Acknowledgement.Accept)
     {
-        if (!_delivered.TryRemove((record.TopicPartition, record.Offset), out var acquired))
+        if (!_inHand.TryAcknowledge(record.TopicPartition, record.Offset, (ShareAckType)how))
         {
             throw CreateAlreadyAcknowledgedError(record);
         }
-
-        acquired.Acknowledge(record.Offset, how);
     }
 
     /// <summary>
     /// Renews a record's acquisition lock for the group's <c>share.record.lock.duration.ms</c>, counted from now.
+    /// Only a job that outlasts <see cref="ShareConsumerOptions.MaxProcessingTime"/> needs this.
     /// </summary>
     /// <exception cref="InvalidOperationException">The record was already acknowledged.</exception>
     /// <exception cref="ClientException">
@@ -140,12 +122,12 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// </exception>
     public async Task RenewAsync(ConsumedRecord<TKey, TValue> record, CancellationToken cancellation = default)
     {
-        if (!_delivered.TryGetValue((record.TopicPartition, record.Offset), out var acquired))
+        if (_inHand.Find(record.TopicPartition, record.Offset) is not { } held)
         {
             throw CreateAlreadyAcknowledgedError(record);
         }
 
-        ThrowIfRejected(await acquired.RenewAsync(record.Offset).WaitAsync(cancellation).ConfigureAwait(false));
+        ThrowIfRejected(await held.Owner.RenewAsync(held).WaitAsync(cancellation).ConfigureAwait(false));
     }
 
     /// <summary>
@@ -182,17 +164,54 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         }
     }
 
+    private async ValueTask<ConsumedRecord<TKey, TValue>> ReadRecordAsync(CancellationToken cancellation)
+    {
+        AcceptDeliveredRecords();
+        while (true)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            if (TryReadNextRecord(out var record))
+            {
+                return record;
+            }
+
+            if (_serdePreparation is { } preparation)
+            {
+                await preparation.WaitAsync(cancellation).ConfigureAwait(false);
+            }
+            else
+            {
+                await _reader.WaitAsync(cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private void AddReadyRecords(List<ConsumedRecord<TKey, TValue>> batch)
+    {
+        try
+        {
+            while (batch.TryEnsureCapacity(_options.MaxBatchRecords) && TryReadNextRecord(out var record))
+            {
+                batch.Add(record);
+            }
+        }
+        catch (UnreadableRecordException e)
+        {
+            // Return the records read so far, and throw in the next call. Throwing now would lose them, because the
+            // next call accepts them.
+            _deferredError = e;
+        }
+        catch (Exception e) when (Causes.IsOutOfMemory(e))
+        {
+            // The batch ends here, and the next call tries the same record again.
+        }
+    }
+
     private void AcceptDeliveredRecords()
     {
         if (_options.AcceptsByItself)
         {
-            foreach (var (partition, offset) in _delivered.Keys)
-            {
-                if (_delivered.TryRemove((partition, offset), out var acquired))
-                {
-                    acquired.Acknowledge(offset, Acknowledgement.Accept);
-                }
-            }
+            _inHand.AcceptAll();
         }
     }
 
@@ -209,7 +228,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         {
             try
             {
-                if (!current.Records.TryRead(_decodeRecord, out var read))
+                if (current.IsExhausted || !current.Records.TryRead(_decodeRecord, out var read))
                 {
                     _currentFetch = null;
                     current.FinishReading();
@@ -219,9 +238,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
                     current.Records.StepBack();
                     break;
                 }
-                else if (read is not null)
+                else if (read is not null && TryHandOut(current.TakeCurrent()))
                 {
-                    _delivered[(read.TopicPartition, read.Offset)] = current;
                     record = read;
                     return true;
                 }
@@ -237,7 +255,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
                 }
                 else
                 {
-                    current.Acknowledge(e.Offset, Acknowledgement.Release);
+                    var held = current.TakeCurrent();
+                    held.Owner.Acknowledge(held, ShareAckType.Release);
                 }
 
                 throw;
@@ -246,6 +265,17 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
 
         record = null!;
         return false;
+    }
+
+    private bool TryHandOut(RecordLock held)
+    {
+        if (!held.Owner.TryHandOut(held))
+        {
+            return false;
+        }
+
+        _inHand.Add(held);
+        return true;
     }
 
     private AcquiredRecords? GetOrTakeFetch()
@@ -258,17 +288,18 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     private ConsumedRecord<TKey, TValue>? DecodeIfAcquired(
         in RecordBatchHeader header, in RecordView record, long offset)
     {
-        if (!_currentFetch!.TryAdvanceToAcquired(offset, out var deliveryCount))
+        if (!_currentFetch!.TryAdvanceToAcquired(offset))
         {
             return null;
         }
 
-        var decoded = _decoder.Read(_currentFetch.Partition.Partition, header, record, offset, out _serdePreparation);
+        var held = _currentFetch.Current;
+        var decoded = _decoder.Read(held.Partition.Partition, header, record, offset, out _serdePreparation);
         if (decoded is null)
         {
             return null;
         }
 
-        return decoded with { DeliveryCount = deliveryCount };
+        return decoded with { DeliveryCount = held.DeliveryCount };
     }
 }

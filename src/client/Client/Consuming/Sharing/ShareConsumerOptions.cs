@@ -21,6 +21,8 @@ public enum Acknowledgement
 /// </summary>
 public sealed record ShareConsumerOptions
 {
+    private readonly TimeSpan? _maxProcessingTime;
+
     /// <summary>
     /// Whether records that were not acknowledged are accepted when the next ones are asked for
     /// (<c>share.acknowledgement.mode</c>).
@@ -32,8 +34,23 @@ public sealed record ShareConsumerOptions
     public bool AcceptsByItself { get; init; } = true;
 
     /// <summary>
-    /// The number of records to fetch at once. This is a soft limit, because record batches are never split
-    /// (<c>max.poll.records</c>).
+    /// How long the consumer renews the lock of a record that the application has not acknowledged. Afterwards the lock
+    /// expires, and the record is delivered again. Zero turns renewals off, and
+    /// <see cref="Timeout.InfiniteTimeSpan"/> sets no limit.
+    /// </summary>
+    /// <remarks>
+    /// The default is one hour. It is five minutes if <see cref="AcceptsByItself"/> is off, because a forgotten record
+    /// then looks like a long job.
+    /// </remarks>
+    public TimeSpan MaxProcessingTime
+    {
+        get => _maxProcessingTime ?? TimeSpan.FromMinutes(AcceptsByItself ? 60 : 5);
+        init => _maxProcessingTime = value;
+    }
+
+    /// <summary>
+    /// The maximum number of records in a batch, and to ask a broker for (<c>max.poll.records</c>). A consumer that
+    /// reads single records asks for no more than it finishes in about a second.
     /// </summary>
     public int MaxBatchRecords { get; init; } = 500;
 

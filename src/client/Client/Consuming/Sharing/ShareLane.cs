@@ -23,62 +23,43 @@ internal sealed partial class ShareLane(
     int broker,
     ShareConsumerOptions options,
     int lane,
+    ReadingPace pace,
     Action<AcquiredRecords> take,
     Action moved,
     Action<Exception> failed,
     Action<ClientException> partitionFailed,
     CancellationToken stopping)
 {
-    /// <summary>The acknowledgement type for acquired offsets that have no record.</summary>
-    public const sbyte GapAckType = 0;
-
-    private const sbyte RenewAckType = 4;
     private const int OpenSessionEpoch = 0;
     private const int CloseSessionEpoch = -1;
 
-    /// <summary>
-    /// The next response is fetched while the application reads one. More are not prefetched, because their acquisition
-    /// locks could expire while they wait.
-    /// </summary>
+    /// <summary>The acquire mode in which a broker keeps to the record limit, even in the middle of a batch.</summary>
+    private const sbyte RecordLimitMode = 1;
+    private const sbyte WholeBatchMode = 0;
+
+    /// <summary>The next response may be fetched while the application reads one.</summary>
     private const int MaxBufferedFetches = 2;
+
+    /// <summary>From this delivery on, a record may be what crashes its consumers. Nothing waits behind it.</summary>
+    private const int SuspectDeliveryCount = 3;
 
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _workSignal = new(0);
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.ShareConsumer");
-    private HashSet<SharePartitionKey> _assignedPartitions = [];
+    private readonly HashSet<SharePartitionKey> _startedPartitions = [];
+    private volatile HashSet<SharePartitionKey> _assignedPartitions = [];
     private HashSet<SharePartitionKey> _sessionPartitions = [];
-    private AcknowledgementBatch _pendingAcks = new();
-    private AcknowledgementBatch? _sentAcks;
+    private RecordLocks? _locks;
+    private ShareAcks? _sentAcks;
     private int _epoch;
     private int _bufferedFetches;
-    private int _session;
+
+    /// <summary>Whether the last fetch brought records, and none of them is suspect.</summary>
+    private bool _mayPrefetch;
     private Task _running = Task.CompletedTask;
 
-    /// <summary>
-    /// The first acknowledgement error since the last commit. It is kept for the next commit, because acknowledgements
-    /// are also sent in the background, where no caller sees the failure.
-    /// </summary>
-    private ErrorCode _unreportedError;
-
-    /// <summary>Acknowledgements that are sent in one request.</summary>
-    private sealed class AcknowledgementBatch
-    {
-        public Dictionary<SharePartitionKey, SortedDictionary<long, (long Last, sbyte Type)>> Ranges { get; } = [];
-
-        /// <summary>Completes with the request's first error, or with <see cref="ErrorCode.None"/>.</summary>
-        public TaskCompletionSource<ErrorCode> Completion { get; } =
-            new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public bool HasRenewals { get; set; }
-
-        /// <summary>Whether the batch accepts, releases or rejects a record, as opposed to gaps and renewals.</summary>
-        public bool HasOutcomes { get; set; }
-    }
-
-    /// <summary>
-    /// Counts the share sessions. Records acquired in an earlier session no longer belong to this consumer.
-    /// </summary>
-    public int Session => Volatile.Read(ref _session);
+    public RecordLocks Locks => _locks ?? LazyInitializer.EnsureInitialized(
+        ref _locks, () => new(group, options.MaxProcessingTime, cluster.Options.Time, _logger, Wake));
 
     /// <summary>Fetches these partitions from now on.</summary>
     public void SetPartitions(IEnumerable<SharePartitionKey> partitions)
@@ -92,83 +73,16 @@ internal sealed partial class ShareLane(
             }
         }
 
-        _workSignal.Release();
+        Wake();
     }
 
-    /// <returns>
-    /// The result of the request that carries the acknowledgement; null if the records' session has ended.
-    /// </returns>
-    public Task<ErrorCode>? QueueAcknowledgement(AcquiredRecords from, long first, long last, sbyte type)
+    /// <summary>Makes the lane decide again what to send.</summary>
+    public void Wake()
     {
-        var isOutcome = type is not (GapAckType or RenewAckType);
-        lock (_gate)
+        if (_workSignal.CurrentCount == 0)
         {
-            if (from.Session != _session)
-            {
-                if (isOutcome)
-                {
-                    KeepFirstError(ErrorCode.InvalidRecordState);
-                }
-
-                return null;
-            }
-
-            if (!_pendingAcks.Ranges.TryGetValue(from.Partition, out var ranges))
-            {
-                ranges = [];
-                _pendingAcks.Ranges.Add(from.Partition, ranges);
-            }
-
-            ranges[first] = (last, type);
-            _pendingAcks.HasRenewals |= type == RenewAckType;
-            _pendingAcks.HasOutcomes |= isOutcome;
-            return _pendingAcks.Completion.Task;
+            _workSignal.Release();
         }
-    }
-
-    public Task<ErrorCode> RenewAsync(AcquiredRecords from, long offset)
-    {
-        var result = QueueAcknowledgement(from, offset, offset, RenewAckType);
-        _workSignal.Release();
-        return result ?? Task.FromResult(ErrorCode.InvalidRecordState);
-    }
-
-    /// <summary>
-    /// Completes when each acknowledgement made so far is confirmed or lost. <see cref="TakeError"/> tells which.
-    /// </summary>
-    public Task FlushAsync()
-    {
-        Task sent, next;
-        lock (_gate)
-        {
-            sent = _sentAcks is { Ranges.Count: > 0 } ? _sentAcks.Completion.Task : Task.CompletedTask;
-            next = _pendingAcks.Ranges.Count > 0 ? _pendingAcks.Completion.Task : Task.CompletedTask;
-        }
-
-        _workSignal.Release();
-        return Task.WhenAll(sent, next);
-    }
-
-    /// <summary>Returns and clears the first acknowledgement error; None if there was no error.</summary>
-    public ErrorCode TakeError()
-    {
-        lock (_gate)
-        {
-            var error = _unreportedError;
-            _unreportedError = ErrorCode.None;
-            return error;
-        }
-    }
-
-    /// <summary>Call it when the application has finished with one partition's fetched records.</summary>
-    public void OnFetchReleased()
-    {
-        lock (_gate)
-        {
-            _bufferedFetches--;
-        }
-
-        _workSignal.Release();
     }
 
     /// <summary>
@@ -178,35 +92,22 @@ internal sealed partial class ShareLane(
     public async Task CloseAsync(CancellationToken cancellation)
     {
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_epoch == OpenSessionEpoch)
-        {
-            return;
-        }
-
-        var finalAcks = TakePendingAcks();
         try
         {
-            var request =
-                new ShareAcknowledgeRequest
-                {
-                    GroupId = group,
-                    MemberId = member,
-                    ShareSessionEpoch = CloseSessionEpoch,
-                    Topics = ToAcknowledgeTopics(finalAcks),
-                };
-            using var response = await cluster.RequestAsync<ShareAcknowledgeResponse>(
-                broker,
-                ConnectionUse.Fetching,
-                ApiKey.ShareAcknowledge,
-                request,
-                cancellation,
-                lane: lane).ConfigureAwait(false);
-            CompleteAcks(finalAcks, FindFirstError(response.Message));
+            if (_epoch != OpenSessionEpoch)
+            {
+                _epoch = CloseSessionEpoch;
+                await SendAcknowledgementsAsync(Locks.TakeOutcomes(), cancellation).ConfigureAwait(false);
+            }
         }
-        catch (Exception e)
-            when (Errors.IsLostConnection(e) || e is OperationCanceledException or ObjectDisposedException)
+        catch (Exception e) when (Errors.IsLostConnection(e)
+            || e is ClientException or OperationCanceledException or ObjectDisposedException)
         {
-            CompleteAcks(finalAcks, ErrorCode.NetworkException);
+            Lost(_logger, group, broker, e.Message);
+        }
+        finally
+        {
+            RestartSession(ErrorCode.NetworkException);
         }
     }
 
@@ -215,42 +116,19 @@ internal sealed partial class ShareLane(
         var attempt = 0;
         while (!stopping.IsCancellationRequested)
         {
-            AcknowledgementBatch? acks = null;
             try
             {
-                bool mayFetch;
-                lock (_gate)
-                {
-                    var hasPartitions = _assignedPartitions.Count > 0 || _sessionPartitions.Count > 0;
-                    mayFetch = _bufferedFetches < MaxBufferedFetches && hasPartitions && !_pendingAcks.HasRenewals;
-                }
-
-                if (mayFetch)
-                {
-                    acks = TakePendingAcks();
-                    await SendShareFetchAsync(acks).ConfigureAwait(false);
-                }
-                else if (_pendingAcks.Ranges.Count > 0 && _epoch != OpenSessionEpoch)
-                {
-                    acks = TakePendingAcks();
-                    await SendAcknowledgementsAsync(acks).ConfigureAwait(false);
-                }
-                else
-                {
-                    await _workSignal.WaitAsync(stopping).ConfigureAwait(false);
-                }
-
+                await SendNextRequestOrWaitAsync().ConfigureAwait(false);
                 attempt = 0;
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
-                CompleteAcks(acks, ErrorCode.NetworkException);
-                return;
+                break;
             }
             catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
             {
                 Lost(_logger, group, broker, e.Message);
-                RestartSession(acks, ErrorCode.NetworkException);
+                RestartSession(ErrorCode.NetworkException);
                 moved();
                 attempt++;
                 await Task.Delay(cluster.Backoff.GetDelay(attempt), cluster.Options.Time, stopping)
@@ -258,46 +136,104 @@ internal sealed partial class ShareLane(
             }
             catch (Exception e)
             {
-                RestartSession(acks, (e as ClientException)?.Code ?? ErrorCode.UnknownServerError);
+                RestartSession((e as ClientException)?.Code ?? ErrorCode.UnknownServerError);
                 throw;
             }
         }
-    }
 
-    private AcknowledgementBatch TakePendingAcks()
-    {
-        lock (_gate)
+        if (cluster.Closing.IsCancellationRequested)
         {
-            var taken = _pendingAcks;
-            _pendingAcks = new();
-            _sentAcks = taken;
-            return taken;
+            RestartSession(ErrorCode.NetworkException);
         }
     }
 
-    private async Task SendShareFetchAsync(AcknowledgementBatch acks)
+    /// <remarks>Closing the consumer does not cancel a request with acknowledgements, which would lose them.</remarks>
+    private Task SendNextRequestOrWaitAsync()
     {
-        HashSet<SharePartitionKey> assigned;
-        lock (_gate)
+        if (Locks.TakeRenewals() is { } renewals)
         {
-            assigned = _assignedPartitions;
+            return SendAcknowledgementsAsync(renewals, cluster.Closing);
         }
 
-        var request = CreateFetchRequest(assigned, acks);
+        var assigned = _assignedPartitions;
+        if (PlanFetch(assigned) is var (size, mayWait))
+        {
+            return SendShareFetchAsync(assigned, size, mayWait);
+        }
+
+        if (Locks.AreOutcomesDue)
+        {
+            return SendAcknowledgementsAsync(Locks.TakeOutcomes(), cluster.Closing);
+        }
+
+        return WaitForWorkAsync();
+    }
+
+    private (ShareFetchSize Size, bool MayWait)? PlanFetch(HashSet<SharePartitionKey> assigned)
+    {
+        var buffered = Volatile.Read(ref _bufferedFetches);
+        var hasRoom = buffered == 0 || (_mayPrefetch && buffered < MaxBufferedFetches);
+        var hasPartitions = assigned.Count > 0 || _sessionPartitions.Count > 0;
+        if (hasRoom && hasPartitions && pace.ChooseFetchSize(hasBuffered: buffered > 0) is { } size)
+        {
+            // The first response of a session tells the lock's duration, which limits the wait.
+            return (size, MayWait: buffered == 0 && _epoch != OpenSessionEpoch);
+        }
+
+        // A group's first fetch fixes where "latest" is, so it cannot wait until the application reads.
+        if (buffered < MaxBufferedFetches && !assigned.IsSubsetOf(_startedPartitions))
+        {
+            return (new ShareFetchSize(Records: 1, IsExact: true), MayWait: false);
+        }
+
+        return null;
+    }
+
+    private async Task WaitForWorkAsync()
+    {
+        var remaining = Locks.NextDueAt - Locks.Now;
+        if (remaining <= TimeSpan.Zero)
+        {
+            return;
+        }
+
+        // Timers round down to whole milliseconds.
+        var delay = (remaining + TimeSpan.FromMilliseconds(1)) ?? Timeout.InfiniteTimeSpan;
+        using var timer = cluster.Options.Time.CreateTimer(_ => Wake(), null, delay, Timeout.InfiniteTimeSpan);
+        await _workSignal.WaitAsync(stopping).ConfigureAwait(false);
+    }
+
+    private async Task SendShareFetchAsync(HashSet<SharePartitionKey> assigned, ShareFetchSize size, bool mayWait)
+    {
+        var acks = Locks.TakeOutcomes();
+        _sentAcks = acks;
+        var hasAcks = acks.Ranges.Count > 0;
+
+        // Kafka confirms acknowledgements only when the wait is over.
+        var wait = mayWait && !hasAcks ? Locks.LimitFetchWait(options.MaxWait) : TimeSpan.Zero;
+        var request = CreateFetchRequest(assigned, acks, size, wait);
+        var requestedAt = Locks.Now;
         var response = new SharedFetchResponse(await cluster.RequestAsync<ShareFetchResponse>(
-            broker, ConnectionUse.Fetching, ApiKey.ShareFetch, request, stopping,
-            cluster.Options.RequestTimeout + options.MaxWait,
+            broker, ConnectionUse.Fetching, ApiKey.ShareFetch, request, hasAcks ? cluster.Closing : stopping,
+            cluster.Options.RequestTimeout + wait,
             lane).ConfigureAwait(false));
         try
         {
-            if (!HandleSessionResult(response.Message.ErrorCode, response.Message.ErrorMessage, acks))
+            if (!HandleSessionResult(response.Message.ErrorCode, response.Message.ErrorMessage))
             {
                 return;
             }
 
             _sessionPartitions = assigned;
+            _startedPartitions.UnionWith(assigned);
             AdvanceSessionEpoch();
-            if (!HandleFetchResponse(response, acks))
+            var results =
+                from topic in response.Message.Responses
+                from data in topic.Partitions
+                select (topic.TopicId, data.PartitionIndex, data.AcknowledgeErrorCode);
+            Locks.SetDuration(response.Message.AcquisitionLockTimeoutMs);
+            Locks.CompleteAcks(acks, acks.FindErrors(results), requestedAt);
+            if (!HandleFetchResponse(response, requestedAt))
             {
                 // Back off to avoid a busy loop, because the broker responds immediately while the error persists.
                 await Task.Delay(cluster.Backoff.GetDelay(1), cluster.Options.Time, stopping)
@@ -311,7 +247,8 @@ internal sealed partial class ShareLane(
     }
 
     /// <summary>Lists only the changes to the session, and the partitions that have acknowledgements.</summary>
-    private ShareFetchRequest CreateFetchRequest(HashSet<SharePartitionKey> assigned, AcknowledgementBatch acks)
+    private ShareFetchRequest CreateFetchRequest(
+        HashSet<SharePartitionKey> assigned, ShareAcks acks, ShareFetchSize size, TimeSpan wait)
     {
         var addedOrAcknowledged = assigned.Except(_sessionPartitions).Union(acks.Ranges.Keys);
         var topics = addedOrAcknowledged
@@ -319,7 +256,7 @@ internal sealed partial class ShareLane(
             .Select(topic => new ShareFetchRequest.FetchTopic
             {
                 TopicId = topic.Key,
-                Partitions = [.. topic.Select(partition => ToFetchPartition(partition, acks))],
+                Partitions = [.. topic.Select(acks.ToFetchPartition)],
             });
 
         var unassigned = _sessionPartitions.Union(acks.Ranges.Keys).Except(assigned);
@@ -336,48 +273,30 @@ internal sealed partial class ShareLane(
             GroupId = group,
             MemberId = member,
             ShareSessionEpoch = _epoch,
-            MaxWaitMs = (int)options.MaxWait.TotalMilliseconds,
+            MaxWaitMs = (int)wait.TotalMilliseconds,
             MinBytes = 1,
             MaxBytes = options.MaxBytes,
-            MaxRecords = options.MaxBatchRecords,
-            BatchSize = options.MaxBatchRecords,
+            MaxRecords = size.Records,
+            BatchSize = size.Records,
+            ShareAcquireMode = size.IsExact ? RecordLimitMode : WholeBatchMode,
             Topics = [.. topics],
             ForgottenTopicsData = [.. forgottenTopics],
         };
-    }
-
-    private static ShareFetchRequest.FetchPartition ToFetchPartition(
-        SharePartitionKey partition, AcknowledgementBatch acks)
-    {
-        var batches = MergeAckRanges(acks, partition).Select(batch => new ShareFetchRequest.AcknowledgementBatch
-        {
-            FirstOffset = batch.First,
-            LastOffset = batch.Last,
-            AcknowledgeTypes = [batch.Type],
-        });
-        return new() { PartitionIndex = partition.Partition.Partition, AcknowledgementBatches = [.. batches] };
     }
 
     /// <summary>The epoch wraps to 1, because 0 starts a new session.</summary>
     private void AdvanceSessionEpoch() => _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
 
     /// <returns>False if a partition has an error, and no other one has records.</returns>
-    private bool HandleFetchResponse(SharedFetchResponse response, AcknowledgementBatch acks)
+    private bool HandleFetchResponse(SharedFetchResponse response, TimeSpan requestedAt)
     {
-        var locksExpireAt = cluster.Options.Time.GetTimestamp()
-            + (response.Message.AcquisitionLockTimeoutMs * cluster.Options.Time.TimestampFrequency / 1000);
-        var firstAckError = ErrorCode.None;
+        var hasSuspects = false;
         var hasPartitionError = false;
         var hasRecords = false;
         foreach (var topic in response.Message.Responses)
         {
             foreach (var data in topic.Partitions)
             {
-                if (firstAckError == ErrorCode.None)
-                {
-                    firstAckError = data.AcknowledgeErrorCode;
-                }
-
                 hasPartitionError |= data.ErrorCode != ErrorCode.None;
                 var partition = _sessionPartitions.FirstOrDefault(
                     key => key.TopicId == topic.TopicId && key.Partition.Partition == data.PartitionIndex);
@@ -386,30 +305,17 @@ internal sealed partial class ShareLane(
                     continue;
                 }
 
-                if (data.ErrorCode is ErrorCode.CorruptMessage or ErrorCode.TopicAuthorizationFailed
-                    or ErrorCode.InvalidRequest)
-                {
-                    var reason = string.IsNullOrEmpty(data.ErrorMessage) ? $"{data.ErrorCode}." : data.ErrorMessage;
-                    partitionFailed(
-                        new ClientException(data.ErrorCode, $"{partition.Partition} cannot be read: {reason}"));
-                }
-
+                HandlePartitionError(partition, data);
                 if (data.AcquiredRecords.Count > 0)
                 {
                     hasRecords = true;
-                    response.AddReference();
-                    lock (_gate)
-                    {
-                        _bufferedFetches++;
-                    }
-
-                    take(new AcquiredRecords(
-                        this, partition, data, locksExpireAt, options.CheckCrcs, response.Release));
+                    hasSuspects |= data.AcquiredRecords.Exists(range => range.DeliveryCount >= SuspectDeliveryCount);
+                    BufferRecords(response, data, Locks.AddLocks(partition, data.AcquiredRecords, requestedAt));
                 }
             }
         }
 
-        HandleAckResult(acks, firstAckError);
+        _mayPrefetch = hasRecords && !hasSuspects;
         if (hasPartitionError)
         {
             moved();
@@ -418,39 +324,81 @@ internal sealed partial class ShareLane(
         return hasRecords || !hasPartitionError;
     }
 
-    private async Task SendAcknowledgementsAsync(AcknowledgementBatch acks)
+    private void HandlePartitionError(SharePartitionKey partition, ShareFetchResponse.PartitionData data)
     {
+        switch (data.ErrorCode)
+        {
+            case ErrorCode.CorruptMessage or ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidRequest:
+                var reason = string.IsNullOrEmpty(data.ErrorMessage) ? $"{data.ErrorCode}." : data.ErrorMessage;
+                partitionFailed(new ClientException(data.ErrorCode, $"{partition.Partition} cannot be read: {reason}"));
+                break;
+            case ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownTopicId:
+                Locks.LosePartition(partition);
+                _startedPartitions.Remove(partition);
+                break;
+        }
+    }
+
+    private void BufferRecords(
+        SharedFetchResponse response, ShareFetchResponse.PartitionData data, List<RecordLock> locks)
+    {
+        response.AddReference();
+        Interlocked.Increment(ref _bufferedFetches);
+        take(new AcquiredRecords(locks, data.Records.Memory, options.CheckCrcs, ReleaseBuffer));
+
+        void ReleaseBuffer()
+        {
+            response.Release();
+            Interlocked.Decrement(ref _bufferedFetches);
+        }
+    }
+
+    private async Task SendAcknowledgementsAsync(ShareAcks acks, CancellationToken cancellation)
+    {
+        var requestedAt = Locks.Now;
+        if (acks.Ranges.Count == 0 && _epoch != CloseSessionEpoch)
+        {
+            Locks.CompleteAcks(acks, errors: [], requestedAt);
+            return;
+        }
+
+        _sentAcks = acks;
         var request = new ShareAcknowledgeRequest
         {
             GroupId = group,
             MemberId = member,
             ShareSessionEpoch = _epoch,
-            IsRenewAck = acks.HasRenewals,
-            Topics = ToAcknowledgeTopics(acks)
+            IsRenewAck = acks.IsRenewal,
+            Topics = acks.ToAcknowledgeTopics(),
         };
         using var response = await cluster.RequestAsync<ShareAcknowledgeResponse>(
             broker,
             ConnectionUse.Fetching,
             ApiKey.ShareAcknowledge,
             request,
-            stopping,
+            cancellation,
             lane: lane).ConfigureAwait(false);
-        if (HandleSessionResult(response.Message.ErrorCode, response.Message.ErrorMessage, acks))
+        if (HandleSessionResult(response.Message.ErrorCode, response.Message.ErrorMessage))
         {
             AdvanceSessionEpoch();
-            HandleAckResult(acks, FindFirstError(response.Message));
+            var results =
+                from topic in response.Message.Responses
+                from data in topic.Partitions
+                select (topic.TopicId, data.PartitionIndex, data.ErrorCode);
+            Locks.SetDuration(response.Message.AcquisitionLockTimeoutMs);
+            Locks.CompleteAcks(acks, acks.FindErrors(results), requestedAt);
         }
     }
 
     /// <returns>False if the session had to be restarted.</returns>
-    private bool HandleSessionResult(ErrorCode code, string? message, AcknowledgementBatch acks)
+    private bool HandleSessionResult(ErrorCode code, string? message)
     {
         switch (code)
         {
             case ErrorCode.None:
                 return true;
             case ErrorCode.ShareSessionNotFound or ErrorCode.InvalidShareSessionEpoch:
-                RestartSession(acks, code);
+                RestartSession(code);
                 return false;
             default:
                 throw new ClientException(
@@ -458,110 +406,14 @@ internal sealed partial class ShareLane(
         }
     }
 
-    private void HandleAckResult(AcknowledgementBatch acks, ErrorCode error)
-    {
-        if (error != ErrorCode.None)
-        {
-            Refused(_logger, group, broker, error);
-        }
-
-        CompleteAcks(acks, error);
-    }
-
-    private void CompleteAcks(AcknowledgementBatch? acks, ErrorCode error)
-    {
-        lock (_gate)
-        {
-            if (acks is not null && acks.Completion.TrySetResult(error) && acks.HasOutcomes)
-            {
-                KeepFirstError(error);
-            }
-        }
-    }
-
-    /// <summary>Call it with the lock held.</summary>
-    private void KeepFirstError(ErrorCode error)
-    {
-        if (_unreportedError == ErrorCode.None)
-        {
-            _unreportedError = error;
-        }
-    }
-
     /// <summary>Abandons the share session. The records acquired in it return to the group.</summary>
-    private void RestartSession(AcknowledgementBatch? acks, ErrorCode reason)
+    private void RestartSession(ErrorCode reason)
     {
-        lock (_gate)
-        {
-            _epoch = OpenSessionEpoch;
-            _sessionPartitions = [];
-            _session++;
-            CompleteAcks(acks, reason);
-            CompleteAcks(_pendingAcks, reason);
-            _pendingAcks = new();
-        }
-    }
-
-    private static ErrorCode FindFirstError(ShareAcknowledgeResponse response)
-    {
-        if (response.ErrorCode != ErrorCode.None)
-        {
-            return response.ErrorCode;
-        }
-
-        return response.Responses
-            .SelectMany(topic => topic.Partitions)
-            .Select(partition => partition.ErrorCode)
-            .FirstOrDefault(error => error != ErrorCode.None);
-    }
-
-    private static List<ShareAcknowledgeRequest.AcknowledgeTopic> ToAcknowledgeTopics(AcknowledgementBatch acks) =>
-    [
-        .. acks.Ranges.Keys.GroupBy(partition => partition.TopicId).Select(
-            topic => new ShareAcknowledgeRequest.AcknowledgeTopic
-            {
-                TopicId = topic.Key,
-                Partitions = [.. topic.Select(partition => ToAcknowledgePartition(partition, acks))],
-            }),
-    ];
-
-    private static ShareAcknowledgeRequest.AcknowledgePartition ToAcknowledgePartition(
-        SharePartitionKey partition, AcknowledgementBatch acks)
-    {
-        var batches = MergeAckRanges(acks, partition).Select(batch => new ShareAcknowledgeRequest.AcknowledgementBatch
-        {
-            FirstOffset = batch.First,
-            LastOffset = batch.Last,
-            AcknowledgeTypes = [batch.Type],
-        });
-        return new() { PartitionIndex = partition.Partition.Partition, AcknowledgementBatches = [.. batches] };
-    }
-
-    /// <summary>Merges adjacent ranges that have the same acknowledgement type.</summary>
-    private static List<(long First, long Last, sbyte Type)> MergeAckRanges(
-        AcknowledgementBatch acks, SharePartitionKey partition)
-    {
-        var batches = new List<(long First, long Last, sbyte Type)>();
-        foreach (var (first, (last, type)) in acks.Ranges.GetValueOrDefault(partition) ?? [])
-        {
-            var extendsPrevious = batches.Count > 0 && batches[^1].Type == type && batches[^1].Last + 1 == first;
-            if (extendsPrevious)
-            {
-                batches[^1] = batches[^1] with { Last = last };
-            }
-            else
-            {
-                batches.Add((first, last, type));
-            }
-        }
-
-        return batches;
+        _epoch = OpenSessionEpoch;
+        _sessionPartitions = [];
+        Locks.LoseSession(_sentAcks, reason);
     }
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "Share group {Group}: broker {Broker} is asked again: {Reason}")]
     private static partial void Lost(ILogger logger, string group, int broker, string reason);
-
-    [LoggerMessage(Level = LogLevel.Warning,
-        Message = "Share group {Group}: broker {Broker} did not take all acknowledgements ({Code}). The records are delivered again")]
-    private static partial void Refused(ILogger logger, string group, int broker, ErrorCode code);
 }

@@ -33,6 +33,7 @@ internal sealed class ShareReader : IAsyncDisposable
         _cluster = cluster;
         _group = group;
         _options = options;
+        Pace = new ReadingPace(options.MaxBatchRecords, cluster.Options.Time);
         _lane = cluster.OpenLane();
         _closing = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
         _member = new ShareMember(
@@ -43,6 +44,8 @@ internal sealed class ShareReader : IAsyncDisposable
             ApplyAssignment,
             ReportFatalError);
     }
+
+    public ReadingPace Pace { get; }
 
     public IReadOnlyCollection<TopicPartition> Assignment
     {
@@ -64,22 +67,20 @@ internal sealed class ShareReader : IAsyncDisposable
         _member.Subscribe([.. topics]);
     }
 
-    /// <summary>Takes the next fetched records whose acquisition locks are valid; null if there are none.</summary>
+    /// <summary>Takes the next fetched records; null if there are none.</summary>
     public AcquiredRecords? Take()
     {
-        while (_ready.TryDequeue(out var records))
+        if (!_ready.TryDequeue(out var records))
         {
-            if (!records.IsExpired(_cluster.Options.Time))
-            {
-                return records;
-            }
-
-            records.Drop();
+            return null;
         }
 
-        return null;
+        // Every broker gets its turn, even if one alone keeps the application busy.
+        WakeLanes();
+        return records;
     }
 
+    /// <summary>Has the lanes fetch, and waits until there may be records.</summary>
     public async Task WaitAsync(CancellationToken cancellation)
     {
         ObjectDisposedException.ThrowIf(
@@ -96,15 +97,24 @@ internal sealed class ShareReader : IAsyncDisposable
             throw partitionFailure;
         }
 
-        await _readerSignal.WaitAsync(cancellation).ConfigureAwait(false);
+        Pace.SetWaiting(true);
+        try
+        {
+            WakeLanes();
+            await _readerSignal.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            Pace.SetWaiting(false);
+        }
     }
 
     /// <returns>Why an acknowledgement since the last flush was lost; None if all are confirmed.</returns>
     public async Task<ErrorCode> FlushAsync(CancellationToken cancellation)
     {
-        var lanes = SnapshotLanes();
-        await Task.WhenAll(lanes.Select(lane => lane.FlushAsync())).WaitAsync(cancellation).ConfigureAwait(false);
-        var errors = lanes.ConvertAll(lane => lane.TakeError());
+        var brokers = SnapshotLanes().ConvertAll(lane => lane.Locks);
+        await Task.WhenAll(brokers.Select(locks => locks.FlushAsync())).WaitAsync(cancellation).ConfigureAwait(false);
+        var errors = brokers.ConvertAll(locks => locks.TakeError());
         return errors.Find(error => error != ErrorCode.None);
     }
 
@@ -128,6 +138,8 @@ internal sealed class ShareReader : IAsyncDisposable
         await _cluster.CloseLaneAsync(_lane).ConfigureAwait(false);
         _readerSignal.Release();
     }
+
+    private void WakeLanes() => SnapshotLanes().ForEach(lane => lane.Wake());
 
     private List<ShareLane> SnapshotLanes()
     {
@@ -154,6 +166,7 @@ internal sealed class ShareReader : IAsyncDisposable
         lock (_gate)
         {
             var partitionsByLeader = _partitions.ToLookup(key => FindLeader(view, key.Partition));
+            Pace.SetBrokerCount(partitionsByLeader.Count);
 
             // Include the existing lanes, so that a former leader's lane stops fetching.
             var brokers = partitionsByLeader.Select(leader => leader.Key).Union(_lanes.Keys);
@@ -162,8 +175,8 @@ internal sealed class ShareReader : IAsyncDisposable
                 if (!_lanes.TryGetValue(broker, out var lane))
                 {
                     lane = new ShareLane(
-                        _cluster, _group, _memberId, broker, _options, _lane, EnqueueRecords, RequestLeaderRefresh,
-                        ReportFatalError, ReportPartitionError, _closing.Token);
+                        _cluster, _group, _memberId, broker, _options, _lane, Pace, EnqueueRecords,
+                        RequestLeaderRefresh, ReportFatalError, ReportPartitionError, _closing.Token);
                     _lanes.Add(broker, lane);
                 }
 
