@@ -26,13 +26,8 @@ internal sealed class KeyOrder
         _blockedKeys.Clear();
         foreach (var range in flight.Where(range => !range.IsDone))
         {
-            var canBeAcquiredNow = range.First >= from && range.IsFree(nowMs);
-            if (canBeAcquiredNow)
-            {
-                continue;
-            }
-
-            for (var offset = range.First; offset <= range.Last; offset++)
+            var lastBlocking = range.IsFree(nowMs) ? Math.Min(range.Last, from - 1) : range.Last;
+            for (var offset = range.First; offset <= lastBlocking; offset++)
             {
                 if (_keyHashByOffset.TryGetValue(offset, out var key))
                 {
@@ -47,6 +42,20 @@ internal sealed class KeyOrder
     /// key are not ordered.
     /// </summary>
     public void SetKeyHash(long offset, ulong key) => _keyHashByOffset[offset] = key;
+
+    /// <summary>The first offset of a range that is not known to wait for its key; null if all of them wait.</summary>
+    public long? FindUnblockedOffset(long first, long last)
+    {
+        for (var offset = first; offset <= last; offset++)
+        {
+            if (!_keyHashByOffset.TryGetValue(offset, out var key) || !_blockedKeys.Contains(key))
+            {
+                return offset;
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Whether a record may be delivered. Call it once per record, in order of offset: the record holds back later

@@ -237,7 +237,8 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
 
             if (remainingRecords <= 0 || remainingBytes <= 0)
             {
-                break;
+                // The other partitions are still looked up, which fixes where a new group starts in them.
+                continue;
             }
 
             try

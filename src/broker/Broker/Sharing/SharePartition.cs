@@ -130,18 +130,31 @@ public sealed class SharePartition
     /// <summary>
     /// The offset from which to read the log for a consumer; null if no record is free and the window is full.
     /// </summary>
+    /// <remarks>
+    /// Records that wait for their key are passed. A read ends with its segment or its byte limit, so one that began at
+    /// such a record might never reach the other keys.
+    /// </remarks>
     public long? NextOffset(long nowMs)
     {
+        if (Limits.OrdersByKey)
+        {
+            _keyOrder.Begin(InFlightRanges, StartOffset, from: StartOffset, nowMs);
+        }
+
         for (var index = 0; index < _inFlight.Count; index++)
         {
-            if (_inFlight[index].IsFree(nowMs))
+            var range = _inFlight[index];
+            if (range.IsFree(nowMs) && FindDeliverable(range.First, range.Last) is { } offset)
             {
-                return _inFlight[index].First;
+                return offset;
             }
         }
 
         var hasRoom = EndOffset - StartOffset < Limits.MaxRecordLocks;
-        return hasRoom ? EndOffset : null;
+        return hasRoom ? FindDeliverable(EndOffset, StartOffset + Limits.MaxRecordLocks - 1) : null;
+
+        long? FindDeliverable(long first, long last) =>
+            Limits.OrdersByKey ? _keyOrder.FindUnblockedOffset(first, last) : first;
     }
 
     /// <summary>Acquires available records for a consumer.</summary>

@@ -283,7 +283,7 @@ internal sealed partial class SharedPartition : IDisposable
     {
         // In-flight records may be held by other consumers, so read past all of them. With key ordering, any new record
         // may be blocked too, so read a full window.
-        var inFlight = partition.EndOffset - from;
+        var inFlight = Math.Max(0, partition.EndOffset - from);
         var maxLocks = partition.Limits.MaxRecordLocks;
         var newRecords = partition.Limits.OrdersByKey ? maxLocks : Math.Min(maxRecords, maxLocks);
         return inFlight + newRecords;
