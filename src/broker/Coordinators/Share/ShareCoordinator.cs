@@ -16,6 +16,7 @@ public sealed class ShareCoordinator : ICoordinator
 
     private readonly Dictionary<SharePartitionId, ShareState> _states = [];
     private readonly HashSet<Guid> _deletedTopics = [];
+    private readonly FlushedReplies _replies = new();
     private readonly ShareSettings _settings;
     private readonly ShareResponses _responses;
     private readonly SharePruneScheduler _pruneScheduler;
@@ -58,7 +59,7 @@ public sealed class ShareCoordinator : ICoordinator
             _ => throw new ArgumentException(
                 $"{request.Request.GetType().Name} is no affair of the share coordinator.", nameof(request)),
         };
-        effects.Reply(request.ReplyTo, response);
+        _replies.SendOrHoldReply(request.ReplyTo, response, effects);
     }
 
     /// <summary>Removes the states of deleted topics.</summary>
@@ -86,12 +87,13 @@ public sealed class ShareCoordinator : ICoordinator
         {
             _pruneScheduler.CompleteCall(prune, now, effects);
         }
+        else if (call is FlushShareLog flush)
+        {
+            _replies.CompleteFlush(flush, effects);
+        }
     }
 
-    public void Unload(DateTimeOffset now, CoordinatorEffects effects)
-    {
-        // Nothing to do: this coordinator never parks a request, it responds in the same step.
-    }
+    public void Unload(DateTimeOffset now, CoordinatorEffects effects) => _replies.FailReplies(effects);
 
     /// <summary>
     /// The state as text, one sorted line per share partition, for tests that compare two coordinators.
@@ -217,7 +219,7 @@ public sealed class ShareCoordinator : ICoordinator
                 Batches: []);
             _states[id] = state;
             AppendRecord(ShareRecords.Snapshot(id, state), effects);
-            FlushFirstStartOffset(id, current, state, effects);
+            FlushFirstStartOffset(id, before: null, state, effects);
         }
 
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
@@ -328,9 +330,10 @@ public sealed class ShareCoordinator : ICoordinator
     }
 
     /// <summary>
-    /// A group whose start offset a power cut takes would choose it again, and skip its backlog. The loss of a later
-    /// update only repeats records.
+    /// A group whose start offset a power cut takes would choose it again, and skip its backlog. A lost reset would
+    /// skip records too. The loss of a later update only repeats records.
     /// </summary>
+    /// <param name="before">Null if the state is created or reset.</param>
     private static void FlushFirstStartOffset(
         in SharePartitionId id, ShareState? before, ShareState after, CoordinatorEffects effects)
     {

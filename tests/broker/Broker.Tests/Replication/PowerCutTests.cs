@@ -161,7 +161,7 @@ public sealed class PowerCutTests
     }
 
     [Fact]
-    public async Task The_first_start_offset_of_a_share_group_is_flushed()
+    public async Task The_first_start_offset_and_a_reset_of_a_share_group_are_flushed_before_the_response()
     {
         await using var cluster = TestCluster.Start(seed: 1, settings: ("log.segment.bytes", "10000000"));
         cluster.Controller.CreateTopic(ShareStates.Topic, 1, [1]);
@@ -183,7 +183,11 @@ public sealed class PowerCutTests
 
         var log = cluster.Nodes[1].Find(ShareStates)!.Log;
         Assert.Equal(2, log.LogEndOffset);
-        await Wait.UntilAsync(() => log.RecoveryPoint == 2, expected: "both records are flushed");
+        Assert.Equal(2, log.RecoveryPoint);
+
+        initialize.Topics[0].Partitions = [new() { StateEpoch = 1, StartOffset = 3 }];
+        await shares.RequestAsync<InitializeShareGroupStateResponse>(initialize, version: 0);
+        Assert.InRange(log.RecoveryPoint, 3, log.LogEndOffset);
     }
 
     private static Coordinator StartShareCoordinator(TestNode node) => new(

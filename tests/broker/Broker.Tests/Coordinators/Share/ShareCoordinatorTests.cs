@@ -20,6 +20,20 @@ public sealed class ShareCoordinatorTests
     public ShareCoordinatorTests() => _coordinator = new ShareCoordinator(_settings);
 
     [Fact]
+    public void A_request_that_waits_for_a_flush_fails_when_the_coordinator_moves()
+    {
+        var request = new InitializeShareGroupStateRequest
+        {
+            GroupId = "g",
+            Topics = [new() { TopicId = Topic, Partitions = [new() { StartOffset = 5 }] }],
+        };
+        _coordinator.Handle(new CoordinatorRequest(request, 0, "", "", new object()), _now, _effects);
+        _coordinator.Unload(_now, _effects);
+        var response = Assert.IsType<InitializeShareGroupStateResponse>(Assert.Single(_effects.Replies).Response);
+        Assert.Equal(ErrorCode.NotCoordinator, response.Results[0].Partitions[0].ErrorCode);
+    }
+
+    [Fact]
     public void A_late_duplicate_initialize_request_does_not_reset_the_state()
     {
         Assert.Equal(ErrorCode.None, Initialize(stateEpoch: 1, startOffset: -1));
@@ -215,6 +229,12 @@ public sealed class ShareCoordinatorTests
         where TResponse : IResponseMessage
     {
         _coordinator.Handle(new CoordinatorRequest(request, 1, "", "", new object()), _now, _effects);
+        if (_effects.Calls is [var flush])
+        {
+            Assert.Empty(_effects.Replies);
+            _coordinator.Returned(flush, _now, _effects);
+        }
+
         var response = Assert.Single(_effects.Replies).Response;
         ApplyEffects();
         var successor = new ShareCoordinator(_settings);
