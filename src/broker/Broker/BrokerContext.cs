@@ -64,6 +64,8 @@ public sealed record BrokerContext(
     /// <summary>Null if the broker is not hosted in a full node.</summary>
     public Mirrors.IMirrorSupervisors? MirrorSupervisors { get; init; }
 
+    public Sharing.DeadLetterFailures DeadLetterFailures { get; init; } = new();
+
     public MetadataImage Image => Metadata.Current;
 
     internal ActiveSiteRule ActiveSite { get; } = new(Metadata, BrokerId, Time);

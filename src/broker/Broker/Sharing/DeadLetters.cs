@@ -21,7 +21,7 @@ public readonly record struct DeadLetter(long First, long Last, short Deliveries
 /// <summary>Writes the failed records of share groups to their dead-letter topics (KIP-1191).</summary>
 /// <remarks>
 /// A topic must opt in with <see cref="AllowSetting"/>; otherwise a group could write to any topic. Records that cannot
-/// be written remain in the share partition, and a warning is logged.
+/// be written remain in the share partition, and raise an alert.
 /// </remarks>
 public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests others)
 {
@@ -88,9 +88,10 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             if (problem is null)
             {
                 var copiesRecords = groupConfig.GetValueOrDefault(CopySetting) == "true";
-                foreach (var batch in SplitIntoBatches(topicName, ReadLetters(id, source, letters, copiesRecords)))
+                var maxBytes = GetMaxMessageBytes(topicName);
+                foreach (var batch in SplitIntoBatches(maxBytes, ReadLetters(id, source, letters, copiesRecords)))
                 {
-                    problem = await SendBatchAsync(topicName, id.Partition, BuildBatch(batch));
+                    problem = await SendBatchAsync(topicName, id.Partition, BuildFittingBatch(topicName, batch));
                     if (problem is not null)
                     {
                         break;
@@ -107,10 +108,18 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
 
         if (problem is null)
         {
+            foreach (var letter in letters)
+            {
+                broker.DeadLetterFailures.ClearRange(id, letter.First, letter.Last);
+            }
+
             _lastWarningByGroup.TryRemove(id.Group, out _);
             return endOffset;
         }
 
+        var unwritten = letters.FirstOrDefault(letter => letter.Last >= writtenEndOffset);
+        var offset = Math.Max(unwritten.First, writtenEndOffset);
+        broker.DeadLetterFailures.ReportFailure(id, new(id.Group, source.TopicPartition, offset, topicName, problem));
         if (!_lastWarningByGroup.TryGetValue(id.Group, out var lastWarning)
             || broker.Replicas.Time.GetElapsedTime(lastWarning) > WarningInterval)
         {
@@ -141,11 +150,12 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         return null;
     }
 
+    private int GetMaxMessageBytes(string topicName) => int.Parse(
+        broker.Configs.TopicValue(broker.Image, topicName, "max.message.bytes")!, CultureInfo.InvariantCulture);
+
     /// <summary>Splits records into batches that fit the topic's size limit. An oversized record goes alone.</summary>
-    private IEnumerable<List<Letter>> SplitIntoBatches(string topicName, IEnumerable<Letter> letters)
+    private static IEnumerable<List<Letter>> SplitIntoBatches(int maxMessageBytes, IEnumerable<Letter> letters)
     {
-        var maxMessageBytes = int.Parse(
-            broker.Configs.TopicValue(broker.Image, topicName, "max.message.bytes")!, CultureInfo.InvariantCulture);
         var limit = Math.Min(BatchBytes, maxMessageBytes);
         var batch = new List<Letter>();
         var bytes = 0L;
@@ -168,10 +178,37 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         }
     }
 
-    private byte[] BuildBatch(List<Letter> batch)
+    /// <summary>
+    /// Fits a large record into the topic by the rule of <see cref="ForwardedSize"/>. If nothing fits, the topic's
+    /// rejection names the sizes.
+    /// </summary>
+    private byte[] BuildFittingBatch(string topicName, List<Letter> batch)
     {
-        // Keep the original codec for a single record: it may be so large that it fits a topic only when compressed.
-        var codec = batch.Count == 1 ? batch[0].Codec : CompressionCodec.None;
+        if (batch is not [var letter])
+        {
+            return BuildBatch(batch, CompressionCodec.None);
+        }
+
+        var maxBytes = GetMaxMessageBytes(topicName);
+        var candidates =
+            from context in ForwardedSize.ShrinkContext(letter.Headers)
+            where context.Count > 0 || letter.Key is not null || letter.Value is not null
+            from codec in ListCodecs(topicName, letter)
+            select BuildBatch([letter with { Headers = [.. context] }], codec);
+        return candidates.FirstOrDefault(bytes => bytes.Length <= maxBytes) ?? BuildBatch(batch, letter.Codec);
+    }
+
+    /// <summary>The codecs to try in turn. A topic that has its own codec measures the batch in that one.</summary>
+    private IEnumerable<CompressionCodec> ListCodecs(string topicName, Letter letter) =>
+        broker.Configs.TopicValue(broker.Image, topicName, "compression.type") switch
+        {
+            null or "producer" => new[] { letter.Codec, CompressionCodec.Zstd, CompressionCodec.None }.Distinct(),
+            "uncompressed" => [CompressionCodec.None],
+            var name => [Enum.Parse<CompressionCodec>(name, ignoreCase: true)],
+        };
+
+    private byte[] BuildBatch(List<Letter> batch, CompressionCodec codec)
+    {
         using var builder = new RecordBatchBuilder { Codec = codec };
         var now = broker.Replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var letter in batch)

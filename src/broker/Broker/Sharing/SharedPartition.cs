@@ -181,6 +181,7 @@ internal sealed partial class SharedPartition : IDisposable
             }
         }
 
+        _broker.DeadLetterFailures.ClearRange(Id);
         Dispose();
         Waiters.Wake();
     }
@@ -375,6 +376,9 @@ internal sealed partial class SharedPartition : IDisposable
 
         lock (_gate)
         {
+            // The record of a failed dead letter may have been accepted or deleted since, or has a new leader.
+            var lastSettled = Error == ErrorCode.None ? _partition.StartOffset - 1 : long.MaxValue;
+            _broker.DeadLetterFailures.ClearRange(Id, last: lastSettled);
             return _partition.TakeChanges();
         }
     }

@@ -4,6 +4,7 @@ using Milena.Broker;
 using Milena.Broker.Groups;
 using Milena.Broker.Mirrors;
 using Milena.Broker.Producing;
+using Milena.Broker.Sharing;
 using Milena.Coordinators.Runtime;
 using Milena.Coordinators.Share;
 using Milena.Host.Configuration;
@@ -120,6 +121,8 @@ public sealed class LocalBroker : IClusterAccess
 
     /// <exception cref="InvalidOperationException">The node's services are not created yet.</exception>
     public ProduceDryRun DryRun => _dryRun ?? throw new InvalidOperationException("The broker has no services yet.");
+
+    public DeadLetterFailures DeadLetterFailures { get; } = new();
 
     public bool ReportsForCluster => Quorum.Role == QuorumRole.Leader;
 
@@ -289,6 +292,7 @@ public sealed class LocalBroker : IClusterAccess
             LogLevels = (node.Logs as StandardErrorLogs)?.Levels,
             ClientMetrics = _clientMetrics,
             MirrorSupervisors = node.Find<IMirrorSupervisors>(),
+            DeadLetterFailures = DeadLetterFailures,
             MirrorProgress = mirroring,
             SourceOffsets = node.Find<ISourceOffsets>(),
             ListenersError = (image, listenerName) => _ports!.Listeners!.Validate(image, listenerName),

@@ -1,3 +1,4 @@
+using Milena.Broker.Sharing;
 using Milena.Data.Modules;
 using Milena.Host.Modules;
 using Milena.Metadata.Quorum;
@@ -20,6 +21,7 @@ internal sealed class NodeReporter(
     WorkService work,
     LagLimits limits,
     UsageRecorder usage,
+    DeadLetterFailures deadLetters,
     SchedulerService? scheduler) : INodeReports
 {
     /// <summary>A dying disk may have thousands of damaged ranges. The node's log names them all.</summary>
@@ -71,6 +73,11 @@ internal sealed class NodeReporter(
                 .. (scheduler?.ReadUnpausedStatus() ?? [])
                     .Where(status => status.Stall > TimeSpan.Zero)
                     .Select(ToScheduleFacts),
+            ],
+            UnwrittenDeadLetters =
+            [
+                .. deadLetters.Current.DistinctBy(failure => failure.Group).Select(
+                    failure => new DeadLetterFacts(failure.Group, $"{failure.Source}", failure.Topic, failure.Problem)),
             ],
             QuorumLeader = quorum() is { HasLeaderContact: true, LeaderId: { } leader } ? leader : -1,
             HasConnectors = work.Reader.HasConnect,

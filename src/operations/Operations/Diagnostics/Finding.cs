@@ -106,6 +106,7 @@ public static class Checks
         new SilentServices(),
         new ExpiringCertificates(),
         new LateGroups(),
+        new UnwrittenDeadLetters(),
         new OverdueSchedules(),
     ];
 

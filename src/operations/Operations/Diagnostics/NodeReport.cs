@@ -19,6 +19,10 @@ public sealed record CertificateFacts(string Listener, DateTimeOffset End);
 public sealed record DamageFacts(
     string Partition, long From, long To, string Reason, bool IsLost, bool HasOtherReplicas);
 
+/// <summary>A share group's dead letter that its topic does not take.</summary>
+/// <param name="Partition">The partition of the failed record, in the form <c>topic-0</c>.</param>
+public sealed record DeadLetterFacts(string Group, string Partition, string Topic, string Problem);
+
 /// <summary>How far a consumer group may be behind.</summary>
 /// <param name="Records">The maximum number of unread records; null for no limit.</param>
 /// <param name="Age">The maximum age of the oldest unread record; null for no limit.</param>
@@ -39,6 +43,9 @@ public sealed record NodeReport
     public IReadOnlyList<string> FullDirectories { get; init; } = [];
 
     public IReadOnlyList<DamageFacts> Damage { get; init; } = [];
+
+    /// <summary>One example for each affected share group.</summary>
+    public IReadOnlyList<DeadLetterFacts> UnwrittenDeadLetters { get; init; } = [];
 
     /// <summary>
     /// The schedule partitions that the node leads, and whose deliveries are held up without being paused.

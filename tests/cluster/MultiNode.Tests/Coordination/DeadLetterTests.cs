@@ -71,6 +71,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
     public async Task An_oversized_dead_letter_is_redelivered_and_earlier_ones_are_written_only_once()
     {
         await SetAsync(ConfigResource.Topic(DeadLetterTopic), "max.message.bytes", "1000");
+        await SetAsync(ConfigResource.Topic(DeadLetterTopic), "compression.type", "uncompressed");
         string[] values = [new('a', 400), new('b', 400), new('c', 2000)];
         foreach (var value in values)
         {
@@ -118,6 +119,29 @@ public sealed class DeadLetterTests : IAsyncLifetime
 
         Assert.DoesNotContain(_logs.Messages, message => message.Contains("that it gave up", StringComparison.Ordinal));
         Assert.Equal([value], await ReadDeadLettersAsync(1));
+    }
+
+    [Fact]
+    public async Task Records_of_the_maximal_size_become_whole_dead_letters_under_the_same_limit()
+    {
+        // The default of max.message.bytes, less the framing of a batch and of its record.
+        const int MaxValueBytes = 1_048_588 - 61 - 11;
+        var noise = new byte[MaxValueBytes];
+        new Random(1).NextBytes(noise);
+        var bytes = Serdes.For<byte[]>();
+        await using var producer = _client.CreateProducer(
+            new ProducerOptions { Compression = CompressionCodec.None, MaxRequestBytes = 4 << 20 });
+        await using var consumer = _client.CreateShareConsumer<byte[], byte[]>([Jobs], Jobs);
+        await using var reader = _client.CreateConsumer<byte[], byte[]>([DeadLetterTopic], group: null);
+        foreach (var (value, hasHeaders) in new[] { (new byte[MaxValueBytes], true), (noise, false) })
+        {
+            await producer.SendAsync(Jobs, null, value, bytes, bytes, cancellation: Cancellation);
+            consumer.Acknowledge(await consumer.NextAsync(Cancellation), Acknowledgement.Reject);
+
+            var letter = await reader.NextAsync(Cancellation);
+            Assert.True(value.AsSpan().SequenceEqual(letter.Value));
+            Assert.Equal(hasHeaders, letter.Headers.Count > 0);
+        }
     }
 
     /// <remarks>A move to another directory closes the log that a reader has just looked up.</remarks>
