@@ -88,21 +88,17 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
             ConfigResource.Group(name), "share.record.lock.duration.ms", "15000", Deadline);
         await PrepareAsync(name, 1);
         await SendAsync(name, 0, 0, 1);
-        var recordReceived = NewEvent();
-        var broken = NewEvent();
-        var restarted = NewEvent();
+        var isBroken = false;
         await using var client = MilenaClient.Connect(
             new WatchedTransport { Asking = BreakOnce }, Address, new ClientOptions());
         await using var consumer = client.CreateShareConsumer<string, int>([name], name, ManualAcknowledgement);
         var record = await consumer.NextAsync(Deadline);
-        recordReceived.SetResult();
         if (!acceptsFirst)
         {
-            await restarted.Task.InTime();
+            await Assert.ThrowsAsync<CommitFailedException>(() => consumer.RenewAsync(record, Deadline));
         }
 
         consumer.Acknowledge(record);
-        await restarted.Task.InTime();
         await Assert.ThrowsAsync<CommitFailedException>(() => consumer.CommitAsync(Deadline));
 
         // The loss is reported once.
@@ -111,25 +107,52 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
         consumer.Acknowledge(redelivered);
         await consumer.CommitAsync(Deadline);
 
-        static TaskCompletionSource NewEvent() => new(TaskCreationOptions.RunContinuationsAsynchronously);
-
         void BreakOnce(ApiKey key, IRequestMessage request)
         {
-            if (request is not ShareFetchRequest fetch || !recordReceived.Task.IsCompleted)
+            if (key == ApiKey.ShareAcknowledge && !isBroken)
             {
-                return;
-            }
-
-            var accepts = fetch.Topics.Exists(
-                topic => topic.Partitions.Exists(partition => partition.AcknowledgementBatches.Count > 0));
-            if (accepts == acceptsFirst && broken.TrySetResult())
-            {
+                isBroken = true;
                 throw new IOException("The connection is lost.");
             }
+        }
+    }
 
-            if (broken.Task.IsCompleted)
+    [SkippableFact]
+    public async Task A_job_that_outlasts_its_lock_is_kept_and_leaves_the_other_jobs_to_other_members()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "Outlasts a lock in real time: nightly.");
+        const string Name = "long-job";
+        await Client.Admin.AlterConfigAsync(
+            ConfigResource.Group(Name), "share.record.lock.duration.ms", "15000", Deadline);
+        await PrepareAsync(Name, 1);
+        await SendAsync(Name, 0, 0, 100);
+        using var renewed = new SemaphoreSlim(0);
+        await using var client = MilenaClient.Connect(new WatchedTransport { Asking = CountRenewal }, Address);
+        await using var slow = client.CreateShareConsumer<string, int>([Name], Name);
+        Assert.Equal(0, (await slow.NextAsync(Deadline)).Offset);
+
+        await using var quick = Client.CreateShareConsumer<string, int>([Name], Name);
+        for (var offset = 1; offset < 100; offset++)
+        {
+            var record = await quick.NextAsync(Deadline);
+            Assert.Equal((offset, 1), (record.Offset, record.DeliveryCount));
+        }
+
+        await quick.CommitAsync(Deadline);
+
+        // Renewals are at least a third of the lock apart.
+        for (var renewal = 0; renewal < 4; renewal++)
+        {
+            await renewed.WaitAsync(Deadline);
+        }
+
+        await slow.CommitAsync(Deadline);
+
+        void CountRenewal(ApiKey key, IRequestMessage request)
+        {
+            if (request is ShareAcknowledgeRequest { IsRenewAck: true })
             {
-                restarted.TrySetResult();
+                renewed.Release();
             }
         }
     }

@@ -86,4 +86,48 @@ public sealed class SharePartitionTests
             [new(0, 2, 1), new(5, 5, 1), new(7, 7, 2), new(9, 9, 1)],
             next.Acquire("b", next.NextOffset(0)!.Value, TenRecords, 500, isStrict: false, nowMs: 0));
     }
+
+    [Fact]
+    public void An_ordered_group_delivers_the_first_open_record_of_every_key_wherever_reads_end()
+    {
+        for (var seed = 0; seed < 200; seed++)
+        {
+            var random = new Random(seed);
+            var keys = Enumerable.Range(0, 100).Select(_ => (ulong)random.Next(1 + random.Next(12))).ToArray();
+            var open = Enumerable.Range(0, keys.Length).Select(offset => (long)offset).ToList();
+            var partition = new SharePartition(Limits with { OrdersByKey = true, MaxDeliveries = 100 }, 0, []);
+            while (open.Count > 0)
+            {
+                var held = AcquireBatchByBatch(partition, keys, random);
+                Assert.True(held.SequenceEqual(open.DistinctBy(offset => keys[offset])), $"seed {seed}");
+                var done = held[random.Next(held.Count)];
+                var type = random.Next(5) == 0 ? AcknowledgeType.Release : AcknowledgeType.Accept;
+                partition.Acknowledge("a", [new(done, done, [(sbyte)type])], 0);
+                if (type == AcknowledgeType.Accept)
+                {
+                    open.Remove(done);
+                }
+            }
+        }
+    }
+
+    /// <returns>All offsets that are acquired afterwards.</returns>
+    private static List<long> AcquireBatchByBatch(SharePartition partition, ulong[] keys, Random random)
+    {
+        const int BatchRecords = 5;
+        for (var read = 0; read < keys.Length && partition.NextOffset(0) is { } from && from < keys.Length; read++)
+        {
+            var first = from - (from % BatchRecords);
+            var batch = new LogBatch(first, first + BatchRecords - 1, HasRecords: true);
+            for (var offset = first; offset <= batch.Last; offset++)
+            {
+                partition.SetKeyHash(offset, keys[offset]);
+            }
+
+            partition.Acquire("a", from, [batch], random.Next(1, 4), isStrict: random.Next(2) == 0, nowMs: 0);
+        }
+
+        var acquired = partition.InFlightRanges.Where(range => range.State == DeliveryState.Acquired);
+        return [.. acquired.SelectMany(range => Enumerable.Sequence(range.First, range.Last, 1))];
+    }
 }
