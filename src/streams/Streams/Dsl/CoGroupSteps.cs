@@ -46,11 +46,8 @@ internal sealed class WindowedCoGroupSteps<TKey, TResult>(
     public Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add) =>
         windows.CreateStep(
             new WindowedAggregation<TKey, TValue, TResult>(
-                view, store, EmitStrategy.OnWindowUpdate, (key, value, stored) =>
-                {
-                    var old = stored.Has ? stored.Value : initial();
-                    return (add(key, value, old), Maybe.Of(old));
-                }));
+                view, store, EmitStrategy.OnWindowUpdate,
+                (key, value, stored) => add(key, value, stored.Has ? stored.Value : initial())));
 }
 
 internal sealed class SessionCoGroupSteps<TKey, TResult>(

@@ -36,22 +36,19 @@ public sealed class TimeWindowedKStream<TKey, TValue>
         Func<TKey, TValue, TResult, TResult> add,
         Materialized<TKey, TResult>? store = null,
         string? name = null) =>
-        BuildTable("KSTREAM-AGGREGATE-", store, name, _builder.Serdes.For<TResult>(), (key, value, stored) =>
-        {
-            var previousAggregate = stored.Has ? stored.Value : initial();
-            return (add(key, value, previousAggregate), Maybe.Of(previousAggregate));
-        });
+        BuildTable("KSTREAM-AGGREGATE-", store, name, _builder.Serdes.For<TResult>(),
+            (key, value, stored) => add(key, value, stored.Has ? stored.Value : initial()));
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Reduce"/>
     public KTable<Windowed<TKey>, TValue> Reduce(
         Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null) =>
         BuildTable("KSTREAM-REDUCE-", store, name, _group.SerdesInUse.Values,
-            (_, value, stored) => (stored.Has ? combine(stored.Value, value) : value, stored));
+            (_, value, stored) => stored.Has ? combine(stored.Value, value) : value);
 
-    /// <param name="add">Adds a record to the stored aggregate, and returns the new and the old aggregate.</param>
+    /// <param name="add">Adds a record to the stored aggregate.</param>
     private KTable<Windowed<TKey>, TResult> BuildTable<TResult>(
         string prefix, Materialized<TKey, TResult>? store, string? name, ISerde<TResult> values,
-        Func<TKey, TValue, Maybe<TResult>, (TResult, Maybe<TResult>)> add)
+        Func<TKey, TValue, Maybe<TResult>, TResult> add)
     {
         var storeName = store?.Name ?? _builder.NewStoreName(prefix);
         var view = new WindowedView<TKey, TResult>(storeName);

@@ -27,6 +27,7 @@ internal sealed class StreamAggregate<TKey, TValue, TResult>(
         var aggregate = stored.Has ? stored.Value : initial();
         var timestamp = stored.Has ? Math.Max(record.TimestampMs, stored.TimestampMs) : record.TimestampMs;
         var result = Maybe.Of(add(record.Key, record.Value, aggregate));
+        var oldValue = view.ReadOldValue(_store, record.Key);
         var putResult = _store.Put(record.Key, result, timestamp);
         if (putResult == PutResult.Refused)
         {
@@ -34,7 +35,6 @@ internal sealed class StreamAggregate<TKey, TValue, TResult>(
             return;
         }
 
-        var oldValue = view.SendsOldValues ? Maybe.Of(aggregate) : default;
         var change = new Change<TResult>(result, oldValue, putResult == PutResult.Latest);
         Emit(record.With(new Maybe<Change<TResult>>(change), timestamp));
     }
@@ -72,6 +72,7 @@ internal sealed class StreamReduce<TKey, TValue>(
             timestamp = Math.Max(timestamp, stored.TimestampMs);
         }
 
+        var oldValue = view.ReadOldValue(_store, record.Key);
         var putResult = _store.Put(record.Key, result, timestamp);
         if (putResult == PutResult.Refused)
         {
@@ -79,7 +80,6 @@ internal sealed class StreamReduce<TKey, TValue>(
             return;
         }
 
-        var oldValue = view.SendsOldValues ? stored.Maybe : default;
         var change = new Change<TValue>(result, oldValue, putResult == PutResult.Latest);
         Emit(record.With(new Maybe<Change<TValue>>(change), timestamp));
     }
@@ -122,8 +122,8 @@ internal sealed class TableAggregate<TKey, TValue, TResult>(
             timestamp = Math.Max(timestamp, stored.TimestampMs);
         }
 
+        var oldValue = view.ReadOldValue(_store, record.Key);
         _store.Put(record.Key, result, timestamp);
-        var oldValue = view.SendsOldValues ? stored.Maybe : default;
         Emit(record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, oldValue)), timestamp));
     }
 }

@@ -127,8 +127,9 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(
             }
         }
 
+        var replaced = aggregation.View.SendsOldValues ? _store.Get(key, session) : default;
         _store.Put(key, session, result, timeMs);
-        EmitUpdate(record, session, result, old: default);
+        EmitUpdate(record, session, result, replaced);
     }
 
     private void EmitUpdate(

@@ -13,8 +13,10 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
 {
     private const string WindowClosedReason = "its window is closed";
 
-    // Reused, to avoid allocating a list for each record.
+    // Reused, to avoid allocating them for each record.
     private readonly List<Step> _steps = [];
+    private readonly HashSet<long> _storedStarts = [];
+    private readonly HashSet<long> _gapStarts = [];
 
     private enum StepKind
     {
@@ -57,7 +59,7 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
         {
             if (kind == StepKind.Exit)
             {
-                StoreAndEmit(record, startMs, aggregate, old: default);
+                StoreAndEmit(record, startMs, aggregate);
             }
             else if (IsWindowClosed(startMs))
             {
@@ -97,9 +99,12 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
     private void CollectAffectedSteps(TKey key, long entryMs, long exitMs)
     {
         _steps.Clear();
+        _gapStarts.Clear();
         // Windows that start before entryMs - SizeMs do not overlap the affected windows, so they are not read.
         var stored = Store.Fetch(
             key, Math.Max(Math.Max(0, entryMs - SizeMs), Store.GetFirstVisibleMs(Context.Watermarks)), exitMs);
+        _storedStarts.Clear();
+        _storedStarts.UnionWith(stored.Select(static step => step.StartMs));
         Stamped<TResult> atEntry = default;
         Stamped<TResult> atExit = default;
         for (var i = 0; i < stored.Count; i++)
@@ -114,34 +119,39 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
             if (startMs >= entryMs && startMs < exitMs)
             {
                 _steps.Add(new Step(StepKind.Stored, startMs, aggregate));
+                if (!IsWindowClosed(startMs))
+                {
+                    // An open step may have a late record that the closed step at the entry has missed.
+                    AddGapAfter(aggregate);
+                }
             }
+        }
+
+        AddGapAfter(atEntry);
+        AddStepUnlessStored(StepKind.Entry, entryMs, GetAggregateAt(entryMs, atEntry));
+        if (GetAggregateAt(exitMs, atExit).Has)
+        {
+            // A copy of its own, because adding the record to the step before may change that aggregate in place.
+            AddStepUnlessStored(StepKind.Exit, exitMs, Store.Get(key, stored[^1].StartMs));
         }
 
         // A stored aggregate has the timestamp of its newest record. Windows that start after that timestamp are empty,
         // up to the next stored step.
-        var gapMs = atEntry.TimestampMs + 1;
-        if (atEntry.Has && gapMs >= entryMs && gapMs < exitMs)
+        void AddGapAfter(in Stamped<TResult> aggregate)
         {
-            AddStepUnlessStored(StepKind.Gap, gapMs, default);
-        }
-
-        AddStepUnlessStored(StepKind.Entry, entryMs, GetAggregateAt(entryMs, atEntry));
-        if (GetAggregateAt(exitMs, atExit).Has)
-        {
-            AddStepUnlessStored(StepKind.Exit, exitMs, atExit);
+            var gapMs = aggregate.TimestampMs + 1;
+            if (aggregate.Has && gapMs >= entryMs && gapMs < exitMs && _gapStarts.Add(gapMs))
+            {
+                AddStepUnlessStored(StepKind.Gap, gapMs, default);
+            }
         }
 
         void AddStepUnlessStored(StepKind kind, long startMs, in Stamped<TResult> aggregate)
         {
-            for (var i = 0; i < stored.Count; i++)
+            if (!_storedStarts.Contains(startMs))
             {
-                if (stored[i].StartMs == startMs)
-                {
-                    return;
-                }
+                _steps.Add(new Step(kind, startMs, aggregate));
             }
-
-            _steps.Add(new Step(kind, startMs, aggregate));
         }
     }
 

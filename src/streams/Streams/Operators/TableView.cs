@@ -46,6 +46,11 @@ internal class StoredView<TKey, TValue>(string store, bool isVersioned = false) 
         return true;
     }
 
+    /// <summary>Reads the value that a change is about to replace, if later steps need it.</summary>
+    /// <remarks>An aggregate that was read earlier will not do, because its function may change it in place.</remarks>
+    public Maybe<TValue> ReadOldValue(KeyValueStore<TKey, TValue> values, TKey key) =>
+        SendsOldValues ? values.Get(key).Maybe : default;
+
     public override ValueGetter<TKey, TValue> CreateGetter() => new Getter(store);
 
     private sealed class Getter(string store) : ValueGetter<TKey, TValue>

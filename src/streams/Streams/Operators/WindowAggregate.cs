@@ -2,14 +2,12 @@ namespace Milena.Streams;
 
 /// <summary>The parts of a windowed aggregation that do not depend on the kind of window.</summary>
 /// <param name="Store">The name of its store.</param>
-/// <param name="Add">
-/// Adds a record to a window's aggregate, which is absent for the first record. Returns the new and the old aggregate.
-/// </param>
+/// <param name="Add">Adds a record to a window's aggregate, which is absent for the first record.</param>
 internal sealed record WindowedAggregation<TKey, TValue, TResult>(
     WindowedView<TKey, TResult> View,
     string Store,
     EmitStrategy Emit,
-    Func<TKey, TValue, Maybe<TResult>, (TResult Result, Maybe<TResult> Old)> Add);
+    Func<TKey, TValue, Maybe<TResult>, TResult> Add);
 
 /// <summary>Aggregates the records of a stream for each key and window.</summary>
 internal abstract class WindowedAggregate<TKey, TValue, TResult>(
@@ -77,20 +75,23 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
             return;
         }
 
-        var (result, old) = aggregation.Add(record.Key, record.Value, stored.Maybe);
+        var result = aggregation.Add(record.Key, record.Value, stored.Maybe);
         var timestamp = stored.Has ? Math.Max(record.TimestampMs, stored.TimestampMs) : record.TimestampMs;
-        StoreAndEmit(record, startMs, new Stamped<TResult>(Maybe.Of(result), timestamp), old);
+        StoreAndEmit(record, startMs, new Stamped<TResult>(Maybe.Of(result), timestamp));
     }
 
-    protected void StoreAndEmit(
-        in Record<TKey, TValue> record, long startMs, in Stamped<TResult> value, in Maybe<TResult> old)
+    protected void StoreAndEmit(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> value)
     {
+        var isEmitted = aggregation.Emit == EmitStrategy.OnWindowUpdate;
+
+        // Only the store knows what was emitted last: the aggregate may have begun as another window's, or may have
+        // been changed in place.
+        var old = isEmitted && aggregation.View.SendsOldValues ? Store.Get(record.Key, startMs).Maybe : default;
         Store.Put(record.Key, startMs, value.Maybe, value.TimestampMs);
-        if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
+        if (isEmitted)
         {
             var window = new Window(startMs, Milliseconds.Add(startMs, sizeMs));
-            var oldValue = aggregation.View.SendsOldValues ? old : default;
-            ForwardChange(record.Headers, new Windowed<TKey>(record.Key, window), value, oldValue);
+            ForwardChange(record.Headers, new Windowed<TKey>(record.Key, window), value, old);
         }
     }
 

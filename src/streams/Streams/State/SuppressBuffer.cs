@@ -57,8 +57,10 @@ internal sealed class SuppressBuffer<TKey, TValue>(
         var (_, keyBytes, value) = entries.First ?? throw new InvalidOperationException("Nothing waits.");
         var buffered = BufferedChange.Read(value, out _);
         var key = new Maybe<TKey>(_keys.Read(keyBytes));
+
+        // Later steps have not seen the updates that were held back, so their old value is the one before all of them.
         var change = new Maybe<Change<TValue>>(
-            new Change<TValue>(DeserializeValue(buffered.New), DeserializeValue(buffered.Old)));
+            new Change<TValue>(DeserializeValue(buffered.New), DeserializeValue(buffered.Prior)));
         var record = new Record<TKey, Change<TValue>>(key, change, buffered.TimestampMs, buffered.Headers);
         return (record, buffered.Source);
     }

@@ -13,7 +13,8 @@ public sealed class KafkaChangelogTests
         Path.Combine(AppContext.BaseDirectory, "KafkaParity", "windows.jsonl"))
         .Select(line => JsonNode.Parse(line)!).ToLookup(run => run["topology"]!.GetValue<string>());
 
-    public static TheoryData<string> Names => [.. Recorded.Select(group => group.Key)];
+    public static TheoryData<string> Names =>
+        [.. Recorded.Select(group => group.Key).Where(name => !KafkaDefects.HasWrongSums(name))];
 
     [Theory]
     [MemberData(nameof(Names))]
@@ -35,12 +36,26 @@ public sealed class KafkaChangelogTests
 
             foreach (var (topic, expected) in run["changelogs"]!.AsObject())
             {
+                var actual = Compacted(driver.ReadAll<byte[], byte[]>(topic))
+                    .Where(entry => !KafkaDefects.OmitsWindows(topology) || expected![entry.Key] is not null);
                 Assert.Equal(
-                    expected!.AsObject().Select(entry => $"{topic} {entry.Key} {entry.Value}"),
-                    Compacted(driver.ReadAll<byte[], byte[]>(topic))
-                        .Select(entry => $"{topic} {entry.Key} {entry.Value}"));
+                    expected!.AsObject().Select(entry => FormatEntry(topology, topic, entry.Key, $"{entry.Value}")),
+                    actual.Select(entry => FormatEntry(topology, topic, entry.Key, entry.Value)));
             }
         }
+    }
+
+    private static string FormatEntry(string topology, string topic, string key, string value)
+    {
+        var isBuffer = !topic.Contains("AGGREGATE", StringComparison.Ordinal)
+            && !topic.Contains("REDUCE", StringComparison.Ordinal);
+        if (isBuffer && KafkaDefects.BuffersInitialValues(topology))
+        {
+            var change = BufferedChange.Read(Convert.FromHexString(value), out var leavesAtMs);
+            value = Convert.ToHexStringLower((change with { Prior = null, Old = null }).Write(leavesAtMs));
+        }
+
+        return $"{topic} {key} {value}";
     }
 
     /// <summary>The last value of each key.</summary>

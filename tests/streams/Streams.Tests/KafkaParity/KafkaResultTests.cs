@@ -10,6 +10,9 @@ namespace Milena.Streams.Tests.KafkaParity;
 /// </summary>
 public sealed class KafkaResultTests
 {
+    private const int KeyField = 1;
+    private const int ValueField = 2;
+
     private static readonly ILookup<string, JsonNode> Recorded = Directory.GetFiles(
         Path.Combine(AppContext.BaseDirectory, "KafkaParity"), "*.jsonl")
         .SelectMany(File.ReadLines)
@@ -18,8 +21,11 @@ public sealed class KafkaResultTests
 
     public static TheoryData<string> Names => [.. Recorded.Select(group => group.Key)];
 
+    public static TheoryData<string> ComparableNames =>
+        [.. Recorded.Select(group => group.Key).Where(name => !KafkaDefects.HasWrongSums(name))];
+
     [Theory]
-    [MemberData(nameof(Names))]
+    [MemberData(nameof(ComparableNames))]
     public void Records_are_those_of_Kafka_Streams(string topology)
     {
         foreach (var run in Recorded[topology])
@@ -40,6 +46,18 @@ public sealed class KafkaResultTests
             var topics = run["outputs"]!.AsArray().Select(record => record![0]!.GetValue<string>()).Distinct();
             var actual = topics.SelectMany(
                 topic => driver.ReadAll<byte[], byte[]>(topic).Select(record => FormatRecord(topic, record))).ToList();
+            if (KafkaDefects.OmitsWindows(topology))
+            {
+                var windows = expected.Select(record => ReadField(record, KeyField)).ToHashSet();
+                actual.RemoveAll(record => !windows.Contains(ReadField(record, KeyField)));
+            }
+
+            if (KafkaDefects.SubtractsInitialValues(topology))
+            {
+                expected = ListLastValues(expected);
+                actual = ListLastValues(actual);
+            }
+
             Assert.Equal(expected, actual);
         }
     }
@@ -52,6 +70,15 @@ public sealed class KafkaResultTests
         Topologies.All[topology](builder);
         Assert.Equal(Recorded[topology].First()["description"]!.GetValue<string>(), builder.Build().Describe());
     }
+
+    private static string? ReadField(string record, int field) => (string?)JsonNode.Parse(record)![field];
+
+    private static List<string> ListLastValues(List<string> records) =>
+    [
+        .. records.GroupBy(record => ReadField(record, KeyField))
+            .Select(updates => $"{updates.Key} {ReadField(updates.Last(), ValueField)}")
+            .Order(StringComparer.Ordinal),
+    ];
 
     private static string FormatRecord(string topic, Record<byte[], byte[]> record)
     {

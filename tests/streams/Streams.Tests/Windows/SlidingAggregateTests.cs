@@ -43,6 +43,40 @@ public sealed class SlidingAggregateTests
         Assert.Contains((20L, 1L), driver.ReadAll<long, long>("out").Select(record => (record.Key, record.Value)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Late_records_enter_no_window_that_begins_after_them(bool changesInPlace)
+    {
+        for (var seed = 0; seed < 150; seed++)
+        {
+            var random = new Random(seed);
+            var windows = new SlidingWindows(
+                TimeSpan.FromMilliseconds(random.Next(1, 9)), grace: TimeSpan.FromMilliseconds(random.Next(4)));
+            var builder = new StreamsBuilder();
+            builder.Stream<string, long>("in").GroupByKey().WindowedBy(windows)
+                .Aggregate(() => new List<long>(), AddTime)
+                .ToStream((key, _) => key.Window.Start.ToUnixTimeMilliseconds())
+                .MapValues(times => times.Min())
+                .To("out");
+            using var driver = new TopologyTestDriver(builder.Build(), DateTimeOffset.UnixEpoch);
+            for (var sent = 0; sent < 30; sent++)
+            {
+                long timeMs = 100 + sent + random.Next(12);
+                driver.Send("in", $"key-{random.Next(2)}", timeMs, DateTimeOffset.FromUnixTimeMilliseconds(timeMs));
+            }
+
+            Assert.True(driver.ReadAll<long, long>("out").All(window => window.Value >= window.Key), $"seed {seed}");
+        }
+
+        List<long> AddTime(string key, long timeMs, List<long> times)
+        {
+            var result = changesInPlace ? times : [.. times];
+            result.Add(timeMs);
+            return result;
+        }
+    }
+
     private static TopologyTestDriver CountByStart(SlidingWindows windows)
     {
         var builder = new StreamsBuilder();
