@@ -13,6 +13,19 @@ public sealed class DefaultSerdeTests
     public void Key_serialization_ignores_public_fields_beside_properties_so_stored_keys_stay_valid() =>
         Assert.Equal("""{"id":7}""", Serialize(new Key(7) { Note = "seen" }));
 
+    [Fact]
+    public void Members_without_a_public_setter_are_read_back()
+    {
+        var basket = new Basket("ann") { Prices = { ["tea"] = 3 }, Tags = { "gift" } };
+        basket.AddItem("tea");
+        var json = Serialize(basket);
+
+        var copy = SerdeSource.Default.For<Basket>().Read(Encoding.UTF8.GetBytes(json));
+
+        Assert.Equal(json, Serialize(copy));
+        Assert.Equal(3, copy.Prices["TEA"]);
+    }
+
     private static string Serialize<T>(T value)
     {
         var ofStreams = new ArrayBufferWriter<byte>();
@@ -21,6 +34,29 @@ public sealed class DefaultSerdeTests
         Serdes.Json<T>().Write(value, ofClient);
         Assert.Equal(ofStreams.WrittenSpan, ofClient.WrittenSpan);
         return Encoding.UTF8.GetString(ofStreams.WrittenSpan);
+    }
+
+    private sealed record Basket(string Owner)
+    {
+        private readonly List<string> _items = [];
+
+        public IReadOnlyList<string> Items => _items;
+
+        public List<string> Tags { get; } = ["new"];
+
+        public Dictionary<string, int> Prices { get; } = new(StringComparer.OrdinalIgnoreCase);
+
+        public int Changes { get; private set; }
+
+        public IEnumerable<int> Lengths => _items.Select(item => item.Length);
+
+        public IComparable Unreadable { get; } = "fixed";
+
+        public void AddItem(string item)
+        {
+            _items.Add(item);
+            Changes++;
+        }
     }
 
     private sealed record Key(int Id)

@@ -9,9 +9,9 @@ public abstract class SerdeSource
 {
     /// <summary>
     /// Uses <see cref="Serdes"/> for strings, bytes and numbers, and JSON for other types. The JSON contains a type's
-    /// properties, or else its fields.
+    /// properties, or else its fields. Properties with a private setter or a backing field are read back too.
     /// </summary>
-    public static SerdeSource Default { get; } = new JsonSource(DefaultJson.Options);
+    public static SerdeSource Default { get; } = new JsonSource(ReadOnlyMembers.AddTo(DefaultJson.Options));
 
     /// <summary>As <see cref="Default"/>, with JSON written and read as these options say.</summary>
     public static SerdeSource Json(JsonSerializerOptions options) => new JsonSource(options);
