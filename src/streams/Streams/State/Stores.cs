@@ -33,6 +33,11 @@ internal static class Stores
             var map = CreateMap(context);
             var keySerde = options?.Keys ?? keys;
             var valueSerde = options?.Values ?? values;
+            if (isGlobal)
+            {
+                return new GlobalStore<TKey, TValue>(store, map, keySerde, valueSerde, context);
+            }
+
             if (options?.History is { } history)
             {
                 return new VersionedStore<TKey, TValue>(store, map, history, keySerde, valueSerde, context, changelog);
