@@ -26,6 +26,9 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     private readonly ITimer _timer;
     private readonly ILogger _logger;
     private Task? _step;
+
+    /// <summary>When the reader last began a step; null before its first, and after a commit in its place.</summary>
+    private long? _steppedAt;
     private volatile bool _needsStep = true;
     private volatile bool _isDisposed;
 
@@ -64,7 +67,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
             interval = options.AutoCommitInterval;
         }
 
-        _timer = cluster.Options.Time.CreateTimer(_ => RequestStep(), null, interval, interval);
+        _timer = cluster.Options.Time.CreateTimer(_ => OnTimerTick(), null, interval, interval);
     }
 
     public Fetcher Fetcher { get; }
@@ -182,6 +185,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
             {
                 // Clear the flag first, so that an event during the step causes another step.
                 _needsStep = false;
+                _steppedAt = _cluster.Options.Time.GetTimestamp();
                 _step = Task.Run(RunStepAsync, CancellationToken.None);
             }
 
@@ -246,6 +250,33 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
 
         return new ValueTask(CloseAsync());
+    }
+
+    private void OnTimerTick()
+    {
+        CommitIfReaderIsStuck();
+        RequestStep();
+    }
+
+    /// <summary>
+    /// Commits the records before one that may outlast the poll interval. Once the member has left its group, it can
+    /// commit nothing, and they would be repeated too.
+    /// </summary>
+    private void CommitIfReaderIsStuck()
+    {
+        lock (_stepLock)
+        {
+            if (_step is not null || _steppedAt is not { } steppedAt || Membership.Member is null)
+            {
+                return;
+            }
+
+            if (_cluster.Options.Time.GetElapsedTime(steppedAt) > _options.MaxWork / 2)
+            {
+                _steppedAt = null;
+                Commits.StartAutoCommitIfDue();
+            }
+        }
     }
 
     private void RequestStep()

@@ -8,12 +8,12 @@ public sealed class PlainConsumerPlanTests(ITestOutputHelper output)
 {
     [Theory]
     [MemberData(nameof(Plan.Seeds), MemberType = typeof(Plan))]
-    public async Task Only_the_jobs_of_a_killed_or_stuck_member_are_repeated(int seed)
+    public async Task Only_a_stuck_job_and_the_jobs_of_a_killed_member_are_repeated(int seed)
     {
         var ledger = await RunAsync(Plan.Generate(seed, Hazards.All), run => run.ExecuteAsync(ConsumeAsync));
 
         ledger.AssertKeyOrder();
-        ledger.AssertNoRepeats(excuse: attempt => attempt.Member.WasKilled || attempt.Member.WasStuck);
+        ledger.AssertNoRepeats(excuse: attempt => attempt.Member.WasKilled || attempt.IsStuck);
     }
 
     // Kills are left out, because what they repeat depends on which partitions the victim happens to have.
