@@ -56,7 +56,8 @@ public static class StreamsHealth
             return application.State switch
             {
                 StreamsState.Running when application.IsPaused => HealthCheckResult.Degraded($"{subject} is paused."),
-                StreamsState.Running => HealthCheckResult.Healthy($"{subject} runs."),
+                StreamsState.Running =>
+                    HealthCheckResult.Healthy(string.Join(' ', application.Warnings.Prepend($"{subject} runs."))),
                 StreamsState.Restoring => HealthCheckResult.Degraded($"{subject} restores its state."),
                 StreamsState.Starting when application.LastRetriedError is { } error =>
                     HealthCheckResult.Degraded($"{subject} tries again after an error: {error.Message}", error),

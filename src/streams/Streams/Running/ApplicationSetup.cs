@@ -56,6 +56,11 @@ internal sealed class ApplicationSetup(
     /// <summary>See <see cref="StreamsApplication.NextChange"/>.</summary>
     public ChangeSignal Changed { get; } = new();
 
+    public ApplicationWarnings Warnings =>
+        field ?? LazyInitializer.EnsureInitialized(ref field, () => new(applicationId, Logger, Changed.Notify));
+
+    public KeyPlacement KeyPlacement => field ?? LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
     public Retries Retries { get; } = options.Retries ?? new();
 
     /// <summary>The subtopologies that run as tasks: all except the global ones.</summary>

@@ -75,6 +75,7 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
             }
 
             var deleted = await setup.Client.Admin.DeleteRecordsAsync(deleteBefore);
+            UpdateWarnings(deleteBefore.Keys, deleted.Errors);
             deleted.ThrowIfFailed();
             listed.ThrowIfFailed();
         }
@@ -82,6 +83,26 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
         {
             // The next purge deletes these records too.
             NotDeleted(setup.Logger, setup.ApplicationId, e.Message);
+        }
+    }
+
+    private void UpdateWarnings(
+        IEnumerable<TopicPartition> purged, IReadOnlyDictionary<TopicPartition, ClientException> errors)
+    {
+        foreach (var partition in purged)
+        {
+            var subject = $"purge {partition.Topic}";
+            if (!errors.TryGetValue(partition, out var error))
+            {
+                setup.Warnings.ClearWarning(subject);
+            }
+            else if (error.Code is ErrorCode.TopicAuthorizationFailed or ErrorCode.PolicyViolation)
+            {
+                setup.Warnings.RaiseWarning(
+                    subject,
+                    $"The topic {partition.Topic} grows without bound, because its records cannot be deleted "
+                        + $"({error.Code}). That needs the ACL Delete, and 'delete' in the topic's cleanup.policy.");
+            }
         }
     }
 

@@ -81,6 +81,10 @@ public static class StoreHosts
         var partitioner = usesCrc32 ? Partitioners.Consistent : Partitioners.Murmur2Random;
         using var bytes = new SerdeBytes<TKey>(keys, topics[0], isKey: true).Write(key);
         var partition = partitioner(topics[0], bytes.Span, hasKey: true, partitionCount);
+        if (!usesCrc32)
+        {
+            setup.KeyPlacement.CheckLookup(store, topics);
+        }
 
         var owner = group.Members.FirstOrDefault(member =>
             member.Partitions.Any(assigned => assigned.Partition == partition && topics.Contains(assigned.Topic)));

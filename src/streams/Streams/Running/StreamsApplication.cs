@@ -93,6 +93,12 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     public IReadOnlyDictionary<string, long> Dropped => _setup.Dropped.Counts;
 
     /// <summary>
+    /// The problems that need an operator although this instance runs, such as joined topics that are partitioned in
+    /// different ways, or internal topics that it may not trim. Each text says what to do.
+    /// </summary>
+    public IReadOnlyList<string> Warnings => _setup.Warnings.Texts;
+
+    /// <summary>
     /// The restores in progress; empty while the application is not <see cref="StreamsState.Restoring"/>.
     /// </summary>
     public IReadOnlyCollection<RestoreProgress> Restoring => _restorer.ActiveRestores;
@@ -370,11 +376,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         await RunWithRetriesAsync(() => _topics.PrepareAsync(stopping), IsUnreachable, NotReady);
         stopping.ThrowIfCancellationRequested();
         var globalTablesLoaded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        // Do not retry once the global tables are loaded: tasks then use their stores, and a retry would replace them.
-        var globalTablesLoop = RunWithRetriesAsync(
-            () => _globalTables.RunAsync(globalTablesLoaded, stopping),
-            e => IsUnreachable(e) && !globalTablesLoaded.Task.IsCompleted,
-            NotReady);
+        var globalTablesLoop =
+            RunWithRetriesAsync(() => _globalTables.RunAsync(globalTablesLoaded, stopping), IsUnreachable, NotLoaded);
         await Task.WhenAny(globalTablesLoaded.Task, globalTablesLoop);
         if (!globalTablesLoaded.Task.IsCompleted)
         {
@@ -559,6 +562,11 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         Level = LogLevel.Warning,
         Message = "The application {Application} cannot begin yet, and tries again in {Pause}")]
     private static partial void NotReady(ILogger logger, Exception error, string application, TimeSpan pause);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The application {Application} cannot read its global tables, and tries again in {Pause}")]
+    private static partial void NotLoaded(ILogger logger, Exception error, string application, TimeSpan pause);
 
     [LoggerMessage(Level = LogLevel.Warning,
         Message = "The application {Application} cannot copy the state of other instances' tasks, and goes on with it in {Pause}")]

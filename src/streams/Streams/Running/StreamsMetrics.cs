@@ -58,6 +58,12 @@ public static class StreamsMetrics
                     new Measurement<long>(application.Dropped.Values.Sum(), CreateApplicationTag(application))),
             "{record}",
             "Records that were dropped, such as those that were too late for their window.");
+        meter.CreateObservableGauge(
+            $"{InstancePrefix}warnings",
+            () => RunningApplications.Keys.Select(
+                application => new Measurement<int>(application.Warnings.Count, CreateApplicationTag(application))),
+            "{warning}",
+            "Problems that need an operator although the application runs.");
         return meter;
 
         void AddTotalAndRate(string name, string unit, string description, Func<StreamThread, Throughput> getThroughput)

@@ -1,0 +1,84 @@
+using Milena.Client;
+using Milena.Support;
+
+namespace Milena.Streams.Integration.Tests;
+
+public sealed class ApplicationWarningTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
+{
+    private const int KeyCount = 30;
+
+    private readonly string _id = Guid.NewGuid().ToString("N")[..8];
+    private readonly StreamsBuilder _builder = new();
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    [Fact]
+    public async Task A_foreign_key_join_warns_of_a_table_that_librdkafka_has_partitioned()
+    {
+        var orders = await CreateTableAsync("orders", Partitioners.Murmur2Random);
+        var customers = await CreateTableAsync("customers", Partitioners.ConsistentRandom);
+        orders.Join(customers, order => order, (order, customer) => order + customer);
+        await using var app = _builder.Start(Client, _id);
+
+        await app.WhenAsync(() => app.Warnings.Count > 0);
+
+        Assert.Contains($"{_id}-customers is not", Assert.Single(app.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Topics_that_share_another_partitioner_cause_a_warning_only_at_a_lookup()
+    {
+        var orders = await CreateTableAsync("orders", Partitioners.ConsistentRandom);
+        var payments = await CreateTableAsync("payments", Partitioners.ConsistentRandom);
+        orders.Join(payments, (order, payment) => order + payment, store: "paid");
+        await using var app = _builder.Start(Client, _id);
+        await app.WhenAsync(() => app.KeyValueStore<string, string>("paid").All().Count() == KeyCount);
+        Assert.Empty(app.Warnings);
+
+        await app.FindHostAsync("paid", "key-1");
+
+        Assert.Contains("lookups in the store 'paid'", Assert.Single(app.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_changelog_that_cannot_be_trimmed_is_a_warning_until_it_can()
+    {
+        (await Client.Admin.CreateTopicsAsync([new NewTopic(_id, 1)])).ThrowIfFailed();
+        _builder.Stream<string, string>(_id).GroupByKey().WindowedBy(TimeWindows.Tumbling(TimeSpan.FromHours(1)))
+            .Count("counts");
+        var options = new StreamsOptions { CommitInterval = TimeSpan.Zero, PurgeInterval = TimeSpan.Zero };
+        await using var app = _builder.Start(Client, _id, options);
+        await app.WhenRunningAsync(Wait.Token());
+
+        await CountWithPolicyAsync("compact", daysAgo: [6, 4]);
+        await app.WhenAsync(() => app.Warnings.Count > 0);
+        Assert.Contains("counts-changelog grows", Assert.Single(app.Warnings), StringComparison.Ordinal);
+
+        await CountWithPolicyAsync("compact,delete", daysAgo: [2]);
+        await app.WhenAsync(() => app.Warnings.Count == 0);
+    }
+
+    private async Task CountWithPolicyAsync(string policy, int[] daysAgo)
+    {
+        await Client.Admin.AlterConfigAsync(ConfigResource.Topic($"{_id}-counts-changelog"), "cleanup.policy", policy);
+        await milena.Broker.WaitForMetadataAsync();
+        foreach (var days in daysAgo)
+        {
+            await Client.SendAsync(_id, "tea", "tea", timestamp: DateTimeOffset.UtcNow.AddDays(-days));
+        }
+    }
+
+    private async Task<KTable<string, string>> CreateTableAsync(string name, Partitioner partitioner)
+    {
+        var topic = $"{_id}-{name}";
+        (await Client.Admin.CreateTopicsAsync([new NewTopic(topic, 2)])).ThrowIfFailed();
+        await using var producer = Client.CreateProducer(new ProducerOptions { Partitioner = partitioner });
+        foreach (var key in Enumerable.Range(0, KeyCount).Select(number => $"key-{number}"))
+        {
+            await producer.PostAsync(topic, key, key, Serdes.For<string>(), Serdes.For<string>());
+        }
+
+        await producer.FlushAsync();
+        return _builder.Table<string, string>(topic);
+    }
+}
