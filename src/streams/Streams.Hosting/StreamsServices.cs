@@ -112,6 +112,10 @@ public static class StreamsServices
                     $"The configuration section '{(section as IConfigurationSection)?.Path}' is wrong. {e.Message}");
             }
 
+            // The binder writes the producer's options back even if the section has none.
+            var timeoutKey = $"{nameof(options.Producer)}:{nameof(options.Producer.TransactionTimeout)}";
+            options = options with { HasGivenTransactionTimeout = section[timeoutKey] is not null };
+
             // The default of CommitInterval depends on ExactlyOnce. The binder reads that default and writes it back
             // as if the user had set it, so clear it again.
             if (section[nameof(StreamsOptions.CommitInterval)] is null)

@@ -13,7 +13,12 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
 
     private long _committedAt = setup.Options.Time.GetTimestamp();
 
-    public bool IsCommitDue => setup.Options.Time.GetElapsedTime(_committedAt) >= setup.Options.CommitInterval;
+    public bool IsCommitDue => IsCommitDueAt(setup.Options.Time.GetTimestamp());
+
+    protected TimeSpan TimeSinceCommit => setup.Options.Time.GetElapsedTime(_committedAt);
+
+    public bool IsCommitDueAt(long timestamp) =>
+        setup.Options.Time.GetElapsedTime(_committedAt, timestamp) >= setup.Options.CommitInterval;
 
     /// <summary>Called before the first task processes anything.</summary>
     public virtual Task BeginAsync(CancellationToken cancellation) => Task.CompletedTask;

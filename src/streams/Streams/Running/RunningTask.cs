@@ -52,6 +52,12 @@ internal sealed class RunningTask
     public bool IsRetried { get; set; }
 
     /// <summary>
+    /// Whether the task has used up the time of a turn since it last emptied a queue. It then gets no further records
+    /// for a queue that has some, because large records would pile up.
+    /// </summary>
+    public bool IsSlow { get; set; }
+
+    /// <summary>
     /// Whether the task's commit waits for service calls. Meanwhile, the task runs no records and no scheduled actions.
     /// </summary>
     public bool AwaitsCalls { get; set; }

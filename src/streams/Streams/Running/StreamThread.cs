@@ -31,6 +31,7 @@ internal sealed class StreamThread(
     private readonly SemaphoreSlim _mutex = new(1, 1);
     private readonly ProcessedRecords _processed = new(setup);
     private readonly NamedMember _member = new(setup, number);
+    private readonly TransactionTimeouts _timeouts = new(setup);
     private readonly BorrowedBytes _bytes = new();
     private volatile State _state = State.Stopped;
     private Consumer<ArraySegment<byte>, ArraySegment<byte>>? _consumer;
@@ -89,7 +90,9 @@ internal sealed class StreamThread(
     {
         using var ending = new CancellationTokenSource();
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        await using var producer = setup.Client.CreateProducer(setup.GetProducerOptions(number));
+        _timeouts.BeginRun();
+        await using var producer = setup.Client.CreateProducer(
+            setup.GetProducerOptions(number) with { TransactionTimeout = _timeouts.Current });
         var clients = CreateClients(producer);
         var stateCheck = new StateCheck(setup, topics);
         var tasks = new TaskManager(
@@ -195,7 +198,7 @@ internal sealed class StreamThread(
         Commits commits;
         if (setup.Options.ExactlyOnce)
         {
-            commits = new TransactionalCommits(setup, consumer, producer, output, _processed, membership);
+            commits = new TransactionalCommits(setup, consumer, producer, output, _processed, membership, _timeouts);
         }
         else
         {

@@ -248,14 +248,25 @@ public sealed record StreamsOptions
 
     /// <summary>How records are written. The application sets the transactional id itself.</summary>
     /// <remarks>
-    /// After a crash, readers wait for an open transaction until its time-out, which is 10 s here: it has to be longer
-    /// than <see cref="CommitInterval"/> and the longest call of a service.
+    /// After a crash, readers wait for an open transaction until its time-out. That is 10 s by default, and grows to
+    /// at most 5 minutes for a thread whose steps outlast it. If you set these options, their time-out is fixed: it has
+    /// to be longer than <see cref="CommitInterval"/> and the slowest step.
     /// </remarks>
-    public ProducerOptions Producer { get; init; } = new()
+    public ProducerOptions Producer
+    {
+        get;
+        init
+        {
+            field = value;
+            HasGivenTransactionTimeout = true;
+        }
+    } = new()
     {
         Linger = TimeSpan.FromMilliseconds(100),
         TransactionTimeout = TimeSpan.FromSeconds(10),
     };
+
+    internal bool HasGivenTransactionTimeout { get; init; }
 
     /// <summary>
     /// Where the application logs, in the category <c>Milena.Streams</c>. By default nothing is logged.

@@ -18,12 +18,19 @@ internal sealed partial class TaskExecutor(
     /// <summary>The most records that one task processes before the other tasks get their turn.</summary>
     private const int MaxRecordsPerTurn = 2000;
 
+    /// <summary>
+    /// Ends the turn of a task with slow steps. The thread must read again in time to stay in its group, and to notice
+    /// a rebalance or a shutdown.
+    /// </summary>
+    private static readonly TimeSpan MaxTurnTime = TimeSpan.FromSeconds(1);
+
     private readonly Commits _commits = clients.Commits;
     private readonly Func<TopicPartition, long?> _getLag = clients.Consumer.Lag;
 
     public void Enqueue(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records)
     {
         setup.Options.Traffic?.CountReadRecords(records, setup.Options.OnRead);
+        setup.KeyPlacement.SampleRecords(records);
         // Records of one partition are adjacent, so the queue is looked up only when the partition changes.
         PartitionQueue? queue = null;
         foreach (var record in records)
@@ -66,7 +73,7 @@ internal sealed partial class TaskExecutor(
             TaskContext.Current = running.Task.Context;
             // Handle finished service calls even while the task may not take a record.
             running.Task.CompleteCalls();
-            var count = await ProcessRecordsAsync(running, read);
+            var (count, isOutOfTime) = await ProcessRecordsAsync(running, read);
             running.SkipMarkers();
             RunScheduledActions(running);
             await _commits.EnsureCapacityAsync(running);
@@ -75,15 +82,10 @@ internal sealed partial class TaskExecutor(
                 setup.Changed.Notify();
             }
 
-            if (running.PausedPartitions.Count > 0)
-            {
-                var drained = running.PausedPartitions.Where(
-                    partition => running.Task.GetQueue(partition).Count < setup.Options.MaxWaitingRecords);
-                ResumePartitions(running, [.. drained]);
-            }
-
+            ResumeDrainedPartitions(running);
+            running.IsSlow |= isOutOfTime;
             var isCommitUnblocked = running.AwaitsCalls && !running.Task.Context.Calls.HasUnrepeatableCalls;
-            hasMoreWork |= count == MaxRecordsPerTurn || isCommitUnblocked;
+            hasMoreWork |= count == MaxRecordsPerTurn || isOutOfTime || isCommitUnblocked;
         }
 
         clients.Output.CountTraffic();
@@ -100,8 +102,7 @@ internal sealed partial class TaskExecutor(
             running.Task.CopyBorrowed();
             foreach (var queue in running.Task.Queues)
             {
-                if (queue.Count >= setup.Options.MaxWaitingRecords
-                    && !running.PausedPartitions.Contains(queue.Partition))
+                if (IsQueueFull(running, queue) && !running.PausedPartitions.Contains(queue.Partition))
                 {
                     running.PausedPartitions.Add(queue.Partition);
                     clients.Consumer.Pause(queue.Partition);
@@ -151,9 +152,11 @@ internal sealed partial class TaskExecutor(
         }
     }
 
-    /// <returns>The number of records that the task has processed.</returns>
-    private async ValueTask<int> ProcessRecordsAsync(RunningTask running, Task? read)
+    /// <returns>The number of records that the task has processed, and whether its time has ended the turn.</returns>
+    private async ValueTask<(int Count, bool IsOutOfTime)> ProcessRecordsAsync(RunningTask running, Task? read)
     {
+        var time = setup.Options.Time;
+        var startedAt = time.GetTimestamp();
         var count = 0;
         while (count < MaxRecordsPerTurn && CanTakeRecord(running, read))
         {
@@ -176,14 +179,38 @@ internal sealed partial class TaskExecutor(
                 await _commits.EnsureCapacityAsync(running);
             }
 
-            if (_commits.IsCommitDue)
+            var now = time.GetTimestamp();
+            if (_commits.IsCommitDueAt(now))
             {
                 // Commit between records too, because slow records could otherwise exceed the transaction timeout.
                 await CommitAllTasksAsync();
             }
+
+            if (time.GetElapsedTime(startedAt, now) >= MaxTurnTime)
+            {
+                return (count, IsOutOfTime: true);
+            }
         }
 
-        return count;
+        return (count, IsOutOfTime: false);
+    }
+
+    private bool IsQueueFull(RunningTask running, PartitionQueue queue) =>
+        queue.Count >= (running.IsSlow ? 1 : setup.Options.MaxWaitingRecords);
+
+    private void ResumeDrainedPartitions(RunningTask running)
+    {
+        if (running.PausedPartitions.Count == 0)
+        {
+            running.IsSlow = false;
+            return;
+        }
+
+        var drained = running.PausedPartitions
+            .Where(partition => !IsQueueFull(running, running.Task.GetQueue(partition)))
+            .ToList();
+        ResumePartitions(running, drained);
+        running.IsSlow &= drained.Count == 0;
     }
 
     private bool CanTakeRecord(RunningTask running, Task? read)

@@ -17,7 +17,8 @@ internal sealed class TransactionalCommits(
     Producer producer,
     ProducerOutput output,
     ProcessedRecords processed,
-    MembershipCheck membership)
+    MembershipCheck membership,
+    TransactionTimeouts timeouts)
     : Commits(setup, output, processed)
 {
     private readonly ApplicationSetup _setup = setup;
@@ -76,10 +77,12 @@ internal sealed class TransactionalCommits(
         // Finish all service calls first. A running call holds the offset back, although later records are already
         // processed. Committing that offset together with their output would let them be processed twice.
         var openTasks = all.Where(running => running.HasStartedProcessing).ToList();
-        if (!await TryFinishCallsAsync(openTasks, _options.Producer.TransactionTimeout))
+        var haveCallsFinished = await TryFinishCallsAsync(openTasks, timeouts.Current);
+        timeouts.UncommittedWork = TimeSinceCommit;
+        if (!haveCallsFinished)
         {
             throw new ClientException(ErrorCode.RequestTimedOut,
-                $"A service has not responded within the {_options.Producer.TransactionTimeout} that a transaction may take.");
+                $"A service has not responded within the {timeouts.Current} that a transaction may take.");
         }
 
         await WriteAsync(openTasks);
@@ -89,6 +92,7 @@ internal sealed class TransactionalCommits(
         var positions = all.SelectMany(running => running.GetUncommittedOffsets()).ToDictionary();
         if (positions.Count == 0 && !_output.HasWritten)
         {
+            timeouts.UncommittedWork = TimeSpan.Zero;
             ResumePurging();
             return;
         }
@@ -112,6 +116,7 @@ internal sealed class TransactionalCommits(
 
         await _transaction!.AddPositionsAsync(consumer, positions, CancellationToken.None);
         await _transaction.CommitAsync(CancellationToken.None);
+        timeouts.UncommittedWork = TimeSpan.Zero;
         if (positions.Count > 0)
         {
             membership.Confirm(sentAt);
