@@ -83,6 +83,7 @@ internal static class QueryOptions
         Threads = Math.Min(FindPositiveInteger(settings, "num.stream.threads") ?? 1, MaxThreads),
         CommitInterval = GetCommitInterval(settings),
         Producer = GetProducerOptions(settings),
+        HasGivenTransactionTimeout = FindPositiveInteger(settings, "transaction.timeout.ms") is not null,
         MaxTaskIdle = GetMaxTaskIdle(settings),
         ReplicationFactor = FindPositiveInteger(settings, "replication.factor"),
         PurgeInterval = FindInterval(settings, Purge, MaxPurgeInterval) ?? Defaults.PurgeInterval,
