@@ -27,7 +27,7 @@ internal sealed class BatchCleaner(
         ? long.MaxValue
         : nowMs + deleteRetentionMs;
 
-    /// <summary>Whether tombstones never expire. Markers still do.</summary>
+    /// <summary>Whether tombstones never expire. Markers and <see cref="RetiredKeys"/> still do.</summary>
     public bool KeepsTombstones { get; init; }
 
     /// <summary>The offset after the last expired tombstone or marker that was removed; 0 if none was.</summary>
@@ -135,7 +135,7 @@ internal sealed class BatchCleaner(
             return DropAllRecords(header, keepsIfEmpty);
         }
 
-        var setsHorizon = kept.HasMappedTombstone && !KeepsTombstones && !header.HasDeleteHorizon;
+        var setsHorizon = kept.HasExpiringTombstone && !header.HasDeleteHorizon;
         if (kept.IsWholeBatch && !setsHorizon)
         {
             return batch;
@@ -157,10 +157,10 @@ internal sealed class BatchCleaner(
     /// <summary>Copies the records that are kept to <see cref="_keptRecords"/>, unless all of them are kept.</summary>
     private KeptRecords FilterRecords(in RecordBatchHeader header, ReadOnlySpan<byte> records)
     {
-        var purgesTombstones = !KeepsTombstones && CanPurge(header);
+        var purgesTombstones = CanPurge(header);
         var keptCount = 0;
         var maxTimestamp = (long)RecordBatchHeader.None;
-        var hasMappedTombstone = false;
+        var hasExpiringTombstone = false;
         // Consecutive kept records are copied in one step. This is the position of the first one not yet copied.
         var runStart = 0;
         var reader = new RecordReader(records);
@@ -169,9 +169,9 @@ internal sealed class BatchCleaner(
         {
             var offset = header.BaseOffset + record.OffsetDelta;
             var isMapped = offset <= map.LatestOffset;
-            var isMappedTombstone = isMapped && !record.HasValue;
+            var isExpiringTombstone = isMapped && CanExpire(record);
             var isKept = !isMapped || IsLatestOfKey(record, offset);
-            if (isKept && isMappedTombstone && purgesTombstones)
+            if (isKept && isExpiringTombstone && purgesTombstones)
             {
                 isKept = false;
                 PurgedOffset = Math.Max(PurgedOffset, offset + 1);
@@ -186,7 +186,7 @@ internal sealed class BatchCleaner(
 
             keptCount++;
             maxTimestamp = Math.Max(maxTimestamp, header.BaseTimestamp + record.TimestampDelta);
-            hasMappedTombstone |= isMappedTombstone;
+            hasExpiringTombstone |= isExpiringTombstone;
             if (reader.AtEnd && runStart > 0)
             {
                 _keptRecords.Append(records[runStart..]);
@@ -198,8 +198,11 @@ internal sealed class BatchCleaner(
             throw new InvalidDataException("a malformed record");
         }
 
-        return new KeptRecords(keptCount, maxTimestamp, hasMappedTombstone, IsWholeBatch: runStart == 0);
+        return new KeptRecords(keptCount, maxTimestamp, hasExpiringTombstone, IsWholeBatch: runStart == 0);
     }
+
+    private bool CanExpire(in RecordView record) =>
+        KeepsTombstones ? RetiredKeys.IsRetiredBy(record) : !record.HasValue;
 
     /// <summary>False for a record without a key, which was written before the topic became compacted.</summary>
     private bool IsLatestOfKey(in RecordView record, long offset) =>
@@ -307,7 +310,7 @@ internal sealed class BatchCleaner(
         return batch;
     }
 
-    /// <param name="HasMappedTombstone">Whether a kept tombstone lies within the range of the offset map.</param>
+    /// <param name="HasExpiringTombstone">Whether a kept tombstone in the offset map's range can expire.</param>
     private readonly record struct KeptRecords(
-        int Count, long MaxTimestamp, bool HasMappedTombstone, bool IsWholeBatch);
+        int Count, long MaxTimestamp, bool HasExpiringTombstone, bool IsWholeBatch);
 }

@@ -39,6 +39,11 @@ public readonly record struct KeyEntry
     internal const int Size = 32;
     internal const int NoPosition = -1;
 
+    /// <summary>
+    /// Replaces the offset delta of a tombstone that retires its key. Release 0.4.0 takes it for an outdated hint.
+    /// </summary>
+    private const int RetiredDelta = -1;
+
     // The batch's size, or its bitwise complement (negative) while the record may belong to an aborted transaction.
     private readonly int _batchBytes;
 
@@ -70,6 +75,10 @@ public readonly record struct KeyEntry
     internal int Position { get; }
 
     internal int BatchBytes => MayBeAborted ? ~_batchBytes : _batchBytes;
+
+    internal bool RetiresKey => OffsetDelta == RetiredDelta && !MayBeAborted;
+
+    internal KeyEntry AsRetiring() => new(Hash, Offset, RetiredDelta, mayBeAborted: MayBeAborted);
 
     internal KeyEntry AsCommitted() => new(Hash, Offset, OffsetDelta, Position, BatchBytes);
 

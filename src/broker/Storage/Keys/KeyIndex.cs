@@ -349,7 +349,14 @@ public sealed class KeyIndex
         KeyRun merged;
         try
         {
-            var entries = KeyMerge.Merge(parts, keepFrom, CleanedOffset);
+            var cleanedOffset = CleanedOffset;
+            var entries = KeyMerge.Merge(parts, keepFrom, cleanedOffset);
+            if (parts[0] == runs[0])
+            {
+                // Only now is there no earlier entry of a retired key, which would become its last and stay for ever.
+                entries = entries.Where(entry => !entry.RetiresKey || entry.Offset >= cleanedOffset);
+            }
+
             merged = _files.Write(range, entries, parts.Sum(run => run.Count), truncations, cancellationToken);
         }
         catch (Exception error) when (error is KeyRunDamagedException or ObjectDisposedException)

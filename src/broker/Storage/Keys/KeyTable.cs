@@ -68,7 +68,8 @@ internal sealed class KeyTable(long from, long createdMs)
             }
 
             var hash = KeyHash.Of(record.Key);
-            Add(new KeyEntry(hash, offset, record.OffsetDelta, position, batch.Length, header.IsTransactional));
+            var entry = new KeyEntry(hash, offset, record.OffsetDelta, position, batch.Length, header.IsTransactional);
+            Add(RetiredKeys.IsRetiredBy(record) ? entry.AsRetiring() : entry);
 
             // A conditional append is never transactional. It may have a producer id, though: a restore and a failback
             // send its records again.

@@ -182,6 +182,36 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    public async Task Retired_keys_leave_the_log_and_the_index()
+    {
+        var log = new CompactedLog(Indexed);
+        log.Put("kept", null);
+        for (var round = 0; round < 40; round++)
+        {
+            var keys = Enumerable.Range(0, 50).Select(number => $"{round}/{number}").ToList();
+            log.Put([.. keys.Select(key => (key, (string?)"1"))]);
+            AdvanceKeyIndex(log.Log, flushEntries: 1);
+            using var batch = new RecordBatchBuilder();
+            foreach (var key in keys.Select(key => Encoding.UTF8.GetBytes(key)))
+            {
+                batch.Add(log.Fixture.Environment.NowMs, key, null, [new("milena.key.retired", [])]);
+            }
+
+            log.Fixture.Append(batch.Build());
+            log.Log.Roll();
+            log.Fixture.Time.Advance(TimeSpan.FromDays(1));
+            AdvanceKeyIndex(log.Log, flushEntries: 1);
+            log.Clean();
+            Assert.All((await ReadAsync(log.Log, $"{round / 2}/0", 0)).Records, record => Assert.Null(record.Value));
+        }
+
+        Assert.InRange(ListRunFiles(log).Sum(log.Fixture.Disk.FileLength), 1, 1000 * KeyEntry.Size);
+        Assert.InRange(log.Log.PurgedOffset, log.Log.LogEndOffset - 200, log.Log.LogEndOffset);
+        Assert.Empty((await ReadAsync(log.Log, "0/0", 0)).Records);
+        Assert.Single((await ReadAsync(log.Log, "kept", 0)).Records);
+    }
+
+    [Fact]
     public async Task An_append_id_is_found_as_long_as_compaction_keeps_its_record()
     {
         var log = new CompactedLog(Indexed);
