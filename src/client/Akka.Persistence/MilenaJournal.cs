@@ -49,13 +49,16 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
             return;
         }
 
+        var session = _store.GetSession(GetCallingActor(persistenceId));
+        var deletedTo = _caller.Value?.DeletedTo
+            ?? await ReadDeletionMarkAsync(session, persistenceId, fromSequenceNr).ConfigureAwait(false);
         var replayed = 0L;
-        var events = _store.GetSession(GetCallingActor(persistenceId)).Reader.ReadAsync(
+        var events = session.Reader.ReadAsync(
             persistenceId,
             fromSequenceNr,
             toSequenceNr,
             refreshInterval: null,
-            _caller.Value?.DeletedTo,
+            deletedTo,
             CancellationToken.None);
         await foreach (var stored in events.ConfigureAwait(false))
         {
@@ -118,6 +121,31 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     {
         var actor = GetCallingActor(persistenceId);
         return _store.GetSession(actor).Writer.DeleteAsync(actor, toSequenceNr, cancellationToken);
+    }
+
+    /// <summary>Reads the mark for an actor that has not loaded its snapshot from this section.</summary>
+    /// <exception cref="InvalidOperationException">The mark relies on a snapshot that the actor has missed.</exception>
+    private async Task<long> ReadDeletionMarkAsync(Session session, string persistenceId, long fromSequenceNr)
+    {
+        await session.Topics.OpenAsync(persistenceId, CancellationToken.None).ConfigureAwait(false);
+        var deletedTo = await session.Deletions.ReadAsync(persistenceId, CancellationToken.None).ConfigureAwait(false);
+        var loader = _store.FindInOtherSections(_caller.Value?.Actor, persistenceId)
+            .FirstOrDefault(incarnation => incarnation.NewestSnapshotAtLoad < deletedTo);
+        if (deletedTo < fromSequenceNr || loader?.Session is not { } snapshotSession)
+        {
+            return deletedTo;
+        }
+
+        var newest = await snapshotSession.Snapshots.ReadHighestSequenceNrAsync(persistenceId, CancellationToken.None)
+            .ConfigureAwait(false);
+        if (newest >= deletedTo)
+        {
+            throw new InvalidOperationException(
+                $"Another incarnation of '{persistenceId}' has replaced the events up to {deletedTo} with a snapshot "
+                    + "during this recovery. Start the actor again.");
+        }
+
+        return deletedTo;
     }
 
     private Incarnation GetCallingActor(string persistenceId) =>

@@ -19,6 +19,9 @@ public static class MilenaPersistence
     /// <summary>The id of the snapshot store plug-in.</summary>
     public const string SnapshotStoreId = "akka.persistence.snapshot-store.milena";
 
+    /// <summary>How long an unreachable cluster delays the start of the application.</summary>
+    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(5);
+
     /// <summary>
     /// Defines the plug-ins and makes them the default. Use it as a fallback of a configuration that is written in
     /// HOCON.
@@ -27,8 +30,8 @@ public static class MilenaPersistence
         "reference.conf", typeof(MilenaPersistence).Assembly);
 
     /// <summary>
-    /// Keeps events in a topic, and snapshots in <c>&lt;topic&gt;-state</c>. Missing topics are created at their first
-    /// use.
+    /// Keeps events in a topic, and snapshots in <c>&lt;topic&gt;-state</c>. Missing topics are created and existing
+    /// ones are checked when the actor system starts.
     /// </summary>
     /// <param name="configure">Gets the options of the section <c>milena.persistence</c>, or else the defaults.</param>
     /// <param name="journal">Adds event adapters and health checks.</param>
@@ -46,13 +49,19 @@ public static class MilenaPersistence
             .WithJournal(new HostedJournal(), journal)
             .AddHocon($"akka.persistence.snapshot-store.plugin = \"{SnapshotStoreId}\"", HoconAddMode.Prepend)
             .AddHocon(Configuration, HoconAddMode.Append)
-            // Create the store now, so that invalid options fail at startup instead of at the first recovery.
-            .StartActors((system, _) => { Store.GetOrCreate(system, PersistenceSection.Default); });
+            .StartActors((system, _) => StartStoreAsync(system));
     }
 
     /// <summary>The queries over the events of the journal <see cref="JournalId"/>.</summary>
     public static MilenaReadJournal GetMilenaReadJournal(this ActorSystem system) =>
         system.ReadJournalFor<MilenaReadJournal>(MilenaReadJournal.Identifier);
+
+    /// <summary>Fails for invalid options, and lets the services that start later find the topics.</summary>
+    private static async Task StartStoreAsync(ActorSystem system)
+    {
+        var store = Store.GetOrCreate(system, PersistenceSection.Default);
+        await Task.WhenAny(store.Started, Task.Delay(MaxStartDelay)).ConfigureAwait(false);
+    }
 
     private sealed class HostedJournal() : JournalOptions(isDefault: true)
     {

@@ -47,7 +47,8 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
 
         // Another incarnation can store an event with the rejected sequence number. A recovery from this snapshot
         // would then skip that event.
-        if (actor.WasRejected(metadata.SequenceNr))
+        var inAllSections = _store.FindInOtherSections(Sender, metadata.PersistenceId).Append(actor);
+        if (inAllSections.Any(incarnation => incarnation.WasRejected(metadata.SequenceNr)))
         {
             return Task.FromException(new InvalidOperationException(
                 $"Event {metadata.SequenceNr} of '{metadata.PersistenceId}' was rejected. A snapshot can be saved after the next stored event."));

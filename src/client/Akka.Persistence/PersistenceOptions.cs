@@ -11,10 +11,9 @@ public sealed class PersistenceOptions
 {
     private readonly Dictionary<string, NamedType> _byName = [];
     private readonly Dictionary<Type, NamedType> _byType = [];
+    private bool? _akkaSerialization;
 
-    internal PersistenceOptions()
-    {
-    }
+    internal PersistenceOptions(StoreWarnings warnings) => Warnings = warnings;
 
     /// <summary>The partitions of a topic that is created. They cannot be changed later (<c>partitions</c>).</summary>
     public int Partitions { get; set; } = 8;
@@ -37,7 +36,22 @@ public sealed class PersistenceOptions
     /// Whether Akka's serializers write and read the types that were not added here. Akka's default serializer creates
     /// whatever type a record names (<c>akka-serialization</c>).
     /// </summary>
-    public bool AkkaSerialization { get; set; } = true;
+    public bool AkkaSerialization
+    {
+        get => _akkaSerialization ?? true;
+        set => _akkaSerialization = value;
+    }
+
+    /// <summary>
+    /// Whether an actor without a snapshot recovers after a restore or forced cutover, although release 0.4.0 has
+    /// deleted events of it. Set it if no lost snapshot had replaced such events (<c>trust-old-deletions</c>).
+    /// </summary>
+    public bool TrustOldDeletions { get; set; }
+
+    /// <summary>Whether the application has added types, and has not said what reads the other ones.</summary>
+    internal bool IsAkkaSerializationImplicit => _akkaSerialization is null && _byType.Count > 0;
+
+    internal StoreWarnings Warnings { get; }
 
     internal string Topic { get; set; } = "";
 
@@ -81,7 +95,8 @@ public sealed class PersistenceOptions
         return Add(typeof(T), typeName, () => new NamedType<T>(typeName, serde));
     }
 
-    internal PersistenceOptions AddJson(Type type, string name) => Add(type, name, () => NamedType.Json(type, name));
+    internal PersistenceOptions AddJson(Type type, string name) =>
+        Add(type, name, () => NamedType.Json(type, name, Warnings));
 
     internal NamedType? Find(string name) => _byName.GetValueOrDefault(name);
 

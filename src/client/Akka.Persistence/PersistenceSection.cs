@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Milena.Akka.Persistence.Storage;
 
 namespace Milena.Akka.Persistence;
 
@@ -20,9 +21,10 @@ internal static class PersistenceSection
     /// <param name="path">The section whose settings override those of <see cref="Default"/>.</param>
     /// <param name="configure">Runs after the default section is applied, and before the overriding section.</param>
     /// <exception cref="ConfigurationException">A key is unknown, or a value is wrong.</exception>
-    public static PersistenceOptions Read(Config config, string path, Action<PersistenceOptions>? configure)
+    public static PersistenceOptions Read(
+        Config config, string path, Action<PersistenceOptions>? configure, StoreWarnings warnings)
     {
-        var options = new PersistenceOptions();
+        var options = new PersistenceOptions(warnings);
         ApplySection(config, Default, options);
         configure?.Invoke(options);
         if (path != Default)
@@ -94,6 +96,9 @@ internal static class PersistenceSection
                 break;
             case "akka-serialization":
                 options.AkkaSerialization = value.GetBoolean();
+                break;
+            case "trust-old-deletions":
+                options.TrustOldDeletions = value.GetBoolean();
                 break;
             case "json-types":
                 AddJsonTypes(value, options);

@@ -1,4 +1,6 @@
 using Akka.Actor;
+using Akka.Actor.Dsl;
+using Akka.Event;
 using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Hosting;
@@ -32,6 +34,9 @@ internal sealed class Application(IHost host, string topic) : IAsyncDisposable
         audit-journal { recovery-event-timeout = 10m, circuit-breaker.call-timeout = 10m }
         akka.persistence.snapshot-store.milena.circuit-breaker { max-failures = 10000, call-timeout = 10m }
         """;
+
+    /// <summary>The setting that <see cref="RecordWarnings"/> needs.</summary>
+    public const string LogsWarnings = "akka.loglevel = WARNING";
 
     public string Topic => topic;
 
@@ -67,6 +72,15 @@ internal sealed class Application(IHost host, string topic) : IAsyncDisposable
             .Build();
         await host.StartAsync(Wait.Token());
         return new Application(host, topic);
+    }
+
+    public Recorded<string> RecordWarnings()
+    {
+        Recorded<string> warnings = [];
+        var listener = System.ActorOf(
+            actor => actor.Receive<Warning>((warning, _) => warnings.Add($"{warning.Message}")));
+        System.EventStream.Subscribe(listener, typeof(Warning));
+        return warnings;
     }
 
     public Task<Incarnation> RecoverAsync(string persistenceId, Recovery? recovery = null) =>

@@ -74,6 +74,48 @@ public sealed class ForkTests(MilenaFixture milena)
         Assert.Equal(JournalTests.Events(3, 4), (await restarted.RecoverAsync("a")).Replayed);
     }
 
+    [Theory]
+    [InlineData("0", 2)]
+    [InlineData("2", 0)]
+    public async Task An_old_deletion_mark_whose_snapshot_may_be_lost_fails_the_recovery_until_it_is_written_again(
+        string decision, int replayed)
+    {
+        await using var app = await StartAsync();
+        var state = $"{app.Topic}-state";
+        await (await app.WriteAsync("a", JournalTests.Events(1, 2))).SaveSnapshotAsync(new Booked(2));
+        await Client.Keys.AppendAsync(state, "deleted/a", KeyVersion.None, "2");
+        await ForkAsync(state, key => key == "snapshots/a" ? 0 : 1);
+
+        var error = await Assert.ThrowsAsync<InvalidDataException>(() => app.RecoverAsync("a"));
+
+        Assert.Contains($"milena key append {state} 'deleted/a'", error.Message, StringComparison.Ordinal);
+        await using var trusting = await Application.StartAsync(
+            Client, app.Topic, hocon: "milena.persistence.trust-old-deletions = on");
+        Assert.Empty((await trusting.RecoverAsync("a")).Replayed);
+        await Client.Keys.AppendAsync(state, "deleted/a", KeyVersion.Any, decision);
+        Assert.Equal(replayed, (await app.RecoverAsync("a")).Replayed.Count);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_old_deletion_mark_stays_if_no_snapshot_was_saved_or_all_were_deleted(bool hadSnapshot)
+    {
+        await using var app = await StartAsync();
+        var state = $"{app.Topic}-state";
+        var writer = await app.WriteAsync("a", JournalTests.Events(1, 3));
+        if (hadSnapshot)
+        {
+            await writer.SaveSnapshotAsync(new Booked(3));
+            await writer.AskAsync<DeleteSnapshotSuccess>(actor => actor.DeleteSnapshot(3));
+        }
+
+        await Client.Keys.AppendAsync(state, "deleted/a", KeyVersion.None, "2");
+        await ForkAsync(state, _ => int.MaxValue);
+
+        Assert.Equal([new Booked(3)], (await app.RecoverAsync("a")).Replayed);
+    }
+
     [Fact]
     public async Task A_running_application_continues_without_its_outdated_incarnations()
     {

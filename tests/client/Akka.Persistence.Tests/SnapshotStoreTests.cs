@@ -189,7 +189,14 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         for (var left = (await consumer.EndOffsetsAsync(partitions)).Values.Sum(); left > 0; left--)
         {
             var record = await consumer.NextAsync(Wait.Token());
-            _ = record.HasValue ? keys.Add(record.Key!) : keys.Remove(record.Key!);
+            if (!record.HasValue && record.Headers.Any(header => header.Key == "milena.key.retired"))
+            {
+                keys.Remove(record.Key!);
+            }
+            else
+            {
+                keys.Add(record.Key!);
+            }
         }
 
         return [.. keys.Where(key => key.StartsWith("part/", StringComparison.Ordinal))];

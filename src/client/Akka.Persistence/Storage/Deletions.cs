@@ -12,6 +12,9 @@ namespace Milena.Akka.Persistence.Storage;
 /// <param name="Version">The key version of the stored mark.</param>
 internal sealed record DeletionMark(long SequenceNr, long? DiscardedTo, long Version)
 {
+    /// <summary>Whether the mark was written before the last fork of the state topic.</summary>
+    public bool PrecedesFork { get; init; }
+
     public bool IsCoveredBy(IEnumerable<Snapshots.Entry> snapshots) =>
         snapshots.Any(snapshot => snapshot.SequenceNr >= SequenceNr);
 
@@ -30,6 +33,8 @@ internal sealed record DeletionMark(long SequenceNr, long? DiscardedTo, long Ver
 /// </summary>
 internal sealed class Deletions(Topics topics)
 {
+    public const string KeyPrefix = "deleted/";
+
     public async Task<long> ReadAsync(string persistenceId, CancellationToken cancellation) =>
         (await ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false)).SequenceNr;
 
@@ -44,7 +49,10 @@ internal sealed class Deletions(Topics topics)
         }
 
         var sequenceNr = long.Parse(last.Value ?? "0", CultureInfo.InvariantCulture);
-        return new DeletionMark(sequenceNr, last.Headers.GetNumber(Headers.DiscardedTo), page.Version);
+        return new DeletionMark(sequenceNr, last.Headers.GetNumber(Headers.DiscardedTo), page.Version)
+        {
+            PrecedesFork = topics.StateForks.All.Any(fork => last.Offset < fork.GetStartOffset(last.Partition)),
+        };
     }
 
     /// <summary>Moves the mark forward, never back.</summary>
@@ -101,7 +109,7 @@ internal sealed class Deletions(Topics topics)
         return TryWriteAsync(persistenceId, revealed, cancellation);
     }
 
-    private static string GetMarkKey(string persistenceId) => $"deleted/{persistenceId}";
+    private static string GetMarkKey(string persistenceId) => KeyPrefix + persistenceId;
 
     private async Task<bool> TryWriteAsync(string persistenceId, DeletionMark mark, CancellationToken cancellation)
     {

@@ -9,7 +9,8 @@ namespace Milena.Akka.Persistence.Storage;
 /// Writes events with optimistic concurrency: an append succeeds only if the actor has seen the last stored event.
 /// If two incarnations (instances) of a persistent actor run at once, only one of them can write.
 /// </summary>
-internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions deletions, Snapshots snapshots)
+internal sealed class EventWriter(
+    Topics topics, Payloads payloads, Deletions deletions, Snapshots snapshots, StoreWarnings warnings)
 {
     private const int MaxCachedHeads = 100_000;
 
@@ -45,6 +46,11 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
             var deleted = deletedTo
                 ?? await deletions.ReadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
             var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
+            if (head.MayBeRemoved)
+            {
+                warnings.ReportMissingEvents(topics.Events, actor.PersistenceId);
+            }
+
             var highest = Math.Max(head.SequenceNr, deleted);
             actor.StoredTo = head.SequenceNr;
             actor.RecoveredTo = Math.Max(highest, snapshotSequenceNr);
@@ -185,7 +191,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         var head = page.Records switch
         {
             [var last] => new Head(new StoredEvent(last).SequenceNr, page.Version),
-            _ => new Head(0, KeyVersion.None),
+            _ => new Head(0, KeyVersion.None, MayBeRemoved: page.Version != KeyVersion.None),
         };
         CacheHead(persistenceId, head);
         return head;
@@ -206,7 +212,8 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     }
 
     /// <summary>The last stored event of a persistence id.</summary>
-    private sealed record Head(long SequenceNr, long Version);
+    /// <param name="MayBeRemoved">Whether there is no event, and the partition has removed records.</param>
+    private sealed record Head(long SequenceNr, long Version, bool MayBeRemoved = false);
 
     /// <summary>Whole atomic writes that are appended together.</summary>
     /// <param name="predecessor">The sequence number that the last stored event must have.</param>

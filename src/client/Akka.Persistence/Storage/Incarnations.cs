@@ -37,6 +37,11 @@ internal sealed class Incarnation(string persistenceId)
     /// </summary>
     public long RecoveredTo { get; set; }
 
+    /// <summary>
+    /// The highest sequence number among the snapshots at the actor's last load, or 0. Null if it has loaded none here.
+    /// </summary>
+    public long? NewestSnapshotAtLoad { get; set; }
+
     public bool WasRejected(long sequenceNr) => sequenceNr > StoredTo && sequenceNr > RecoveredTo;
 }
 

@@ -6,8 +6,8 @@ namespace Milena.Akka.Persistence.Storage;
 /// <summary>A type that the application has added to the options, with its serde.</summary>
 internal abstract class NamedType
 {
-    public static NamedType Json(Type type, string name) =>
-        (NamedType)Activator.CreateInstance(typeof(NamedType<>).MakeGenericType(type), name)!;
+    public static NamedType Json(Type type, string name, StoreWarnings warnings) =>
+        (NamedType)Activator.CreateInstance(typeof(NamedType<>).MakeGenericType(type), name, warnings)!;
 
     public abstract ValueTask PrepareAsync(object payload, string topic, CancellationToken cancellation);
 
@@ -18,8 +18,8 @@ internal abstract class NamedType
 
 internal sealed class NamedType<T>(string name, ISerde<T> serde) : NamedType
 {
-    public NamedType(string name)
-        : this(name, new PlainJson<T>())
+    public NamedType(string name, StoreWarnings warnings)
+        : this(name, new PlainJson<T>(warnings))
     {
     }
 

@@ -11,6 +11,9 @@ namespace Milena.Akka.Persistence.Storage;
 /// </remarks>
 internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions options)
 {
+    /// <summary>The id of Akka's serializer for Newtonsoft.Json.</summary>
+    private const int DefaultSerializerId = 1;
+
     /// <summary>Lets the serde fetch what <see cref="Write"/> needs, such as a schema from a registry.</summary>
     public ValueTask PrepareAsync(object payload, string topic, CancellationToken cancellation) =>
         options.Find(payload.GetType())?.PrepareAsync(payload, topic, cancellation) ?? default;
@@ -77,6 +80,11 @@ internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions op
         if (!options.AkkaSerialization)
         {
             throw new SerializationException("It needs Akka's serialization, which is off.");
+        }
+
+        if (serializerId == DefaultSerializerId && options.IsAkkaSerializationImplicit)
+        {
+            options.Warnings.ReportDefaultSerializer(record.Topic);
         }
 
         return system.Serialization.Deserialize(

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Milena.Client;
 
@@ -12,19 +13,17 @@ namespace Milena.Akka.Persistence.Storage;
 /// System.Text.Json writes members that it cannot set, and silently skips them when it reads. To detect this, each
 /// value is deserialized again and compared with the original before it is stored.
 /// </remarks>
-internal sealed class PlainJson<T> : ISerde<T>
+internal sealed class PlainJson<T>(StoreWarnings warnings) : ISerde<T>
 {
-    private readonly JsonSerializerOptions _options = new(JsonSerializerDefaults.Web)
-    {
-        IncludeFields = true,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(UsePrivateSetters),
-    };
+    private readonly JsonSerializerOptions _options = CreateOptions(JsonUnmappedMemberHandling.Skip);
+    private readonly JsonSerializerOptions _strictOptions = CreateOptions(JsonUnmappedMemberHandling.Disallow);
+    private volatile bool _hasReportedUnknownMember;
 
     /// <exception cref="JsonException">The value does not survive a round trip through JSON.</exception>
     public void Write(T value, IBufferWriter<byte> destination)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(value, _options);
-        var copy = Read(json);
+        var copy = Deserialize(json, _options);
         // This also runs the getters of the copy, so that both values have filled the same caches when their fields are
         // compared.
         var copyJson = JsonSerializer.SerializeToUtf8Bytes(copy, _options);
@@ -46,8 +45,37 @@ internal sealed class PlainJson<T> : ISerde<T>
         destination.Write(json);
     }
 
-    public T Read(ReadOnlySpan<byte> bytes) =>
-        JsonSerializer.Deserialize<T>(bytes, _options)
+    public T Read(ReadOnlySpan<byte> bytes)
+    {
+        if (_hasReportedUnknownMember)
+        {
+            return Deserialize(bytes, _options);
+        }
+
+        try
+        {
+            return Deserialize(bytes, _strictOptions);
+        }
+        catch (JsonException e)
+        {
+            // This throws again unless an unknown member was the cause.
+            var value = Deserialize(bytes, _options);
+            _hasReportedUnknownMember = true;
+            warnings.ReportUnknownMember(typeof(T), e.Path);
+            return value;
+        }
+    }
+
+    private static JsonSerializerOptions CreateOptions(JsonUnmappedMemberHandling unknownMembers) =>
+        new(JsonSerializerDefaults.Web)
+        {
+            IncludeFields = true,
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(UsePrivateSetters),
+            UnmappedMemberHandling = unknownMembers,
+        };
+
+    private static T Deserialize(ReadOnlySpan<byte> bytes, JsonSerializerOptions options) =>
+        JsonSerializer.Deserialize<T>(bytes, options)
         ?? throw new JsonException("The JSON is null, and a value was expected.");
 
     private static void UsePrivateSetters(JsonTypeInfo type)

@@ -6,16 +6,19 @@ namespace Milena.Akka.Persistence.Storage;
 /// </summary>
 internal sealed class Session
 {
-    public Session(Topics topics, Payloads payloads, int maxSnapshots)
+    public Session(Topics topics, Payloads payloads, PersistenceOptions options)
     {
         var deletions = new Deletions(topics);
         Topics = topics;
+        Deletions = deletions;
         Reader = new EventReader(topics, deletions);
-        Snapshots = new Snapshots(topics, payloads, deletions, maxSnapshots);
-        Writer = new EventWriter(topics, payloads, deletions, Snapshots);
+        Snapshots = new Snapshots(topics, payloads, deletions, options);
+        Writer = new EventWriter(topics, payloads, deletions, Snapshots, options.Warnings);
     }
 
     public Topics Topics { get; }
+
+    public Deletions Deletions { get; }
 
     public EventReader Reader { get; }
 

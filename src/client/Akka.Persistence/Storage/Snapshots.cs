@@ -14,13 +14,16 @@ namespace Milena.Akka.Persistence.Storage;
 /// after it is removed, and are never overwritten. A crash or a second incarnation therefore cannot damage a snapshot.
 /// A crash between changing the parts and changing the list only leaves unused parts behind.
 /// </remarks>
-internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions deletions, int maxSnapshots)
+internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions deletions, PersistenceOptions options)
 {
     /// <summary>The maximum size of a part: half of the default request size limit.</summary>
     private const int PartBytes = 512 << 10;
 
+    private static readonly KeyRecord<byte[]>[] PartTombstone = [new(null, [Headers.Of(RetiredKeys.Header, "true")])];
+
     private readonly KeyQueue _queue = new();
     private readonly SnapshotCheck _check = new(topics);
+    private readonly OldDeletionCheck _oldDeletions = new(topics, options);
 
     private KeyClient Keys => topics.Keys;
 
@@ -46,6 +49,13 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
     public Task<SelectedSnapshot?> LoadAsync(
         Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation) =>
         _queue.RunAsync(actor.PersistenceId, () => ReadLatestMatchingAsync(actor, matches, cancellation));
+
+    /// <returns>0 if there is no snapshot.</returns>
+    public async Task<long> ReadHighestSequenceNrAsync(string persistenceId, CancellationToken cancellation)
+    {
+        var (entries, _) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
+        return entries.LastOrDefault()?.SequenceNr ?? 0;
+    }
 
     private async Task WriteSnapshotAsync(
         SnapshotMetadata metadata, Guid? eventLog, object snapshot, CancellationToken cancellation)
@@ -89,7 +99,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         {
             // Read the deletion mark first: a later mark may rely on a snapshot that this load does not see.
             var mark = await deletions.ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false);
-            var (entries, _) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
+            var (entries, listVersion) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
             var lost = await FindLostAsync(persistenceId, entries, incomplete, cancellation).ConfigureAwait(false);
             var isMarkUncovered = topics.HasForked && mark.LacksSnapshot(entries);
             if (lost is not null || isMarkUncovered)
@@ -98,7 +108,15 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
                 continue;
             }
 
+            if (entries.Length == 0)
+            {
+                var hasDeletedSnapshots = listVersion != KeyVersion.None;
+                await _oldDeletions.CheckMarkAsync(persistenceId, mark, hasDeletedSnapshots, cancellation)
+                    .ConfigureAwait(false);
+            }
+
             actor.DeletedTo = mark.SequenceNr;
+            actor.NewestSnapshotAtLoad = entries.LastOrDefault()?.SequenceNr ?? 0;
             if (entries.LastOrDefault(matches) is not { } entry)
             {
                 return null;
@@ -171,7 +189,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         // newer snapshot covers may already be deleted.
         var newer = entries.Where(entry => entry.SequenceNr > saved.SequenceNr).ToList();
         var older = entries.Where(entry => entry.SequenceNr < saved.SequenceNr)
-            .TakeLast(maxSnapshots - 1 - newer.Count);
+            .TakeLast(options.MaxSnapshots - 1 - newer.Count);
         return [.. older, saved, .. newer];
     }
 
@@ -227,7 +245,8 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
     private Task<long[]> DeletePartsAsync(IEnumerable<Entry> entries, CancellationToken cancellation) =>
         Task.WhenAll(entries
             .SelectMany(entry => Enumerable.Range(0, entry.Parts).Select(part => GetPartKey(entry, part)))
-            .Select(key => Keys.AppendAsync<string, byte[]>(topics.State, key, KeyVersion.Any, null, cancellation)));
+            .Select(key => Keys.AppendRecordsAsync(
+                topics.State, key, KeyVersion.Any, PartTombstone, cancellation: cancellation)));
 
     /// <returns>The entries in the order of their sequence numbers.</returns>
     private async Task<(Entry[] Entries, long Version)> ReadListAsync(

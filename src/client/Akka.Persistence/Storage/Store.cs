@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Akka.Event;
 using Milena.Client;
 using Milena.Client.Akka;
 
@@ -20,16 +21,24 @@ internal sealed class Store
 {
     private readonly Lock _lock = new();
     private readonly MilenaClient _client;
+    private readonly Stores _stores;
     private Session _session;
 
     private Store(ExtendedActorSystem system, string path)
     {
         var setup = system.Settings.Setup.Get<PersistenceSetup>();
-        Options = PersistenceSection.Read(system.Settings.Config, path, setup.HasValue ? setup.Value.Configure : null);
+        var configure = setup.HasValue ? setup.Value.Configure : null;
+        var log = Logging.GetLogger(system, typeof(MilenaPersistence));
+        Options = PersistenceSection.Read(system.Settings.Config, path, configure, new StoreWarnings(log));
+        _stores = system.WithExtension<Stores, StoresProvider>();
         _client = system.GetMilenaClient();
         Payloads = new Payloads(system, Options);
         _session = CreateSession(createsTopics: true);
+        Started = OpenTopicsAtStartAsync(_session.Topics, log);
     }
+
+    /// <summary>Completes when the topics have been created and checked, or the failure has been logged.</summary>
+    public Task Started { get; }
 
     public PersistenceOptions Options { get; }
 
@@ -43,6 +52,12 @@ internal sealed class Store
     public static Store GetOrCreate(ActorSystem system, string path) =>
         system.WithExtension<Stores, StoresProvider>().ByPath
             .GetOrAdd(path, static (section, owner) => new Store(owner, section), (ExtendedActorSystem)system);
+
+    /// <summary>What the plug-ins of other sections know of an actor, which may mix them with this section's.</summary>
+    public IEnumerable<Incarnation> FindInOtherSections(IActorRef? actor, string persistenceId) =>
+        _stores.ByPath
+            .Where(section => section.Value != this)
+            .Select(section => section.Value.Incarnations.GetOrCreate(actor, persistenceId));
 
     /// <summary>The session from which the actor has recovered, or else the current one.</summary>
     public Session GetSession(Incarnation actor) => actor.Session ?? GetCurrentSession();
@@ -67,6 +82,19 @@ internal sealed class Store
         return session;
     });
 
+    private static async Task OpenTopicsAtStartAsync(Topics topics, ILoggingAdapter log)
+    {
+        try
+        {
+            await topics.OpenAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            // An application may start before its cluster, or before its ACLs exist.
+            log.Error(e, "The topics of '{0}' cannot be used yet. Each recovery tries again.", topics.Events);
+        }
+    }
+
     private Session GetCurrentSession()
     {
         lock (_lock)
@@ -82,7 +110,7 @@ internal sealed class Store
     }
 
     private Session CreateSession(bool createsTopics) =>
-        new(new Topics(_client, Options, createsTopics), Payloads, Options.MaxSnapshots);
+        new(new Topics(_client, Options, createsTopics), Payloads, Options);
 
     private sealed class Stores : IExtension
     {

@@ -41,8 +41,10 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options, bo
     /// <summary>The history of <see cref="Events"/> when the topics were opened.</summary>
     public LogHistory EventLog { get; private set; } = new(Guid.Empty, Guid.Empty, TopicForks.None);
 
+    public TopicForks StateForks { get; private set; } = TopicForks.None;
+
     /// <summary>Whether a restore or a forced cutover may have cut the partitions at different times.</summary>
-    public bool HasForked { get; private set; }
+    public bool HasForked => !EventLog.Forks.All.IsEmpty || !StateForks.All.IsEmpty;
 
     /// <summary>Whether a log has changed since it was opened. A mirrored log can fork unnoticed.</summary>
     public bool MayBeOutdated => Keys.Pins.IsOutdated || _wasMirrored;
@@ -101,7 +103,7 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options, bo
             .ConfigureAwait(false);
         EventLog = await ReadHistoryAsync(Events).ConfigureAwait(false);
         var stateLog = await ReadHistoryAsync(State).ConfigureAwait(false);
-        HasForked = !EventLog.Forks.All.IsEmpty || !stateLog.Forks.All.IsEmpty;
+        StateForks = stateLog.Forks;
         Keys = Keys.Pin(Events, EventLog.Version).Pin(State, stateLog.Version);
         _wasMirrored = roles.Values.Any(standby => standby.Role == SiteRole.Mirrored);
         return partitionCounts[0];
@@ -113,43 +115,22 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options, bo
     private async Task<int> EnsureTopicAsync(
         string topic, Dictionary<string, string> required, CancellationToken cancellation)
     {
-        var admin = client.Admin;
-        if (createsTopics && await StateTopics.FindAsync(admin, topic, cancellation).ConfigureAwait(false) is null)
+        var setup = new TopicSetup(client.Admin, options, topic, required);
+        if (createsTopics)
         {
-            var settings = new Dictionary<string, string>(required) { [KeyIndexes.ConditionalOnlySetting] = "true" };
-            await StateTopics.CreateAsync(
-                admin,
-                topic,
-                options.Partitions,
-                options.ReplicationFactor,
-                settings,
-                cancellation).ConfigureAwait(false);
+            await setup.CreateOrAdoptTopicAsync(cancellation).ConfigureAwait(false);
         }
 
-        return await StateTopics.RetryWhileTopicUnknownAsync(
-            () => ValidateTopicAsync(topic, required, cancellation), cancellation).ConfigureAwait(false);
-    }
+        return await StateTopics.RetryWhileTopicUnknownAsync(ValidateTopicAsync, cancellation).ConfigureAwait(false);
 
-    private async Task<int> ValidateTopicAsync(
-        string topic, Dictionary<string, string> required, CancellationToken cancellation)
-    {
-        var actual =
-            await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation).ConfigureAwait(false);
-        var missingSettings = required
-            .Where(
-                setting => !setting.Value.Equals(
-                    actual.GetValueOrDefault(setting.Key)?.Value, StringComparison.OrdinalIgnoreCase))
-            .Select(setting => $"{setting.Key}={setting.Value}").ToList();
-        if (missingSettings.Count > 0)
+        async Task<int> ValidateTopicAsync()
         {
-            throw new ClientException(
-                ErrorCode.InvalidConfig,
-                $"Akka.Persistence needs {string.Join(", ", missingSettings)} on the topic '{topic}'.");
-        }
+            await setup.RequireSettingsAsync(cancellation).ConfigureAwait(false);
 
-        // The probe fails until the broker that the client queries has learned of a new topic.
-        await ProbeAsync(topic, cancellation).ConfigureAwait(false);
-        return (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false))
-            .Partitions.Count;
+            // The probe fails until the broker that the client queries has learned of a new topic.
+            await ProbeAsync(topic, cancellation).ConfigureAwait(false);
+            return (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false))
+                .Partitions.Count;
+        }
     }
 }
