@@ -87,17 +87,37 @@ internal sealed class TransactionWriter<TKey, TValue>(
                 + "nothing, and ProducerMessage.Multi several records.");
     }
 
+    private Producer GetProducer(ILeaseCommitter source) => _producer ??= client.CreateProducer(
+        client.Options.Producer with { TransactionalId = transactionalId ?? $"{source.Group}-{Guid.NewGuid():N}" });
+
+    /// <summary>
+    /// A second message for a record fails the stream. If the first has already committed the record, this moves the
+    /// group back, so that the next stream produces the second message too.
+    /// </summary>
+    private async Task RewindToRepeatedRecordsAsync(ILeaseCommitter source, List<PartitionOffset> inputs)
+    {
+        var offsets = inputs
+            .Where(input => input.Offset < input.Lease.CommittedEndOffset)
+            .OrderBy(input => input.Offset)
+            .DistinctBy(input => input.Partition)
+            .ToDictionary(input => input.Partition, input => input.Next with { Offset = input.Offset });
+        if (offsets.Count == 0)
+        {
+            return;
+        }
+
+        await using var transaction = await GetProducer(source).BeginTransactionAsync().ConfigureAwait(false);
+        await source.AddToAsync(transaction, offsets).ConfigureAwait(false);
+        await transaction.CommitAsync().ConfigureAwait(false);
+    }
+
     private async Task<List<ProducerResult<TKey, TValue, PartitionOffset>>> CommitAsync(
         ILeaseCommitter source, List<ProducerMessage<TKey, TValue, PartitionOffset>> messages)
     {
-        var offsets = CollectOffsetsToCommit(messages.Select(message => message.PassThrough));
-        if (_producer is null)
-        {
-            var id = transactionalId ?? $"{source.Group}-{Guid.NewGuid():N}";
-            _producer = client.CreateProducer(client.Options.Producer with { TransactionalId = id });
-        }
-
-        var producer = _producer;
+        var inputs = messages.ConvertAll(message => message.PassThrough);
+        await RewindToRepeatedRecordsAsync(source, inputs).ConfigureAwait(false);
+        var offsets = CollectOffsetsToCommit(inputs);
+        var producer = GetProducer(source);
         await using var transaction = await producer.BeginTransactionAsync().ConfigureAwait(false);
         var sending = messages.ConvertAll(message => Task.WhenAll(message.Records.Select(SendRecordAsync)));
         var positions = await Task.WhenAll(sending).ConfigureAwait(false);

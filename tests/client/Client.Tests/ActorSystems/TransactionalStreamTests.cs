@@ -213,7 +213,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     [Theory]
     [InlineData(1)]
     [InlineData(10)]
-    public async Task Two_messages_for_one_record_fail_the_stream(int ofTransaction)
+    public async Task Two_messages_for_one_record_fail_the_stream_and_leave_the_record_unprocessed(int ofTransaction)
     {
         await FillAsync(_name, partitions: 1, 1);
         var stream = MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name))
@@ -224,6 +224,13 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
                 Materializer);
         var error = await Assert.ThrowsAsync<InvalidOperationException>(() => stream.WaitAsync(Deadline));
         Assert.Contains("ProducerMessage.Multi", error.Message, StringComparison.Ordinal);
+
+        await SendAsync(_name, partition: 0, from: 1, count: 1);
+        var settings = CreateConsumerSettings(_name) with { StopTimeout = TimeSpan.Zero };
+        var next = await MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name))
+            .RunWith(Sink.First<TransactionalMessage<string, int>>(), Materializer)
+            .WaitAsync(Deadline);
+        Assert.Equal(0, next.Record.Offset);
     }
 
     [Fact]
