@@ -51,6 +51,19 @@ internal abstract class DataFormat<T>
     /// <summary>Whether reading data requires the schema that it was written with.</summary>
     public abstract bool NeedsWritersSchema { get; }
 
+    /// <summary>The type's name in its schema; null for Avro, which is read by the writer's schema.</summary>
+    public virtual string? RecordName => null;
+
+    /// <exception cref="FormatException">The data was written as another type.</exception>
+    public void RequireOwnRecordName(ParsedSchema writer, IReadOnlyList<int>? messageIndexes)
+    {
+        var name = writer is ProtobufSchema file ? file.GetMessageShape(messageIndexes).Name : writer.Name;
+        if (RecordName is not null && name != RecordName)
+        {
+            throw new FormatException($"It was written as '{name}', and is read as '{RecordName}'.");
+        }
+    }
+
     public abstract ValueSchema SchemaOf(T value);
 
     /// <param name="schema">The schema to write with: the type's own or another one.</param>

@@ -34,7 +34,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     private readonly RecordRules _rules = new(options, (registry as SchemaRegistryClient)?.Keys);
 
     /// <summary>Whether reading a record needs its schema. Otherwise one reader serves all records.</summary>
-    private readonly bool _needsSchema = format.NeedsWritersSchema || options.RunRules || options.ValidateJson;
+    private readonly bool _needsSchema =
+        format.NeedsWritersSchema || options.RunRules || options.ValidateJson || options.CheckRecordName;
 
     private readonly bool _validatesJson = options.ValidateJson && format.Format == SchemaFormat.Json;
 
@@ -255,6 +256,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
 
         var source = _sources.GetValueOrDefault(CreateSourceKey(frame, part))
+            ?? FindSourceOfAnyTopic(frame)
             ?? throw new InvalidOperationException(
                 $"{nameof(PrepareToReadAsync)} has to complete before the bytes are read.");
         if (frame.Id is not null && source.IsKnown && format.Format != SchemaFormat.Protobuf)
@@ -266,9 +268,19 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return RunRulesAndRead(source, bytes, length, frame.MessageIndexes, part);
     }
 
+    /// <summary>Serves a caller that prepares each schema id only once, whatever topic it reads.</summary>
+    private Source? FindSourceOfAnyTopic(SchemaFrame frame) => _migrates
+        ? null
+        : _sources.FirstOrDefault(entry => entry.Key.Id == frame.Id && entry.Key.Guid == frame.Guid).Value;
+
     private T RunRulesAndRead(
         Source source, ReadOnlySpan<byte> bytes, int start, IReadOnlyList<int>? messageIndexes, in RecordPart part)
     {
+        if (options.CheckRecordName && source.WriterSchema is { } writer)
+        {
+            format.RequireOwnRecordName(writer, messageIndexes);
+        }
+
         if (source.Rules is null)
         {
             return source.Read(bytes[start..]);
@@ -278,18 +290,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return source.Read(data.Span);
     }
 
-    /// <summary>
-    /// With migration, the key includes the topic, because the reader's version depends on the topic's subject.
-    /// </summary>
-    private SourceKey CreateSourceKey(SchemaFrame frame, in RecordPart part)
-    {
-        if (_migrates)
-        {
-            return new SourceKey(frame.Id, frame.Guid, part.Topic, part.IsKey);
-        }
-
-        return new SourceKey(frame.Id, frame.Guid, Topic: null, IsKey: false);
-    }
+    private static SourceKey CreateSourceKey(SchemaFrame frame, in RecordPart part) =>
+        new(frame.Id, frame.Guid, part.Topic, part.IsKey);
 
     /// <summary>
     /// Returns the source of the previous record if these bytes begin with the same schema id, which saves a lookup.
@@ -300,11 +302,6 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         if (_lastSource is not { Key.Id: { } id } last || !HasIdPrefix(bytes, id) || FindSchemaHeader(part) is not null)
         {
             return null;
-        }
-
-        if (!_migrates)
-        {
-            return last;
         }
 
         var hasSameSubject = last.Key.Topic == part.Topic && last.Key.IsKey == part.IsKey;
@@ -549,12 +546,13 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         {
             var registered = await GetSchemaByIdOrGuidAsync(key, cancellation).ConfigureAwait(false);
             source = await CreateSourceAsync(key, registered).ConfigureAwait(false);
+            source.WriterSchema = registered.Schema;
         }
         catch (RegistryException e) when (IsMissingOrInvalidSchema(e) || WasReadWithoutSchema(key))
         {
             // Cache the failure, because the next record would almost certainly get the same response. An id that was
             // already being read without its schema continues to be read that way while the registry is down.
-            if (format.NeedsWritersSchema || _validatesJson)
+            if (format.NeedsWritersSchema || _validatesJson || options.CheckRecordName)
             {
                 source = Source.Unreadable(key, e.Message, e);
             }
@@ -577,12 +575,31 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     private ValueTask<RegisteredSchema> GetSchemaByIdOrGuidAsync(SourceKey key, CancellationToken cancellation)
     {
-        if (key.Id is { } id)
+        if (key.Id is not { } id)
         {
-            return registry.GetAsync(id, cancellation: cancellation);
+            return registry.GetAsync(key.Guid!.Value, cancellation);
         }
 
-        return registry.GetAsync(key.Guid!.Value, cancellation);
+        if (registry is SchemaRegistryClient client && FindSubjectOfUnreadRecord(key) is { Length: > 0 } subject)
+        {
+            return client.GetInSubjectAsync(id, subject, cancellation);
+        }
+
+        return registry.GetAsync(id, cancellation: cancellation);
+    }
+
+    /// <returns>Null if the subject depends on the record's name, which only its schema tells.</returns>
+    private string? FindSubjectOfUnreadRecord(SourceKey key)
+    {
+        try
+        {
+            return options.Subject(key.Topic, key.IsKey, recordName: null);
+        }
+        catch (Exception)
+        {
+            // An application's own function may fail in any way without a name.
+            return null;
+        }
     }
 
     /// <summary>The error codes of the HTTP statuses 404 to 422.</summary>
@@ -660,7 +677,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     {
         try
         {
-            return options.Subject(key.Topic!, key.IsKey, writer.Schema.Name);
+            return options.Subject(key.Topic, key.IsKey, writer.Schema.Name);
         }
         catch (InvalidOperationException)
         {
@@ -733,8 +750,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     }
 
     /// <summary>Records with the same source key are read in the same way.</summary>
-    /// <param name="Topic">Null if data is not migrated.</param>
-    private sealed record SourceKey(int? Id, Guid? Guid, string? Topic, bool IsKey);
+    /// <param name="Topic">Decides the subject, and so the context of the id and the reader's version.</param>
+    private sealed record SourceKey(int? Id, Guid? Guid, string Topic, bool IsKey);
 
     /// <summary>How data with one schema id is read.</summary>
     private sealed class Source(SourceKey key, DataReader<T> read, bool isKnown = true)
@@ -751,6 +768,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         public bool IsReadable { get; private init; } = true;
 
         public DataReader<T> Read { get; } = read;
+
+        /// <summary>Null if the schema could not be loaded.</summary>
+        public ParsedSchema? WriterSchema { get; set; }
 
         /// <summary>Null if there is neither a migration nor a rule to run.</summary>
         public ReadingRules? Rules { get; init; }

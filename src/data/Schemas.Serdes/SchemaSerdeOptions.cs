@@ -50,6 +50,12 @@ public sealed record SchemaSerdeOptions
     /// </summary>
     public bool CheckFieldRules { get; init; }
 
+    /// <summary>
+    /// Whether a reader of JSON or Protobuf refuses a record of another type: one whose schema has another title, or
+    /// whose message has another full name. Use it for a topic with several types.
+    /// </summary>
+    public bool CheckRecordName { get; init; }
+
     /// <summary>Writes with the schema that has this id, and registers no schema (<c>use.schema.id</c>).</summary>
     public int? SchemaId { get; init; }
 

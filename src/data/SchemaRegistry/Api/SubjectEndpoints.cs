@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Milena.Http;
 using Milena.SchemaRegistry.Mirroring;
 using Milena.SchemaRegistry.Rules;
+using Milena.Schemas;
 using Milena.Security;
 
 namespace Milena.SchemaRegistry.Api;
@@ -104,6 +105,11 @@ internal sealed class SubjectEndpoints(
             },
             context.RequestAborted);
         var state = unchangedState ?? log.State;
+        if (unchangedState is null)
+        {
+            WarnOfChangedUnits(state, version);
+        }
+
         var formatted = reader.ReadAs(state, version, context.GetQueryValue("format"));
         var response = SchemaResponse.ForRegistration(formatted, context.TakesFullResponses());
 
@@ -241,5 +247,22 @@ internal sealed class SubjectEndpoints(
         };
         return cache.WriteAsync(
             context, response, state, new CacheCondition(context.GetPathSubject(state), Operation.Describe, request));
+    }
+
+    private void WarnOfChangedUnits(RegistryState state, SchemaVersion added)
+    {
+        const int maxNamedChanges = 10;
+        var previous = state.LiveVersionsOf(added.Subject).LastOrDefault(version => version.Version < added.Version);
+        if (previous is not { Type: SchemaTypes.Avro })
+        {
+            return;
+        }
+
+        var changes = AvroUnitChanges.FindChanges(reader.TryRead(state, previous), reader.TryRead(state, added));
+        var text = string.Join(", ", changes.Take(maxNamedChanges));
+        if (text.Length > 0)
+        {
+            ChangeLog.UnitsChanged(log.Logger, added.Version, added.Subject, text);
+        }
     }
 }

@@ -32,6 +32,8 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
 
     public override bool NeedsWritersSchema => false;
 
+    public override string? RecordName => _schema.Name;
+
     public override ValueSchema SchemaOf(T value) => _schema;
 
     public override DataWriter<T> CreateWriter(ParsedSchema schema) => (value, destination) =>

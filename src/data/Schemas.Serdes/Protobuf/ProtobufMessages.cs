@@ -25,6 +25,8 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
 
     public override bool NeedsWritersSchema => false;
 
+    public override string? RecordName => _schema.Name;
+
     public override ValueSchema SchemaOf(T value) => _schema;
 
     public override DataWriter<T> CreateWriter(ParsedSchema schema) =>

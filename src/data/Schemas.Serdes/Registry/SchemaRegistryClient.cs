@@ -12,6 +12,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 
     private readonly RegistryConnection _connection;
     private readonly SharedResults<(string Context, int Id), RegisteredSchema> _byId;
+    private readonly SharedResults<(string Subject, int Id), RegisteredSchema> _bySubjectAndId;
     private readonly SharedResults<Guid, RegisteredSchema> _byGuid;
     private readonly SharedResults<(string Subject, int Version), RegisteredSchema> _byVersion;
     private readonly SharedResults<(string Subject, int Version), RegisteredSchema> _byVersionIncludingDeleted;
@@ -30,6 +31,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         options ??= new SchemaRegistryOptions();
         _connection = new RegistryConnection(urls, options);
         _byId = new(options.Time, revalidateAfter: options.RevalidateAfter);
+        _bySubjectAndId = new(options.Time, revalidateAfter: options.RevalidateAfter);
         _byGuid = new(options.Time);
         _byVersion = new(options.Time, revalidateAfter: options.RevalidateAfter);
         _byVersionIncludingDeleted = new(options.Time);
@@ -128,6 +130,10 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
             key => FetchVersionAsync(key.Subject, $"{key.Version}?deleted=true"),
             CancellationToken.None);
 
+    /// <summary>Gets the schema of a record. A registry may find the subject, and so the id, in any context.</summary>
+    internal ValueTask<RegisteredSchema> GetInSubjectAsync(int id, string subject, CancellationToken cancellation) =>
+        _bySubjectAndId.GetAsync((subject, id), key => FetchInSubjectAsync(key.Subject, key.Id), cancellation);
+
     /// <summary>Gets the settings that apply to a subject: its own, or else those of the whole registry.</summary>
     internal Task<SchemaResponse> GetConfigAsync(string subject) =>
         SendSharedRequestAsync($"/config/{EscapeForUrl(subject)}?defaultToGlobal=true");
@@ -140,6 +146,24 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         var query = context.Length > 0 ? $"?subject={EscapeForUrl(context)}" : "";
         var response = await SendSharedRequestAsync($"/schemas/ids/{id}{query}").ConfigureAwait(false);
         return await ParseResponseAsync(response, context, id).ConfigureAwait(false);
+    }
+
+    private async Task<RegisteredSchema> FetchInSubjectAsync(string subject, int id)
+    {
+        SchemaResponse response;
+        try
+        {
+            response = await SendSharedRequestAsync($"/schemas/ids/{id}?subject={EscapeForUrl(subject)}")
+                .ConfigureAwait(false);
+        }
+        catch (RegistryException e) when (e.ErrorCode is 403 or (>= 40300 and < 42300))
+        {
+            // A registry may refuse a subject that lacks the id, as when the record was copied from another topic.
+            return await GetAsync(id, subject).ConfigureAwait(false);
+        }
+
+        return await ParseResponseAsync(response, GetContextPrefix(response.Subject ?? subject), id)
+            .ConfigureAwait(false);
     }
 
     private async Task<RegisteredSchema> FetchByGuidAsync(Guid guid)

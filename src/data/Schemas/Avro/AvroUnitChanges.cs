@@ -1,0 +1,78 @@
+namespace Milena.Schemas;
+
+/// <summary>
+/// Finds the fields whose logical type or scale differs between two Avro schemas. Schema resolution ignores both, so
+/// such schemas are compatible although the same bytes mean another value.
+/// </summary>
+internal static class AvroUnitChanges
+{
+    private const int MaxComparedPairs = 100_000;
+
+    /// <returns>A phrase for each change; none for other formats.</returns>
+    public static IEnumerable<string> FindChanges(ParsedSchema? older, ParsedSchema? newer)
+    {
+        if (older is not AvroSchema before || newer is not AvroSchema after)
+        {
+            yield break;
+        }
+
+        var pending = new Queue<Pair>([new Pair("the root", before.Type, after.Type)]);
+        var compared = new HashSet<(AvroType, AvroType)>();
+        while (compared.Count + pending.Count < MaxComparedPairs && pending.TryDequeue(out var pair))
+        {
+            if (!compared.Add((pair.Older, pair.Newer)))
+            {
+                continue;
+            }
+
+            var oldUnit = DescribeUnit(pair.Older);
+            var newUnit = DescribeUnit(pair.Newer);
+            if (oldUnit is not null && newUnit is not null && oldUnit != newUnit)
+            {
+                yield return $"{pair.Field} from {oldUnit} to {newUnit}";
+            }
+
+            foreach (var part in PairParts(pair).Take(MaxComparedPairs))
+            {
+                pending.Enqueue(part);
+            }
+        }
+    }
+
+    private static string? DescribeUnit(AvroType type) =>
+        type.LogicalType == "decimal" ? $"decimal with scale {type.NumberOf("scale") ?? 0}" : type.LogicalType;
+
+    private static IEnumerable<Pair> PairParts(Pair pair)
+    {
+        if (pair.Older.Kind == AvroKind.Union)
+        {
+            return pair.Older.Parts.Select(branch => pair with { Older = branch });
+        }
+
+        return pair.Newer.Kind switch
+        {
+            AvroKind.Union => PairWithBranch(pair),
+            AvroKind.Record => pair.Newer.Fields.SelectMany(field => PairWithOlderField(pair, field)),
+            _ => pair.Older.Parts.Zip(pair.Newer.Parts, (older, newer) => new Pair(pair.Field, older, newer)),
+        };
+    }
+
+    private static IEnumerable<Pair> PairWithBranch(Pair pair)
+    {
+        var index = pair.Newer.FindBranch(pair.Older.BranchName);
+        if (index < 0 && pair.Older.Kind == AvroKind.Int)
+        {
+            index = pair.Newer.FindBranch("long");
+        }
+
+        return index < 0 ? [] : [pair with { Newer = pair.Newer.Parts[index] }];
+    }
+
+    private static IEnumerable<Pair> PairWithOlderField(Pair records, AvroField field) =>
+        field.Aliases.Prepend(field.Name)
+            .Where(records.Older.FieldsByName.ContainsKey)
+            .Select(name => records.Older.FieldsByName[name].Type)
+            .Select(older => new Pair($"{records.Newer.BranchName}.{field.Name}", older, field.Type));
+
+    private sealed record Pair(string Field, AvroType Older, AvroType Newer);
+}
