@@ -189,9 +189,8 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
                 error);
         }
 
-        IReadOnlyList<KeyValuePair<string, byte[]?>> headers =
+        IReadOnlyList<KeyValuePair<string, byte[]?>> context =
         [
-            .. part.Headers,
             CreateHeader(RuleNameHeader, error.Rule.Name),
             CreateHeader("__rule.mode", error.Mode.ToString().ToUpperInvariant()),
             CreateHeader("__rule.subject", subject),
@@ -200,7 +199,25 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         ];
         var key = part.IsKey ? content : null;
         var value = part.IsKey ? null : content;
-        error.DeadLetter = client.Producer.SendAsync(error.DeadLetterTopic!, key, value, headers).AsTask();
+        var record = new ForwardedRecord(error.DeadLetterTopic!, key, value, [.. part.Headers]) { Context = context };
+        error.DeadLetter = ForwardRecordAsync(client, record);
+    }
+
+    /// <summary>Tries the client's own producer first, because the application flushes only that one.</summary>
+    private static async Task<RecordPosition> ForwardRecordAsync(MilenaClient client, ForwardedRecord record)
+    {
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers = [.. record.Headers, .. record.Context];
+        try
+        {
+            return await client.Producer.SendAsync(record.Topic, record.Key, record.Value, headers)
+                .ConfigureAwait(false);
+        }
+        catch (ClientException e) when (RecordForwarder.IsTooLarge(e.Code))
+        {
+            var forwarder = new RecordForwarder(client, client.Options.Producer with { TransactionalId = null });
+            await using var disposal = forwarder.ConfigureAwait(false);
+            return await forwarder.SendAsync(record, CancellationToken.None).ConfigureAwait(false);
+        }
     }
 
     private static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) =>

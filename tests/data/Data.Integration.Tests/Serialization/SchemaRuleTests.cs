@@ -140,6 +140,11 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
             ],
             letter.Headers.Select(header => $"{header.Key}={Encoding.UTF8.GetString(header.Value!)}"));
 
+        // As JSON and with the rule's headers, this record exceeds the limit.
+        var large = new Payment(500, new string('x', (1 << 20) - 128));
+        await (await Assert.ThrowsAsync<RuleException>(() => serde.WriteAsync(large, "orders"))).DeadLetter!;
+        Assert.Contains(large.Payer!, (await consumer.NextAsync(_deadline)).Value);
+
         // Without a client, the record is refused all the same.
         Assert.Contains(
             "DeadLetters is not set",
