@@ -46,6 +46,8 @@ public sealed record CommittableOffset : ICommittable
 
     internal PartitionLease Lease { get; }
 
+    private bool IsCommitted => Lease.CommittedEndOffset > Offset;
+
     private int LeaderEpoch { get; }
 
     /// <inheritdoc/>
@@ -53,6 +55,20 @@ public sealed record CommittableOffset : ICommittable
     {
         MarkProcessed();
         return Lease.Committer.CommitAsync([Lease], cancellation);
+    }
+
+    /// <summary>Repeats a commit that the group refuses, as it does during a rebalance.</summary>
+    /// <returns>False if the partition is lost, so that its next reader gets the record.</returns>
+    internal async Task<bool> CommitUnlessRevokedAsync(ClientOptions options)
+    {
+        await CommitAsync().ConfigureAwait(false);
+        while (!IsCommitted && Lease.Committer.IsHeld(Lease))
+        {
+            await Task.Delay(options.RetryBackoffMax, options.Time).ConfigureAwait(false);
+            await CommitAsync().ConfigureAwait(false);
+        }
+
+        return IsCommitted;
     }
 
     /// <summary>

@@ -83,11 +83,13 @@ public static class MilenaConsumer
     public static Source<ConsumedRecord<TKey, TValue>, IConsumerControl> AtMostOnceSource<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
         CommittableSource(settings, subscription)
-            .Via(AsyncFlow.Of<CommittableMessage<TKey, TValue>, ConsumedRecord<TKey, TValue>>(1, static async message =>
+            .Via(AsyncFlow.Of<CommittableMessage<TKey, TValue>, ConsumedRecord<TKey, TValue>[]>(1, async message =>
             {
-                await message.CommittableOffset.CommitAsync().ConfigureAwait(false);
-                return message.Record;
-            }));
+                var offset = (CommittableOffset)message.CommittableOffset;
+                var isCommitted = await offset.CommitUnlessRevokedAsync(settings.Client.Options).ConfigureAwait(false);
+                return isCommitted ? [message.Record] : [];
+            }))
+            .SelectMany(static records => records);
 
     /// <summary>
     /// Emits a source for each partition that is assigned to this consumer. That source completes when the partition
