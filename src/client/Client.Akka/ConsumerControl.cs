@@ -16,6 +16,12 @@ public interface IConsumerControl
     Task ShutdownAsync();
 }
 
+internal interface IDrainableControl : IConsumerControl
+{
+    /// <summary>Announces that <see cref="IConsumerControl.ShutdownAsync"/> follows the end of the stream.</summary>
+    void BeginDrain();
+}
+
 /// <summary>
 /// Shuts a stream down gracefully: all emitted records are processed and committed, and then the consumer leaves its
 /// group.
@@ -50,6 +56,7 @@ public static class DrainingControl
     /// <param name="streamCompletion">What the last sink of the stream materialized.</param>
     public static async Task<T> DrainAndShutdownAsync<T>(this IConsumerControl control, Task<T> streamCompletion)
     {
+        (control as IDrainableControl)?.BeginDrain();
         await control.StopAsync().ConfigureAwait(false);
         try
         {

@@ -22,15 +22,22 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
 
     /// <summary>
     /// How long a committable source stays in its group after it has ended, so that the records it has emitted can
-    /// still be committed. A source that failed leaves the group immediately.
+    /// still be committed. A source that failed leaves the group immediately. The default is 30 s, and
+    /// <see cref="ConsumerOptions.MaxPollInterval"/> during <c>DrainAndShutdownAsync</c>.
     /// </summary>
-    public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan StopTimeout
+    {
+        get => ExplicitStopTimeout ?? TimeSpan.FromSeconds(30);
+        init => ExplicitStopTimeout = value;
+    }
 
     /// <summary>
     /// How long a revocation waits for the stream to process the partition's records in flight. The next reader gets
     /// the unprocessed ones again.
     /// </summary>
     public TimeSpan RevokeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
+
+    internal TimeSpan? ExplicitStopTimeout { get; private init; }
 
     /// <summary>
     /// Reads <c>stop-timeout</c>, <c>wait-close-partition</c> and the consumer's settings in <c>kafka-clients</c>, such
@@ -49,7 +56,7 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
         {
             Group = section.ReadKafkaSetting("group.id"),
             Options = section.Apply(KafkaSettings.ConsumerSetters, defaults.Options),
-            StopTimeout = section.ReadDuration("stop-timeout", defaults.StopTimeout),
+            ExplicitStopTimeout = section.FindDuration("stop-timeout"),
             RevokeTimeout = section.ReadDuration("wait-close-partition", defaults.RevokeTimeout),
         });
     }

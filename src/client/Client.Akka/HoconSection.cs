@@ -59,8 +59,11 @@ internal sealed class HoconSection
     }
 
     /// <summary>A duration above zero, such as <c>500ms</c>.</summary>
-    public TimeSpan ReadDuration(string key, TimeSpan defaultValue) =>
-        TakeSetting(key, defaultValue, ParsePositiveDuration);
+    public TimeSpan ReadDuration(string key, TimeSpan defaultValue) => FindDuration(key) ?? defaultValue;
+
+    /// <summary>A duration above zero; null if it is not set.</summary>
+    public TimeSpan? FindDuration(string key) =>
+        TakeSetting<TimeSpan?>(key, null, value => ParsePositiveDuration(value));
 
     /// <summary>A whole number above zero.</summary>
     public int ReadNumber(string key, int defaultValue) => TakeSetting(key, defaultValue, ParsePositiveNumber);

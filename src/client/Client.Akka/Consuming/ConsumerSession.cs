@@ -16,7 +16,7 @@ namespace Milena.Client.Akka;
 /// <see cref="ConsumerSettings{TKey, TValue}.StopTimeout"/>; they are committed; the consumer leaves its group. After a
 /// failure, the second step is skipped.
 /// </remarks>
-internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumerControl
+internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainableControl
 {
     /// <summary>
     /// How long reading waits for space in the inbox before it pauses the partitions. Rebalances are delayed meanwhile.
@@ -42,6 +42,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     private Task _readLoop = Task.CompletedTask;
     private bool _isStopRequested;
     private volatile bool _isEnding;
+    private volatile bool _isDraining;
     private volatile bool _isAbandoned;
 
     /// <param name="isCommittable">Whether the stream commits the records that it has processed.</param>
@@ -106,6 +107,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         _ended.TrySetResult();
         _ = CloseAsync(failure);
     }
+
+    public void BeginDrain() => _isDraining = _settings.ExplicitStopTimeout is null;
 
     public Task StopAsync()
     {
@@ -313,7 +316,11 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
         if (_isCommittable && !isLost)
         {
-            if (!_isEnding)
+            if (_isDraining)
+            {
+                await WaitForLastRecordsAsync(allProcessed).ConfigureAwait(false);
+            }
+            else if (!_isEnding)
             {
                 await WaitAtMostAsync(allProcessed, _settings.RevokeTimeout).ConfigureAwait(false);
             }
@@ -348,9 +355,11 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             {
                 if (failure is null)
                 {
-                    await WaitAtMostAsync(Task.WhenAny(allProcessed, _shutdownRequested.Task), _settings.StopTimeout)
-                        .ConfigureAwait(false);
+                    await WaitForLastRecordsAsync(allProcessed).ConfigureAwait(false);
                 }
+
+                // A revocation must not wait for the same records again.
+                _shutdownRequested.TrySetResult();
 
                 // Commit here, because manually assigned partitions are not revoked when the consumer leaves.
                 await CommitQuietlyAsync([.. _leases.Values.Select(holder => holder.Lease)]).ConfigureAwait(false);
@@ -368,6 +377,16 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         {
             _closed.TrySetResult();
         }
+    }
+
+    /// <summary>
+    /// A drain reports the end of its stream, so it may take as long as a handler of a plain consumer. Otherwise a
+    /// record that the stream has dropped looks like one in flight, and the wait must be short.
+    /// </summary>
+    private Task WaitForLastRecordsAsync(Task allProcessed)
+    {
+        var timeout = _isDraining ? _settings.Options.MaxPollInterval : _settings.StopTimeout;
+        return WaitAtMostAsync(Task.WhenAny(allProcessed, _shutdownRequested.Task), timeout);
     }
 
     private async Task CommitQuietlyAsync(IReadOnlyCollection<PartitionLease> leases)
@@ -409,7 +428,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         }
     }
 
-    private static Task WaitAtMostAsync(Task task, TimeSpan timeout) => Task.WhenAny(task, Task.Delay(timeout));
+    private Task WaitAtMostAsync(Task task, TimeSpan timeout) =>
+        Task.WhenAny(task, Task.Delay(timeout, _settings.Client.Options.Time));
 
     private sealed class Hold(SemaphoreSlim semaphore) : IDisposable
     {
