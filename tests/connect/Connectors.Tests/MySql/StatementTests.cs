@@ -16,6 +16,16 @@ public sealed class StatementTests
     [InlineData("CREATE DEFINER=`root`@`%` TRIGGER x BEFORE INSERT ON a FOR EACH ROW SET @a = 1", "Other")]
     [InlineData("REPLACE INTO x.sums SELECT COUNT(*) FROM a", "Rows x.sums")]
     [InlineData("truncate x.a", "Truncate x.a")]
+    [InlineData("RENAME TABLE .a TO .b, if.to TO key.c", "Definition db.a if.to db.b key.c")]
+    [InlineData("CREATE OR REPLACE DATABASE x", "Definition x.*")]
+    [InlineData("CREATE OR REPLACE INDEX i ON a (x)", "Definition db.a")]
+    [InlineData("ALTER QUICKLY TABLE a DROP x", "Definition *.*")]
+    [InlineData("UNDROP TABLE a", "Definition *.*")]
+    [InlineData("TRUNCATE [a]", "Definition *.*")]
+    [InlineData("SET STATEMENT x = 1", "Definition *.*")]
+    [InlineData("# Dummy event", "Other")]
+    [InlineData("DELETE FROM .a", "Rows FROM.a db.a")]
+    [InlineData("DELETE FROM x.a", "Rows db.FROM x.a")]
     public void Parsing_a_statement_finds_its_kind_and_affected_tables(string text, string expected)
     {
         var statement = new Statement(text, "db");

@@ -65,7 +65,8 @@ internal sealed class AddedTables : IAsyncDisposable
         Statement definition, IReadOnlyCollection<TableName> known, CancellationToken cancellation)
     {
         Watermarks.OnDefinition(definition);
-        var names = definition.Tables.Select(_state.NormalizeName).Where(_settings.IsCaptured).ToList();
+        var affected = definition.IsUnknown ? known : definition.Tables;
+        var names = affected.Select(_state.NormalizeName).Where(_settings.IsCaptured).ToList();
         var changesTableList = definition.CreatesTable || definition.RenamesTable || definition.DropsTables;
         if (!_settings.HasIncrementalSnapshots || !changesTableList)
         {

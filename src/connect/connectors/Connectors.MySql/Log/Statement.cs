@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.MySql;
 
@@ -27,8 +26,22 @@ internal enum StatementKind
 /// <summary>
 /// An SQL statement from the binlog, parsed just enough to determine its kind and the tables it affects.
 /// </summary>
-internal sealed partial class Statement
+internal sealed class Statement
 {
+    private static readonly TableName AllTables = new("*", "*");
+
+    /// <summary>The first words of logged statements that change no table's definition or rows.</summary>
+    private static readonly HashSet<string> HarmlessVerbs =
+        ["ANALYZE", "FLUSH", "GRANT", "INSTALL", "OPTIMIZE", "RELEASE", "REPAIR", "REVOKE", "UNINSTALL", "XA"];
+
+    /// <summary>The words after CREATE, ALTER, DROP or RENAME with which the same holds.</summary>
+    private static readonly HashSet<string> HarmlessObjects =
+    [
+        "AGGREGATE", "ALGORITHM", "DATABASE", "DEFINER", "EVENT", "FULLTEXT", "FUNCTION", "INDEX", "INSTANCE", "JSON",
+        "LIBRARY", "LOGFILE", "PACKAGE", "PROCEDURE", "RESOURCE", "ROLE", "SCHEMA", "SEQUENCE", "SERVER", "SPATIAL",
+        "SQL", "TABLESPACE", "TEMPORARY", "TRIGGER", "UNDO", "USER", "VECTOR", "VIEW",
+    ];
+
     private readonly string _text;
     private readonly string _database;
     private readonly List<Token> _tokens;
@@ -39,15 +52,27 @@ internal sealed partial class Statement
     {
         _text = text;
         _database = database;
-        var tokenizer = hasBackslashEscapes ? Tokens() : TokensWithoutEscapes();
-        _tokens = [.. tokenizer.Matches(text).Where(match => !match.Groups["skip"].Success).Select(CreateToken)];
-        if (GetWord(0) == "SET" && GetWord(1) == "STATEMENT")
+        _tokens = Tokenizer.SplitStatement(text, hasBackslashEscapes);
+        (Kind, Tables) = Classify();
+        if (!Tables.Contains(AllTables))
         {
-            _tokens.RemoveRange(0, _tokens.FindIndex(token => token.Word == "FOR") + 1);
+            return;
         }
 
-        (Kind, Tables) = Classify();
+        if (Kind == StatementKind.Rows)
+        {
+            Tables = AllNames;
+        }
+        else
+        {
+            Kind = StatementKind.Definition;
+            Tables = [AllTables];
+            IsUnknown = true;
+        }
     }
+
+    /// <summary>Whether the statement is not understood. It then counts as DDL that changes every table.</summary>
+    public bool IsUnknown { get; }
 
     public StatementKind Kind { get; }
 
@@ -60,16 +85,18 @@ internal sealed partial class Statement
     /// <summary>
     /// Whether the statement may rename or swap tables, so that a name refers to different rows afterwards.
     /// </summary>
-    public bool RenamesTable => Kind == StatementKind.Definition && GetWord(0) != "DROP" && Tables.Count > 1;
+    public bool RenamesTable => IsUnknown
+        ? FindNamesAfter("RENAME").Any() || HasWord("EXCHANGE")
+        : Kind == StatementKind.Definition && GetWord(0) != "DROP" && Tables.Count > 1;
 
     public bool CreatesTable =>
-        Kind == StatementKind.Definition && GetWord(0) == "CREATE" && GetWord(SkipWords(1, "OR", "REPLACE")) == "TABLE";
+        !IsUnknown && GetWord(0) == "CREATE" && GetWord(SkipWords(1, "OR", "REPLACE")) == "TABLE";
 
     /// <summary>Whether this is CREATE TABLE IF NOT EXISTS. MySQL logs it even if the table already exists.</summary>
     public bool IsCreateIfNotExists => CreatesTable && GetWord(2) == "IF";
 
     /// <summary>Whether the statement may drop or rename a column.</summary>
-    public bool ReplacesColumns => GetWord(0) == "ALTER" && HasAnyWord("DROP", "RENAME", "CHANGE");
+    public bool ReplacesColumns => IsUnknown || (GetWord(0) == "ALTER" && HasAnyWord("DROP", "RENAME", "CHANGE"));
 
     public bool DropsTables => Kind == StatementKind.Definition && GetWord(0) == "DROP" && GetWord(1) != "INDEX";
 
@@ -79,10 +106,11 @@ internal sealed partial class Statement
     /// </summary>
     public bool RewritesRows => Kind == StatementKind.Definition && GetWord(0) switch
     {
+        _ when IsUnknown => true,
         "ALTER" => RenamesTable
             || HasWord("DROP", "PARTITION")
             || HasAnyWord("IGNORE", "MODIFY", "CHANGE", "CONVERT", "PRIMARY", "TRUNCATE", "DISCARD", "IMPORT"),
-        "CREATE" => HasWord("REPLACE", "TABLE"),
+        "CREATE" => HasWord("OR", "REPLACE"),
         _ => DropsTables
             || RenamesTable
             || _tokens.Exists(token => token.Text.Equals("PRIMARY", StringComparison.OrdinalIgnoreCase)),
@@ -135,7 +163,8 @@ internal sealed partial class Statement
     /// valid UTF-8 is assumed to match any non-ASCII name.
     /// </summary>
     public bool Touches(TableName table) =>
-        Tables.Any(
+        IsUnknown
+        || Tables.Any(
             name => CanMatchName(name.Database, table.Database)
                 && (name.Name == "*" || CanMatchName(name.Name, table.Name)));
 
@@ -151,20 +180,7 @@ internal sealed partial class Statement
     private List<TableName> FindAllNames()
     {
         var nameStarts = Enumerable.Range(1, Math.Max(_tokens.Count - 1, 0)).Where(i => GetWord(i - 1) != ".");
-        return [.. nameStarts.Select(ReadTableName).Distinct()];
-    }
-
-    private static Token CreateToken(Match match)
-    {
-        var text = match.Value;
-        var isQuoted = text[0] is '`' or '"' && text.Length > 1;
-        if (!isQuoted)
-        {
-            return new Token(text, text.ToUpperInvariant());
-        }
-
-        var quote = text[..1];
-        return new Token(text[1..^1].Replace(quote + quote, quote, StringComparison.Ordinal), Word: "");
+        return [.. nameStarts.Select(ReadTableName).Except([AllTables])];
     }
 
     /// <summary>Each session variable follows its code. Servers write the flags first, and then the SQL mode.</summary>
@@ -221,53 +237,59 @@ internal sealed partial class Statement
             ("DROP" or "RENAME", "TABLE" or "TABLES") =>
                 (StatementKind.Definition, [ReadTableName(nameIndex), .. FindNamesAfter(","), .. FindNamesAfter("TO")]),
             ("DROP", "INDEX") => (StatementKind.Definition, [.. FindNamesAfter("ON")]),
+            ("CREATE", "INDEX") when GetWord(1) == "OR" => (StatementKind.Definition, [.. FindNamesAfter("ON")]),
             // A unique index may become the key, and an index on an expression adds a hidden column.
             ("CREATE", "INDEX")
                 when GetWord(objectTypeIndex - 1) == "UNIQUE" || HasWord("(", "(") || HasWord(",", "(") =>
                 (StatementKind.Definition, [.. FindNamesAfter("ON")]),
-            ("DROP", "DATABASE" or "SCHEMA") => (StatementKind.Definition, [new TableName(GetText(nameIndex), "*")]),
-            _ => (StatementKind.Other, []),
+            ("DROP", "DATABASE" or "SCHEMA") => (StatementKind.Definition, [CreateTableName(FindName(nameIndex), "*")]),
+            ("CREATE", "DATABASE" or "SCHEMA") when GetWord(1) == "OR" =>
+                (StatementKind.Definition, [CreateTableName(FindName(nameIndex), "*")]),
+            _ when IsHarmless(GetWord(objectTypeIndex)) => (StatementKind.Other, []),
+            _ => (StatementKind.Definition, [AllTables]),
         };
     }
 
-    private string GetWord(int index) => index < _tokens.Count ? _tokens[index].Word : "";
+    private bool IsHarmless(string objectType) => GetWord(0) switch
+    {
+        "CREATE" or "ALTER" or "DROP" or "RENAME" => HarmlessObjects.Contains(objectType),
+        "SET" => objectType != "STATEMENT",
+        var verb => HarmlessVerbs.Contains(verb) || _tokens.Count == 0,
+    };
+
+    private Token GetToken(int index) => index < _tokens.Count ? _tokens[index] : new Token(Text: "", Word: "");
+
+    private string GetWord(int index) => GetToken(index).Word;
 
     private bool HasWord(string word, string? next = null) =>
         Enumerable.Range(0, _tokens.Count).Any(i => GetWord(i) == word && (next is null || GetWord(i + 1) == next));
 
     private bool HasAnyWord(params string[] words) => _tokens.Exists(token => words.Contains(token.Word));
 
-    private string GetText(int index) => index < _tokens.Count ? _tokens[index].Text : "";
+    private string? FindName(int index) => GetToken(index) is { CanBeName: true } token ? token.Text : null;
 
     private int SkipWords(int index, params string[] words) =>
         words.Contains(GetWord(index)) ? SkipWords(index + 1, words) : index;
 
+    /// <returns><see cref="AllTables"/> if no name starts at the index.</returns>
     private TableName ReadTableName(int index)
     {
+        if (GetToken(index).IsLeadingDot)
+        {
+            return CreateTableName(_database, FindName(index + 1));
+        }
+
         var isQualified = GetWord(index + 1) == ".";
         return isQualified
-            ? new TableName(GetText(index), GetText(index + 2))
-            : new TableName(_database, GetText(index));
+            ? CreateTableName(FindName(index), FindName(index + 2))
+            : CreateTableName(_database, FindName(index));
     }
+
+    private static TableName CreateTableName(string? database, string? table) =>
+        database is null || table is null ? AllTables : new TableName(database, table);
 
     private IEnumerable<TableName> FindNamesAfter(string word, params string[] skipped) =>
         Enumerable.Range(0, _tokens.Count)
             .Where(i => GetWord(i) == word && GetWord(i + 1) is not ("COLUMN" or "INDEX" or "KEY"))
             .Select(i => ReadTableName(SkipWords(i + 1, skipped)));
-
-    /// <summary>
-    /// Comments and strings are skipped. The server executes the content of <c>/*! */</c>, so only its delimiters are
-    /// skipped.
-    /// </summary>
-    private const string Common =
-        @"(?<skip>/\*M?!\d*|\*/|/\*.*?\*/|(?:\#|--\s)[^\n]*)|`(?:[^`]|``)*`|[\w$\u0080-\uFFFF]+";
-
-    [GeneratedRegex(Common + """|(?<skip>'(?>[^'\\]+|\\.)*')|"(?>[^"\\]+|\\.|"")*"|\S""", RegexOptions.Singleline)]
-    private static partial Regex Tokens();
-
-    [GeneratedRegex(Common + """|(?<skip>'[^']*')|"(?>[^"]+|"")*"|\S""", RegexOptions.Singleline)]
-    private static partial Regex TokensWithoutEscapes();
-
-    /// <param name="Word">The text in upper case, for matching keywords. Empty for a quoted identifier.</param>
-    private readonly record struct Token(string Text, string Word);
 }

@@ -99,6 +99,13 @@ internal sealed class TableMap
 
     public bool HasNames => _fields.ContainsKey((byte)Part.Names);
 
+    /// <summary>Requires <see cref="HasNames"/>.</summary>
+    public string ReadFirstColumnName()
+    {
+        var names = OpenPart(Part.Names);
+        return names.ReadString((int)names.ReadPackedInt());
+    }
+
     public static TableName ReadName(ByteReader reader)
     {
         // Each name follows its length, and ends with a zero byte.

@@ -48,12 +48,17 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         }
 
         var where = $"WHERE TABLE_SCHEMA = {Session.FormatLiteral(table.Database)} AND TABLE_NAME = {Session.FormatLiteral(table.Name)}";
-        if (isMariaDb
-            && await session.QueryAsync($"SELECT TABLE_TYPE FROM information_schema.TABLES {where}", cancellation)
-                is [["SYSTEM VERSIONED"]])
+        if (isMariaDb)
         {
-            throw new ConnectException(
-                $"{table} is system-versioned, which is not supported: the log has its history as rows. Exclude the table.");
+            switch (await session.QueryAsync($"SELECT TABLE_TYPE FROM information_schema.TABLES {where}", cancellation))
+            {
+                case [] or [["SEQUENCE"]]:
+                    return null;
+                case [["SYSTEM VERSIONED"]]:
+                    throw new ConnectException(
+                        $"{table} is system-versioned, which is not supported: the log has its history as rows. "
+                        + "Exclude the table.");
+            }
         }
 
         var rows = await session.QueryAsync(

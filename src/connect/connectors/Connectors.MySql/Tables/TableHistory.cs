@@ -46,11 +46,11 @@ internal sealed class TableHistory(
         _names.UnionWith(
             statement.Tables.Select(state.NormalizeName)
                 .Where(table => table.Name != "*" && settings.IsCaptured(table)));
-        await RefreshAsync([.. _names.Where(statement.Touches)], cancellation);
+        await RefreshAsync([.. _names.Union(_catalogDefinitions.Keys).Where(statement.Touches)], cancellation);
     }
 
     /// <param name="map">The body of a table map event, positioned after the table id and the flags.</param>
-    /// <returns>Null if the table is not captured.</returns>
+    /// <returns>Null if the table is not captured, or is a sequence.</returns>
     public async ValueTask<LoggedTable?> FindAsync(ByteReader map, BinlogPosition at, CancellationToken cancellation)
     {
         var name = TableMap.ReadName(map);
@@ -66,13 +66,18 @@ internal sealed class TableHistory(
 
         var bytes = map.Remaining.ToArray();
         var logged = new TableMap(name, map);
-        _names.Add(name);
         if (!_catalogDefinitions.TryGetValue(name, out var catalogEntry))
         {
             catalogEntry = await ReadCatalogDefinitionAsync(name, cancellation);
             _catalogDefinitions[name] = catalogEntry;
         }
 
+        if (state.IsMariaDb && Sequences.IsSequence(logged, catalogEntry.Definition))
+        {
+            return null;
+        }
+
+        _names.Add(name);
         TableDefinition definition;
         if (logged.HasNames)
         {
