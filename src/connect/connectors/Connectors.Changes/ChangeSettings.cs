@@ -20,6 +20,8 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     public ColumnMasks Masks { get; } = new(config.Settings);
 
+    public TableWarnings Warnings { get; } = new();
+
     public string Prefix { get; } = config.Find(ChangeConfig.Prefix) is { Length: > 0 } prefix
         ? prefix
         : config.GetString(ChangeConfig.OldPrefix);

@@ -84,6 +84,7 @@ internal abstract class ChangeTask : SourceTask
             }
 
             var records = await ReadBatchAsync(cancellation);
+            _settings.Warnings.ReportChanges(_context);
             if (records.Count > 0)
             {
                 _offset = records[^1].SourceOffset;

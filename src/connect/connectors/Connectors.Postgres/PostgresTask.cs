@@ -54,11 +54,16 @@ internal sealed partial class PostgresTask : ChangeTask
     {
         // Send no last confirmation: Npgsql cannot send one while replication starts or ends. The server keeps a little
         // more of its log, and the next run continues after the stored offset.
+        var wasStreaming = _source is { IsConnected: true };
         await base.DisposeAsync();
         if (_source is not null && _settings.DropsSlot && !_context.IsPreview)
         {
             using var timeout = new CancellationTokenSource(DropSlotTimeout);
             await DropSlotAsync(timeout.Token);
+        }
+        else if (wasStreaming)
+        {
+            NotDropped(_context.Logger, _settings.Slot, "drop it if the connector will not run again");
         }
     }
 

@@ -214,12 +214,13 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task The_status_names_tables_that_may_have_been_unlogged_and_are_not_read_again()
+    public async Task A_table_that_may_have_been_unlogged_is_read_again_or_reported_if_it_has_no_key()
     {
         await using var database = new CapturedDatabase(servers);
         database.Run(
             "CREATE TABLE narrow (id INT PRIMARY KEY); INSERT INTO narrow VALUES (0)", "CREATE TABLE keyless (a TEXT)");
         database.Run("CREATE TABLE packed (id INT PRIMARY KEY, a TEXT)", "CREATE TABLE untouched (id INT)");
+        database.Run("CREATE TABLE emptied (id INT PRIMARY KEY)");
         await database.StartAsync();
         await database.ReadAsync(1);
         await database.DisposeAsync();
@@ -231,11 +232,13 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
                 $"ALTER TABLE {table} SET LOGGED");
         }
 
-        database.Run("VACUUM FULL packed", "INSERT INTO narrow VALUES (2)");
+        database.Run("VACUUM FULL packed", "TRUNCATE emptied", "INSERT INTO emptied VALUES (1)");
         await database.StartAsync();
-        await database.ReadAsync(1);
 
-        Assert.EndsWith("Tables: public.keyless, public.narrow.", database.Notes["logging"], StringComparison.Ordinal);
+        var driver = new KillDriver(database, new Random(1), isExactlyOnce: true);
+        await PollUntilTopicsMatchTablesAsync(database, driver, "narrow", "emptied");
+        Assert.All(GetSnapshotRecords(driver), row => Assert.Equal("shop.public.narrow", row.Topic));
+        Assert.EndsWith("Tables: public.keyless.", database.Notes["logging"], StringComparison.Ordinal);
     }
 
     [SkippableFact]

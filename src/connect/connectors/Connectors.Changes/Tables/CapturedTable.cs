@@ -85,6 +85,7 @@ internal sealed class CapturedTable
         }
 
         Envelope = Changes.Envelope.SchemaOf($"{schemaPrefix}.Envelope", _row, source);
+        CollectWarnings(settings);
     }
 
     public string SchemaName { get; }
@@ -130,6 +131,27 @@ internal sealed class CapturedTable
 
     /// <summary>The values of the key's columns, as the server has sent them.</summary>
     public string?[] KeyValuesOf(string?[] values) => [.. _keys.Select(key => values[key.Column.Position])];
+
+    /// <summary>The positions of the values that the record needs and the server has omitted.</summary>
+    /// <param name="allowsPlaceholders">Whether to leave out the values whose type has a placeholder.</param>
+    public List<int> FindOmittedValues(string?[] values, bool allowsPlaceholders) =>
+    [
+        .. _columns.Select(entry => entry.Column)
+            .Where(column => IsUnavailable(values[column.Position]))
+            .Where(column => !allowsPlaceholders || column.Type.Unavailable is null)
+            .Select(column => column.Position),
+    ];
+
+    private void CollectWarnings(ChangeSettings settings)
+    {
+        settings.Warnings.CheckTopic(Topic, SchemaName, Name);
+        var unmaskable = _keys.Concat(_columns.Where(entry => entry.Column.Type.Schema.Type != SchemaType.String));
+        var names = unmaskable.Select(entry => $"{SchemaName}.{Name}.{entry.Column.Name}");
+        foreach (var name in names.Where(settings.Masks.HasMask))
+        {
+            settings.Warnings.AddUnmaskedColumn(name);
+        }
+    }
 
     /// <exception cref="ConnectException">Two columns would have the same field.</exception>
     private List<(string Field, CapturedColumn Column)> AssignFieldNames(

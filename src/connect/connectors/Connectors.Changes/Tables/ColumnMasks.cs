@@ -14,6 +14,8 @@ internal sealed partial class ColumnMasks(IReadOnlyDictionary<string, string?> s
     /// <summary>Whether a setting is a mask or a truncation.</summary>
     public static bool IsMaskSetting(string setting) => Setting().IsMatch(setting);
 
+    public bool HasMask(string fullName) => _masks.Exists(mask => mask.Columns.Matches(fullName));
+
     /// <returns>The type with the column's mask applied. Types other than strings are returned unchanged.</returns>
     public ColumnType Apply(ColumnType type, string schema, string table, string column)
     {
@@ -34,7 +36,9 @@ internal sealed partial class ColumnMasks(IReadOnlyDictionary<string, string?> s
     private static List<(Patterns, Func<string, string>)> ParseMasks(IReadOnlyDictionary<string, string?> settings)
     {
         var masks = new List<(Patterns, Func<string, string>)>();
-        foreach (var (name, patterns) in settings)
+        // The first match applies, and a truncation must not reveal the start of a masked value.
+        var masksFirst = settings.OrderBy(setting => !setting.Key.StartsWith("column.mask.", StringComparison.Ordinal));
+        foreach (var (name, patterns) in masksFirst)
         {
             if (!string.IsNullOrEmpty(patterns) && Setting().Match(name) is { Success: true } match)
             {
@@ -54,7 +58,18 @@ internal sealed partial class ColumnMasks(IReadOnlyDictionary<string, string?> s
             return _ => new string('*', length);
         }
 
-        return text => text.Length > length ? text[..length] : text;
+        return text => TruncateText(text, length);
+    }
+
+    private static string TruncateText(string text, int length)
+    {
+        if (text.Length <= length)
+        {
+            return text;
+        }
+
+        var splitsCharacter = length > 0 && char.IsLowSurrogate(text[length]);
+        return splitsCharacter ? text[..(length - 1)] : text[..length];
     }
 
     [GeneratedRegex(@"^column\.(mask\.with|truncate\.to)\.(\d{1,4})\.chars$")]

@@ -7,7 +7,7 @@ namespace Milena.Connectors.Changes;
 /// The substitute for a required value that is unknown: for a deleted row, the server sends only the key.
 /// </param>
 /// <param name="Unavailable">
-/// Stands for a large value that an update has not changed; null for types that are never large.
+/// Stands for a large value that an update has not changed; null if the type has no placeholder.
 /// </param>
 internal sealed record ColumnType(Schema Schema, Func<string, object> Read, object Missing, object? Unavailable = null)
 {

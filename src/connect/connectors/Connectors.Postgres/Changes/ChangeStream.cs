@@ -20,6 +20,7 @@ internal sealed class ChangeStream(
     IPluginContext context,
     SnapshotProgress progress,
     RemovedRowNotes notes,
+    LargeValues largeValues,
     Position from)
 {
     private readonly Lock _lock = new();
@@ -64,7 +65,6 @@ internal sealed class ChangeStream(
         var xid = 0u;
         var timeUs = 0L;
         var options = new PgOutputReplicationOptions(settings.Publication, PgOutputProtocolVersion.V1);
-        await using var largeValues = new LargeValues(server, context);
         await using var chunks = new ChunkSource(
             server,
             settings,
@@ -104,7 +104,6 @@ internal sealed class ChangeStream(
 
                     _resumePosition = null;
                     chunks.RecordCommit(xid);
-                    await largeValues.DisposeAsync();
                     SetWithinTransaction(false);
                     break;
                 case RelationMessage relation:
@@ -127,12 +126,7 @@ internal sealed class ChangeStream(
                     var newChanges = isDelivered ? [] : changes;
                     foreach (var change in newChanges)
                     {
-                        if (change.LacksValuesOfNewKey)
-                        {
-                            await largeValues.FillMissingValuesAsync(
-                                change.Relation, change.Table, change.After!, xid, cancellation);
-                        }
-
+                        await largeValues.FillMissingValuesAsync(change, xid, cancellation);
                         incremental.Apply(change.Table, change.Before, change.After);
                     }
 
@@ -156,6 +150,7 @@ internal sealed class ChangeStream(
                     break;
             }
 
+            await largeValues.CloseIdleConnectionAsync();
             if (!_isWithinTransaction && incremental.IsDue)
             {
                 // Freeze the position, as during a transaction. Otherwise a snapshot row could carry an offset older

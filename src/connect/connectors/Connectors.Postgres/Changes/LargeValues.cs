@@ -1,11 +1,9 @@
 using Npgsql;
-using Npgsql.Replication.PgOutput.Messages;
 
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// Queries the unchanged TOAST values that the server omitted from a row whose key is new. Consumers cannot take these
-/// values from an earlier record, because none exists for that key.
+/// Queries unchanged TOAST values that the server has omitted: see <see cref="RowChange.FindValuesToQuery"/>.
 /// </summary>
 /// <remarks>
 /// The query may see newer values than the change being processed. In that case, the changes that wrote them come later
@@ -19,37 +17,39 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
     /// </summary>
     private const int VisibilityTries = 1000;
 
+    private const int MaxIdleMs = 1000;
+    private const string Subject = "large values";
+
     private NpgsqlConnection? _connection;
+    private long _lastUse;
+    private uint? _transaction;
     private bool _isVisible;
 
+    /// <summary>The alert for a table that the server refuses to read. It ends when a query of it succeeds.</summary>
+    private (uint Table, string Sentence)? _alert;
+
     /// <summary>
-    /// Fills in the omitted entries of <paramref name="values"/>. Values that cannot be read stay unavailable, and are
-    /// reported in the status.
+    /// Fills in the values of the new row. Values that cannot be read stay unavailable, and are reported in the status.
     /// </summary>
-    public async Task FillMissingValuesAsync(
-        RelationMessage relation,
-        CapturedTable table,
-        string?[] values,
-        uint transaction,
-        CancellationToken cancellation)
+    public async ValueTask FillMissingValuesAsync(RowChange change, uint transaction, CancellationToken cancellation)
     {
-        if (_connection is null)
+        var positions = change.FindValuesToQuery();
+        if (positions.Count == 0)
         {
-            _connection = await server.OpenAsync(cancellation);
-            _isVisible = await Visibility.WaitAsync(
-                _connection, visibility => visibility.HasEnded(transaction), VisibilityTries, cancellation);
-            await Slots.RunAsync(_connection, "SET row_security = off", cancellation);
+            return;
         }
 
+        var connection = await WaitForTransactionAsync(transaction, cancellation);
+        var table = change.Table;
         try
         {
-            if (!_isVisible)
+            var reason = _isVisible
+                ? await ReadMissingValuesAsync(connection, change, positions, cancellation)
+                : "queries do not see its transaction yet";
+            EndAlert(change.Relation.RelationId);
+            if (reason is not null && _alert is null)
             {
-                ReportMissingValues(table, "queries do not see its transaction yet");
-            }
-            else if (await ReadMissingValuesAsync(_connection, relation, table, values, cancellation) is { } reason)
-            {
-                ReportMissingValues(table, reason);
+                context.ReportStatus(Subject, DescribeMissingValues(table, reason));
             }
         }
         catch (PostgresException e) when (RowQuery.IsMissing(e))
@@ -59,11 +59,19 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
         catch (PostgresException e) when (!Server.IsTransient(e))
         {
-            ReportMissingValues(table, e.MessageText);
+            var sentence = DescribeMissingValues(table, e.MessageText);
+            _alert = (change.Relation.RelationId, sentence);
+            context.ReportFailure(Subject, sentence);
         }
+
+        _lastUse = Environment.TickCount64;
     }
 
-    /// <summary>Closes the connection. Call this at the end of each transaction; the instance stays usable.</summary>
+    /// <summary>An idle connection would delay the server's shutdown, and the server may time it out.</summary>
+    public ValueTask CloseIdleConnectionAsync() =>
+        _connection is not null && Environment.TickCount64 - _lastUse > MaxIdleMs ? DisposeAsync() : default;
+
+    /// <summary>Closes the connection. The instance stays usable.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_connection is { } connection)
@@ -73,28 +81,47 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
     }
 
-    /// <returns>
-    /// The reason why some values could not be read. Null if all were read, or if the row no longer exists.
-    /// </returns>
-    private static async Task<string?> ReadMissingValuesAsync(
-        NpgsqlConnection connection,
-        RelationMessage relation,
-        CapturedTable table,
-        string?[] values,
-        CancellationToken cancellation)
+    private async Task<NpgsqlConnection> WaitForTransactionAsync(uint transaction, CancellationToken cancellation)
     {
+        if (_connection is null)
+        {
+            _connection = await server.OpenAsync(cancellation);
+            await Slots.RunAsync(_connection, "SET row_security = off", cancellation);
+        }
+
+        if (_transaction != transaction)
+        {
+            _isVisible = await Visibility.WaitAsync(
+                _connection, visibility => visibility.HasEnded(transaction), VisibilityTries, cancellation);
+            _transaction = transaction;
+        }
+
+        return _connection;
+    }
+
+    /// <returns>The reason why some values could not be read; null if all were read.</returns>
+    private static async Task<string?> ReadMissingValuesAsync(
+        NpgsqlConnection connection, RowChange change, IReadOnlyList<int> positions, CancellationToken cancellation)
+    {
+        var relation = change.Relation;
+        var values = change.After!;
+        var keyValues = change.Table.KeyValuesOf(values);
+        if (keyValues.Length == 0)
+        {
+            return "the row has no key";
+        }
+
         await using var command = new NpgsqlCommand(
             $"SELECT CASE relkind WHEN 'p' THEN '' ELSE 'ONLY ' END || oid::regclass FROM pg_catalog.pg_class WHERE oid = '{relation.RelationId}'",
             connection);
         if (await command.ExecuteScalarAsync(cancellation) is not string from)
         {
-            return null;
+            return "the table has been dropped since";
         }
 
         var currentColumns = await TableCatalog.FindColumnsAsync(
             connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
         var key = Column.GetKeyColumns(currentColumns);
-        var keyValues = table.KeyValuesOf(values);
         if (key.Count != keyValues.Length)
         {
             return "the table has another key by now";
@@ -103,13 +130,9 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         var valueIndexes = new List<int>();
         var columnsToRead = new List<Column>();
         var hasAlteredColumn = false;
-        foreach (var (index, sent) in relation.Columns.Index())
+        foreach (var index in positions)
         {
-            if (!CapturedTable.IsUnavailable(values[index]))
-            {
-                continue;
-            }
-
+            var sent = relation.Columns[index];
             var current = currentColumns.Find(
                 column => column.Name == sent.ColumnName && column.Type == sent.DataTypeId);
             if (current is null)
@@ -123,19 +146,29 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
 
         var query = new RowQuery(from, columnsToRead).Where(key, "=", keyValues);
-        await foreach (var row in query.ReadAsync(connection, cancellation))
+        if (await query.ReadAsync(connection, cancellation).FirstOrDefaultAsync(cancellation) is not { } row)
         {
-            foreach (var (index, value) in valueIndexes.Zip(row))
-            {
-                values[index] = value;
-            }
+            return "the row has been deleted since, or has another key";
+        }
+
+        foreach (var (index, value) in valueIndexes.Zip(row))
+        {
+            values[index] = value;
         }
 
         return hasAlteredColumn ? "their column has been altered since" : null;
     }
 
-    private void ReportMissingValues(CapturedTable table, string reason) => context.ReportStatus(
-        "large values",
-        $"A row of {table.SchemaName}.{table.Name} got a new key, and its record lacks large values: {reason}. "
-        + "With REPLICA IDENTITY FULL the server sends them.");
+    private void EndAlert(uint table)
+    {
+        if (_alert is { } alert && alert.Table == table)
+        {
+            _alert = null;
+            context.ReportStatus(Subject, alert.Sentence);
+        }
+    }
+
+    private static string DescribeMissingValues(CapturedTable table, string reason) =>
+        $"A record of {table.SchemaName}.{table.Name} has a placeholder, null, 0 or nothing in place of large values: "
+        + $"{reason}. With REPLICA IDENTITY FULL the server sends them.";
 }

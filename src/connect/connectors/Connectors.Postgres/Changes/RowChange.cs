@@ -16,25 +16,21 @@ internal sealed record RowChange(
     bool IsBeforeWhole = false)
 {
     /// <summary>
-    /// Whether the row has a new key and the server omitted unchanged TOAST values. This can also happen for an insert,
-    /// because an update is sent as an insert when the row starts to match a row filter.
+    /// Finds the omitted TOAST values that consumers cannot take from an earlier record: all of them if the row has a
+    /// new key, and otherwise those whose type has no placeholder.
     /// </summary>
-    public bool LacksValuesOfNewKey
+    /// <returns>Their positions in <see cref="After"/>.</returns>
+    public IReadOnlyList<int> FindValuesToQuery()
     {
-        get
+        if (After is null || !After.Any(CapturedTable.IsUnavailable))
         {
-            if (Table.KeySchema is null || After is null || !After.Any(CapturedTable.IsUnavailable))
-            {
-                return false;
-            }
-
-            if (Operation == "c")
-            {
-                return true;
-            }
-
-            return Before is not null && !Table.KeyValuesOf(Before).SequenceEqual(Table.KeyValuesOf(After));
+            return [];
         }
+
+        // An update is sent as an insert when the row starts to match a row filter.
+        var hasNewKey = Operation == "c"
+            || (Before is not null && !Table.KeyValuesOf(Before).SequenceEqual(Table.KeyValuesOf(After)));
+        return Table.FindOmittedValues(After, allowsPlaceholders: !hasNewKey);
     }
 
     /// <param name="find">

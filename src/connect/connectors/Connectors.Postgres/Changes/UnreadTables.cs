@@ -12,6 +12,7 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
 
     private readonly TableCatalog _catalog = new(server, settings);
     private readonly KeyNotes _keys = new(context);
+    private readonly ReplicationNotes _replication = new(settings, context);
     private (string? Sentence, bool IsFailure)? _reported;
 
     /// <summary>
@@ -47,6 +48,11 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
     /// <param name="publication">Null in snapshot-only mode.</param>
     public async Task ReportAsync(NpgsqlConnection connection, string? publication, CancellationToken cancellation)
     {
+        if (publication is not null)
+        {
+            await _replication.ReportAsync(connection, cancellation);
+        }
+
         _keys.Report(
             await StoredTable.ListAsync(connection, settings, publication, cancellation),
             hasChanges: publication is not null);

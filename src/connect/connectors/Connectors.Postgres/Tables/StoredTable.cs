@@ -30,6 +30,8 @@ internal sealed record StoredTable(
     /// <para>
     /// The column version includes the TOAST table, which SET UNLOGGED replaces but VACUUM FULL and TRUNCATE do not.
     /// This is not needed for a table that the publication lists explicitly: the server refuses SET UNLOGGED for it.
+    /// Without a TOAST table, TRUNCATE is recognized by the consecutive file numbers of the table and an index. A
+    /// rewrite uses up numbers between them, for the types of its temporary table.
     /// </para>
     /// </summary>
     private const string Query = $$"""
@@ -58,6 +60,8 @@ internal sealed record StoredTable(
           (SELECT concat_ws(' ', count(*), sum(a.xmin::text::int8), CASE WHEN own.oid IS NULL THEN s.reltoastrelid END)
             FROM pg_catalog.pg_attribute a WHERE a.attrelid = s.oid),
           own.oid IS NULL AND (s.reltoastrelid = 0 OR key.signature IS NULL OR key.unsent IS NOT NULL)
+            AND NOT EXISTS (SELECT 1 FROM pg_catalog.pg_index x JOIN pg_catalog.pg_class f ON f.oid = x.indexrelid
+              WHERE x.indrelid = s.oid AND f.relfilenode::int8 = s.relfilenode::int8 + 1)
         FROM tree
         JOIN pg_catalog.pg_class c ON c.oid = named JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
         JOIN pg_catalog.pg_class s ON s.oid = stored AND s.relkind <> 'p' JOIN pg_catalog.pg_namespace sn ON sn.oid = s.relnamespace
