@@ -20,6 +20,7 @@ internal sealed class ChangeSource(
     private const int MaxListedTables = 10;
 
     private readonly Envelope _envelope = new(settings);
+    private readonly CaptureWarnings _warnings = new(context, TimeProvider.System);
     private Position? _position = position;
     private ChangeStream? _stream;
     private Position? _lastIdlePosition;
@@ -149,7 +150,8 @@ internal sealed class ChangeSource(
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
         await using var chunks = new ChunkSource(open, settings, _envelope, delivered: () => _stream!.Position.Commit);
         await using var incremental = new IncrementalSnapshot(settings, _envelope, context, progress, chunks);
-        _stream = new ChangeStream(session, catalog, settings, _envelope, incremental, _position, ReportUnreadTables);
+        _stream = new ChangeStream(
+            session, catalog, settings, _envelope, incremental, _position, _warnings, ReportUnreadTables);
         await foreach (var record in _stream.ReadAsync(cancellation))
         {
             yield return record;

@@ -16,6 +16,7 @@ internal sealed class ChangeStream(
     Envelope envelope,
     IncrementalSnapshot incremental,
     Position from,
+    CaptureWarnings warnings,
     Action<Captures> reportTables)
 {
     private volatile Position? _idlePosition;
@@ -47,6 +48,7 @@ internal sealed class ChangeStream(
             // Read the end LSN before listing the change tables. A change table created after the listing then has no
             // rows up to that LSN.
             var (end, zone) = await catalog.FindEndAsync(cancellation);
+            warnings.CheckJob(end);
             if (HasBegun && end == Position.Commit && Position.Within is null)
             {
                 await Task.Delay(settings.PollInterval, cancellation);
@@ -60,6 +62,8 @@ internal sealed class ChangeStream(
             }
 
             reportTables(captures);
+            warnings.CheckDroppedTables(captures, Position);
+            await warnings.CheckColumnsAsync(catalog, captures, cancellation);
             HasBegun = true;
             _idlePosition = null;
             Position = Position with { Tables = Coverage.TablesAt(captures, Position.Next) };

@@ -60,6 +60,15 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         ORDER BY x.key_ordinal
         """;
 
+    private const string UncapturedColumnsSql =
+        """
+        SELECT t.name
+        FROM sys.columns AS t
+          LEFT JOIN cdc.captured_columns AS k ON k.object_id = @changes AND k.column_id = t.column_id
+        WHERE t.object_id = @source AND t.is_computed = 0 AND k.column_id IS NULL
+        ORDER BY t.column_id
+        """;
+
     private readonly Dictionary<int, (CaptureInstance Instance, TableShape Shape)> _shapes = [];
 
     public static int ParseInt(string? text) => int.Parse(text!, CultureInfo.InvariantCulture);
@@ -124,6 +133,18 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         }
 
         return new Captures(instances, uncaptured);
+    }
+
+    /// <returns>The full names of the included columns that the change table lacks.</returns>
+    public async Task<IEnumerable<string>> ListUncapturedColumnsAsync(
+        CaptureInstance instance, CancellationToken cancellation)
+    {
+        var table = instance.Table;
+        var rows = await QueryAsync(
+            UncapturedColumnsSql, [("@source", table.Id), ("@changes", instance.Id)], cancellation);
+        return rows.Select(row => row[0]!)
+            .Where(column => settings.IsColumnIncluded(table.Schema, table.Name, column))
+            .Select(column => $"{table}.{column}");
     }
 
     public async Task<TableShape> DescribeChangesAsync(CaptureInstance instance, CancellationToken cancellation)

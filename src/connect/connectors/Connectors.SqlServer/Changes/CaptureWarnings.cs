@@ -1,0 +1,74 @@
+namespace Milena.Connectors.SqlServer;
+
+/// <summary>Reports changes that do not reach the change tables, or that vanish with them.</summary>
+internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
+{
+    private const string JobSubject = "capture job";
+
+    /// <summary>The job advances every five minutes, even if the database is idle.</summary>
+    private static readonly TimeSpan JobTimeout = TimeSpan.FromMinutes(15);
+
+    private readonly Dictionary<string, string> _namesById = [];
+    private readonly NameList _droppedTables = new();
+    private List<CaptureInstance>? _checkedInstances;
+    private Lsn? _end;
+    private long _advancedAt;
+    private bool? _isJobStalled;
+
+    /// <param name="end">The last commit that the job has copied.</param>
+    public void CheckJob(Lsn end)
+    {
+        if (end != _end)
+        {
+            _end = end;
+            _advancedAt = time.GetTimestamp();
+        }
+
+        var isStalled = time.GetElapsedTime(_advancedAt) >= JobTimeout;
+        if (isStalled != _isJobStalled)
+        {
+            _isJobStalled = isStalled;
+            var sentence = $"The capture job has not advanced for {JobTimeout.TotalMinutes} minutes. "
+                + "Check SQL Server Agent and sys.dm_cdc_errors.";
+            context.ReportFailure(JobSubject, isStalled ? sentence : null);
+        }
+    }
+
+    public void CheckDroppedTables(Captures captures, Position position)
+    {
+        const StringSplitOptions Options = StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries;
+        var goneIds = position.Tables.Split(',', Options).ToHashSet();
+        foreach (var table in captures.Instances.Select(instance => instance.Table))
+        {
+            _namesById[$"{table.Id}"] = $"{table}";
+            goneIds.Remove($"{table.Id}");
+        }
+
+        if (goneIds.Count > 0)
+        {
+            var names = _droppedTables.Add(goneIds.Select(id => _namesById.GetValueOrDefault(id, $"object {id}")));
+            context.ReportStatus(
+                "definitions",
+                $"Tables were dropped or excluded. Their topics keep their rows, and lack unread changes: {names}.");
+        }
+    }
+
+    public async Task CheckColumnsAsync(Catalog catalog, Captures captures, CancellationToken cancellation)
+    {
+        var newest = captures.Instances.GroupBy(instance => instance.Table).Select(group => group.Last()).ToList();
+        if (_checkedInstances?.SequenceEqual(newest) == true)
+        {
+            return;
+        }
+
+        var columns = new List<string>();
+        foreach (var instance in newest)
+        {
+            columns.AddRange(await catalog.ListUncapturedColumnsAsync(instance, cancellation));
+        }
+
+        _checkedInstances = newest;
+        var sentence = $"These columns need a new capture instance to be read: {new NameList().Add(columns)}.";
+        context.ReportStatus("columns", columns.Count == 0 ? null : sentence);
+    }
+}

@@ -1,0 +1,53 @@
+using Microsoft.Extensions.Time.Testing;
+using Milena.Connectors.SqlServer;
+
+namespace Milena.Connectors.Tests.SqlServer;
+
+public sealed class CaptureWarningTests
+{
+    [Fact]
+    public async Task A_capture_job_raises_an_alert_while_it_does_not_advance()
+    {
+        await using var db = new CapturedTables();
+        var time = new FakeTimeProvider();
+        var warnings = new CaptureWarnings(db, time);
+        var alerts = new List<bool>();
+
+        foreach (var commit in new uint[] { 1, 1, 1, 2, 2 })
+        {
+            time.Advance(TimeSpan.FromMinutes(10));
+            warnings.CheckJob(new Lsn(commit));
+            alerts.Add(db.Failures.GetValueOrDefault("capture job") is not null);
+        }
+
+        Assert.Equal([false, false, true, false, false], alerts);
+    }
+
+    [Fact]
+    public async Task A_new_column_is_reported_until_it_is_captured()
+    {
+        await using var db = new CapturedTables();
+        await db.StartWithTableAsync();
+
+        db.Commit("ALTER TABLE dbo.t ADD b int");
+        await db.ReadNothingUntilAsync(() => db.Notes.GetValueOrDefault("columns") is not null);
+        Assert.EndsWith("dbo.t.b.", db.Notes["columns"]);
+
+        db.Enable("t", "wider");
+        await db.ReadNothingUntilAsync(() => db.Notes["columns"] is null);
+    }
+
+    [Fact]
+    public async Task A_table_that_only_the_offset_has_is_reported()
+    {
+        await using var db = new CapturedTables();
+        db.Create("gone");
+        await db.StartWithTableAsync();
+
+        db.Set(("table.exclude.list", "dbo.gone"));
+        await db.RestartAsync();
+
+        await db.ReadNothingUntilAsync(() => db.Notes.ContainsKey("definitions"));
+        Assert.Matches(@"dropped or excluded.*: object \d+\.$", db.Notes["definitions"]);
+    }
+}
