@@ -79,7 +79,15 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
         var connection = Dialect.Factory.CreateConnection()!;
         try
         {
-            await Dialect.OpenAsync(connection, ConnectionString, cancellation);
+            if (Dialect.LocksOthersOut)
+            {
+                await EmbeddedDatabaseLock.OpenConnectionAsync(this, connection, cancellation);
+            }
+            else
+            {
+                await Dialect.OpenAsync(connection, ConnectionString, cancellation);
+            }
+
             if (RestrictsFileAccess && Dialect is SqliteDialect)
             {
                 SqliteDialect.DenyOtherFiles(connection);
