@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>Tests automatic mode selection for tables with a nullable timestamp column.</summary>
+/// <summary>Tests the source on tables with a nullable timestamp column.</summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public sealed class NullableTimestampTests(DatabaseServers servers)
@@ -11,14 +11,18 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
     private const string AutoUpdatedTimestampColumn =
         "updated_at TIMESTAMP NULL DEFAULT CURRENT_TIMESTAMP ON UPDATE CURRENT_TIMESTAMP";
 
-    public static TheoryData<string, int> Seeds
+    public static TheoryData<string, string, int> Seeds
     {
         get
         {
-            var seeds = new TheoryData<string, int>();
+            var seeds = new TheoryData<string, string, int>();
             foreach (var kind in new[] { "mariadb", "mysql", "postgresql", "sqlite", "duckdb", "firebird" })
             {
-                Enumerable.Range(1, TestProfile.IsNightly ? 5 : 1).ToList().ForEach(seed => seeds.Add(kind, seed));
+                for (var seed = 1; seed <= (TestProfile.IsNightly ? 5 : 1); seed++)
+                {
+                    seeds.Add(kind, "", seed);
+                    seeds.Add(kind, seed % 2 == 1 ? "timestamp+incrementing" : "timestamp", seed);
+                }
             }
 
             return seeds;
@@ -27,7 +31,7 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Seeds))]
-    public async Task Each_new_row_and_each_update_arrives_once_over_restarts(string kind, int seed)
+    public async Task Each_new_row_and_each_update_arrives_once_over_restarts(string kind, string mode, int seed)
     {
         var database = servers.Create(kind);
         var random = new Random(seed);
@@ -35,8 +39,8 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
             $"CREATE TABLE sales (id {database.AutoIncrementKey}, n INT, updated_at {database.TimestampType})");
         // Otherwise the source's open query would lock out this test's writes.
         database.Run(kind == "sqlite" ? ["PRAGMA journal_mode = WAL"] : []);
-        await using var source =
-            await new TestSource(database.Url, ("batch.max.rows", "3"), ("poll.interval.ms", "1")).StartAsync();
+        await using var source = await new TestSource(
+            database.Url, ("mode", mode), ("batch.max.rows", "3"), ("poll.interval.ms", "1")).StartAsync();
         var rows = 0;
         var version = 0;
         for (var round = 1; round <= 8; round++)
@@ -44,6 +48,12 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
             // Every insert and update writes a unique version number to column n. Each must be read exactly once.
             var now = $"'2020-01-01 00:00:{round:00}'";
             string[] times = ["NULL", now, now, "'2001-01-01 00:00:00'", database.IsMySql ? "0" : "NULL"];
+            if (mode != "")
+            {
+                // Only the automatic mode finds a new row that has an old time.
+                times = ["NULL", now];
+            }
+
             var updated = Enumerable.Range(1, rows).Where(_ => random.Next(4) == 0).ToList();
             var firstVersion = version + 1;
             var inserted = random.Next(1, 8);
@@ -119,6 +129,62 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
         Assert.Matches(
             "mode=bulk.*If every change sets updated_at, name it in timestamp.column.name",
             source.Reported["mode of sales"]);
+    }
+
+    [Theory]
+    [InlineData("timestamp+incrementing", "table.whitelist", "sales", new[] { 1, 4, 5 })]
+    [InlineData("timestamp", "table.whitelist", "sales", new[] { 1, 4, 5 })]
+    [InlineData("timestamp+incrementing", "validate.non.null", "false", new[] { 5 })]
+    [InlineData("timestamp+incrementing", "timestamp.initial", "-1", new[] { 5 })]
+    public async Task Rows_that_an_earlier_release_left_out_are_read_unless_a_setting_excludes_them(
+        string mode, string setting, string value, int[] expected)
+    {
+        var database = servers.Create("sqlite");
+        database.Run(
+            "CREATE TABLE sales (id INTEGER PRIMARY KEY, n INT, updated_at TIMESTAMP)",
+            "INSERT INTO sales VALUES (1, 1, NULL), (2, 2, '1970-01-02'), (3, 3, '1970-01-01'), (4, 4, NULL)",
+            "INSERT INTO sales VALUES (5, 5, '1970-01-02')");
+        await using var source = new TestSource(database.Url, ("mode", mode), (setting, value));
+        source.Offsets[TestSource.KeyOf(new Dictionary<string, object?> { ["table"] = "sales" })] =
+            new Dictionary<string, object?> { ["timestamp"] = 86_400_000L, ["incrementing"] = 2L };
+        await source.StartAsync();
+
+        var records = await PollLoop.RunAsync(
+            source.PollAsync, read => Versions(read).Contains(5), () => source.Reported.Values);
+
+        Assert.Equal(expected, Versions(records));
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    public async Task Rows_of_a_query_without_any_time_are_not_repeated_at_each_poll(string kind)
+    {
+        var database = servers.Create(kind);
+        database.Run(
+            $"CREATE TABLE sales (a TIMESTAMP NULL, n INT, b {database.TimestampType})",
+            "INSERT INTO sales VALUES (NULL, 1, NULL), (NULL, 2, '2020-01-01')");
+        await using var source = await new TestSource(
+            database.Url, ("query", "SELECT * FROM sales"), ("timestamp.column.name", "a,b")).StartAsync();
+        Assert.Equal([1], Versions(await source.ReadAsync(1)));
+        Assert.Equal([2], Versions(await source.ReadAsync(1)));
+
+        database.Run("INSERT INTO sales VALUES ('2020-01-02', 3, NULL)");
+
+        Assert.Equal([3], Versions(await source.ReadAsync(1)));
+    }
+
+    [Fact]
+    public async Task The_status_names_time_settings_that_the_mode_ignores()
+    {
+        var database = servers.Create("sqlite");
+        database.Run("CREATE TABLE sales (id INTEGER PRIMARY KEY)", "INSERT INTO sales VALUES (1)");
+        await using var source = await new TestSource(
+            database.Url, ("timestamp.delay.interval.ms", "60000"), ("timestamp.initial", "-1")).StartAsync();
+
+        await source.ReadAsync(1);
+
+        Assert.EndsWith("timestamp.delay.interval.ms, timestamp.initial.", source.Reported["mode of sales"]);
     }
 
     private static IEnumerable<int> Versions(IEnumerable<SourceRecord> records) =>

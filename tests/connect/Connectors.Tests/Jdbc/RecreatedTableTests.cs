@@ -171,6 +171,21 @@ public class RecreatedTableTests(DatabaseServers servers)
         Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(3)));
     }
 
+    [Fact]
+    public async Task A_counter_that_restarts_in_the_same_table_is_reported()
+    {
+        var database = Create("sqlite");
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
+        await source.ReadAsync(2);
+
+        database.Run("DELETE FROM sales", "INSERT INTO sales (amount) VALUES (10)");
+        await source.ReadNothingUntilAsync(() => source.Reported.ContainsKey("counter of sales"));
+        database.Run("INSERT INTO sales (amount) VALUES (20), (30)");
+        await source.ReadAsync(1);
+
+        Assert.StartsWith("Rows of sales are missed", source.Reported["counter of sales"], StringComparison.Ordinal);
+    }
+
     private static string CreateTableSql(TestDatabase database) =>
         $"CREATE TABLE sales (id {database.AutoIncrementKey}, amount INT)";
 

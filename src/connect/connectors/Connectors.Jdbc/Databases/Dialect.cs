@@ -208,6 +208,12 @@ internal abstract class Dialect
         return name;
     }
 
+    /// <summary>How many digits of a second's fraction a time column stores exactly; null if unknown.</summary>
+    public virtual int? GetFractionDigits(TypeName type) => type.First;
+
+    /// <summary>Whether a column may silently store a question mark for a letter outside of ASCII.</summary>
+    public virtual bool MayReplaceLetters(TypeName type) => false;
+
     public abstract ColumnType Classify(TypeName type);
 
     /// <summary>

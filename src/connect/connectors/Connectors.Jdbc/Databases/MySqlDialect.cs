@@ -214,6 +214,8 @@ internal sealed class MySqlDialect : Dialect
         return needsSuffix ? type + " unsigned" : type;
     }
 
+    public override int? GetFractionDigits(TypeName type) => type.First ?? 0;
+
     public override ColumnType Classify(TypeName type) => type.Word switch
     {
         "bool" or "boolean" => ColumnKind.Int8,

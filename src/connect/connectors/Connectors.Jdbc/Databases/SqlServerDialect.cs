@@ -162,6 +162,15 @@ internal sealed class SqlServerDialect : Dialect
         _ => base.Select(column),
     };
 
+    public override int? GetFractionDigits(TypeName type) => type.Name switch
+    {
+        "smalldatetime" => 0,
+        "datetime" => 2,
+        _ => null,
+    };
+
+    public override bool MayReplaceLetters(TypeName type) => type.Name is "char" or "varchar" or "text";
+
     public override ColumnType Classify(TypeName type) => type.Name switch
     {
         "bit" => ColumnKind.Int8,

@@ -21,6 +21,8 @@ internal sealed class ColumnWriter(
     /// </summary>
     private const long MinDateInDigits = 10_000_000;
 
+    private const string UnavailableValue = "__debezium_unavailable_value";
+
     private readonly TypeName _typeName = TypeName.Parse(column.Type);
     private readonly ColumnType _type = dialect.Classify(TypeName.Parse(column.Type));
     private readonly Func<object, object>? _convert =
@@ -52,6 +54,12 @@ internal sealed class ColumnWriter(
             throw CreateValueError(value, e.Message, e);
         }
 
+        CheckTimePrecision(columnValue);
+        if (columnValue is string text)
+        {
+            CheckText(text);
+        }
+
         // Oracle's DATE has a time of day, in whole seconds.
         var isDateWithTime = _typeName.Name == "date" && _type.Kind == ColumnKind.Timestamp;
         if (isDateWithTime
@@ -68,6 +76,42 @@ internal sealed class ColumnWriter(
         var text = WideTime.Of(schema, value)?.ToString(timeFormat) ?? Reasons.FormatValue(value);
         return new DataException(
             $"The column '{Name}' ({column.Type}) of {table} cannot hold {text}: {reason} {TypeMismatchAdvice}", cause);
+    }
+
+    private void CheckTimePrecision(object? value)
+    {
+        var isTime = _type.Kind is ColumnKind.Time or ColumnKind.Timestamp or ColumnKind.Moment;
+        if (!isTime || dialect.KeepsAnyValue || dialect.GetFractionDigits(_typeName) is not { } digits)
+        {
+            return;
+        }
+
+        Int128 ticks = value switch
+        {
+            DateTimeOffset time => time.Ticks,
+            TimeOnly time => time.Ticks,
+            TimeSpan time => time.Ticks,
+            string text when WideTime.TryParse(text, out var time, out _) => time.Ticks,
+            string text when TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var time) => time.Ticks,
+            _ => 0,
+        };
+        var step = Math.Max(TimeSpan.TicksPerSecond / (long)Math.Pow(10, digits), 1);
+        if (ticks % step != 0)
+        {
+            ReportChangeOnce("rounds fractions of a second");
+        }
+    }
+
+    private void CheckText(string text)
+    {
+        if (text == UnavailableValue)
+        {
+            ReportChangeOnce($"gets {text} in place of a large value. Set REPLICA IDENTITY FULL on the source table");
+        }
+        else if (dialect.MayReplaceLetters(_typeName) && !Ascii.IsValid(text))
+        {
+            ReportChangeOnce("gets letters outside of ASCII, and stores ? for those that its code page lacks");
+        }
     }
 
     private static BigDecimal ToBigDecimal(object number) =>

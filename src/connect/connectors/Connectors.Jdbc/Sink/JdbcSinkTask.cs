@@ -75,7 +75,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     {
         _database = Database.From(config, installed);
         _settings = SinkSettings.From(config);
-        _factory = new RowFactory(_settings, _database.Dialect);
+        _factory = new RowFactory(_settings, _database.Dialect, Context);
         _tables = new TableManager(_settings, _database.Dialect, Context);
         _writer = new RowWriter(_database.Dialect, _tables);
         if (config.GetBoolean(SinkSettings.ExactlyOnceKey))

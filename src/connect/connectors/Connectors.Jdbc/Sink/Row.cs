@@ -15,7 +15,7 @@ internal sealed record Row(
     SinkRecord Record, TableName Table, RowShape Shape, IReadOnlyList<object?> Values, bool IsDelete);
 
 /// <summary>Turns records into rows.</summary>
-internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
+internal sealed class RowFactory(SinkSettings settings, Dialect dialect, IPluginContext context)
 {
     /// <summary>
     /// Bounds the cache of plans. Schemas change rarely, but schemaless records add a plan for each new set of fields.
@@ -26,6 +26,7 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
 
     private readonly Dictionary<(Schema? Key, Schema? Value), Plan> _plans = [];
     private readonly Dictionary<string, TableName> _tables = [];
+    private readonly HashSet<string> _defaultedFields = [];
 
     /// <exception cref="DataException">The record does not fit the settings.</exception>
     public Row CreateRow(SinkRecord record)
@@ -172,7 +173,16 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
     private object? ReadField(Struct source, string name, int index)
     {
         var value = settings.UsesDefaults ? source[index] : source.WithoutDefault(name);
-        return ToColumnValue(value, source.Schema.Fields[index].Schema);
+        var schema = source.Schema.Fields[index].Schema;
+        var mayReplaceNull = settings.UsesDefaults && schema is { IsOptional: true, Default: not null };
+        if (mayReplaceNull && source.WithoutDefault(name) is null && _defaultedFields.Add(name))
+        {
+            context.ReportStatus(
+                $"field {name}",
+                $"The default of the field '{name}' replaces null. {SinkSettings.DefaultsKey}=false keeps null.");
+        }
+
+        return ToColumnValue(value, schema);
     }
 
     /// <summary>

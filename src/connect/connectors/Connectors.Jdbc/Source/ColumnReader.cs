@@ -21,17 +21,12 @@ internal sealed class ColumnReader
     private readonly int _ordinal;
     private readonly SourceSettings _settings;
     private readonly Func<DbDataReader, object?> _read;
-    private readonly Action<Column, string>? _onInvalidDate;
+    private readonly ValueNotices? _notices;
 
-    /// <param name="onInvalidDate">Called for each invalid date, such as 30 February, except for 0000-00-00.</param>
     public ColumnReader(
-        Dialect dialect,
-        Column column,
-        int ordinal,
-        SourceSettings settings,
-        Action<Column, string>? onInvalidDate = null)
+        Dialect dialect, Column column, int ordinal, SourceSettings settings, ValueNotices? notices = null)
     {
-        _onInvalidDate = onInvalidDate;
+        _notices = notices;
         _dialect = dialect;
         _column = column;
         _ordinal = ordinal;
@@ -49,7 +44,7 @@ internal sealed class ColumnReader
     public Field Field { get; }
 
     /// <summary>The value that replaces an invalid date in the record.</summary>
-    private WideTime? InvalidDateSubstitute => _column.IsNullable ? default(WideTime?) : Epoch;
+    private WideTime? SubstituteInvalidDate() => _column.IsNullable ? default(WideTime?) : SubstituteEpoch();
 
     /// <exception cref="DataException">The value does not fit the field's schema.</exception>
     public object? Read(DbDataReader row)
@@ -61,7 +56,9 @@ internal sealed class ColumnReader
 
         try
         {
-            return _read(row);
+            var value = _read(row);
+            CheckTimePrecision(value);
+            return value;
         }
         catch (Exception e)
             when (e is FormatException or OverflowException or InvalidCastException or ArgumentException
@@ -102,6 +99,44 @@ internal sealed class ColumnReader
         _ => (Schema.String, ReadText),
     };
 
+    /// <summary>Converters write Connect's times in milliseconds.</summary>
+    private void CheckTimePrecision(object? value)
+    {
+        var ticks = value switch
+        {
+            DateTime time => time.Ticks,
+            TimeOnly time => time.Ticks,
+            _ => 0,
+        };
+        if (ticks % TimeSpan.TicksPerMillisecond != 0)
+        {
+            _notices?.ReportChange(
+                _column, $"is cut to milliseconds. {SourceConfig.Types}={SourceSettings.Plain} keeps all digits");
+        }
+    }
+
+    private double ConvertToDouble(string text)
+    {
+        var number = double.Parse(text, CultureInfo.InvariantCulture);
+        if (text.Length > DoubleDigits && BigDecimal.TryParse(text, out var exact) && IsRounded(exact, number))
+        {
+            _notices?.ReportChange(_column, $"is rounded. {SourceConfig.NumericMapping}=none keeps all digits");
+        }
+
+        return number;
+    }
+
+    private static bool IsRounded(BigDecimal exact, double number)
+    {
+        if (!BigDecimal.TryParse(number.ToString(CultureInfo.InvariantCulture), out var rounded))
+        {
+            return true;
+        }
+
+        var scale = Math.Max(exact.Scale, rounded.Scale);
+        return exact.WithScale(scale) != rounded.WithScale(scale);
+    }
+
     private object ReadValue(DbDataReader row) => _dialect.ReadValue(row, _ordinal);
 
     private (Schema Schema, Func<DbDataReader, object?> Read) MapNumber(ColumnType type)
@@ -141,8 +176,7 @@ internal sealed class ColumnReader
         };
         if (mapsToDouble)
         {
-            return (Schema.Float64,
-                row => double.Parse(_dialect.ReadNumber(row, _ordinal), CultureInfo.InvariantCulture));
+            return (Schema.Float64, row => ConvertToDouble(_dialect.ReadNumber(row, _ordinal)));
         }
 
         if (mapping == NumberMapping.Plain)
@@ -181,7 +215,7 @@ internal sealed class ColumnReader
             "nanos_iso_datetime_string" =>
                 (Schema.String, row => _settings.Clock.FromUtc(ReadInstant(row)).ToString("'T'HH:mm:ss.fffffff'00'")),
             SourceSettings.Plain => (Schema.String, row => ReadTimeOrSubstitute(row)?.ToString(plainFormat)),
-            _ => (LogicalTypes.TimestampSchema, row => (FindInstant(row) ?? InvalidDateSubstitute)?.ToTimestamp()),
+            _ => (LogicalTypes.TimestampSchema, row => (FindInstant(row) ?? SubstituteInvalidDate())?.ToTimestamp()),
         };
 
         WideTime? FindInstant(DbDataReader row) => ReadTime(row) switch
@@ -192,7 +226,7 @@ internal sealed class ColumnReader
             { } time => _settings.Clock.ToUtc(time),
         };
 
-        WideTime ReadInstant(DbDataReader row) => FindInstant(row) ?? Epoch;
+        WideTime ReadInstant(DbDataReader row) => FindInstant(row) ?? SubstituteEpoch();
 
         static long ToInt64(Int128 count)
         {
@@ -205,13 +239,26 @@ internal sealed class ColumnReader
         }
     }
 
-    /// <summary>1970-01-01, which replaces MySQL's 0000-00-00 in a field that cannot be null.</summary>
-    private static WideTime Epoch => default;
+    /// <summary>Returns 1970-01-01, which replaces MySQL's 0000-00-00 in a field that cannot be null.</summary>
+    private WideTime SubstituteEpoch()
+    {
+        _notices?.ReportChange(_column, "has invalid dates, which arrive as 1970-01-01");
+        return default;
+    }
 
     /// <summary>
     /// Clamps PostgreSQL's infinite times to the years 1 and 9999, which nearly every sink can store.
     /// </summary>
-    private static WideTime ClampInfinity(WideTime time) => time.IsInfinite ? time.Clamped : time;
+    private WideTime ClampInfinity(WideTime time)
+    {
+        if (!time.IsInfinite)
+        {
+            return time;
+        }
+
+        _notices?.ReportChange(_column, "has infinite times, which arrive as the year 9999 or 1");
+        return time.Clamped;
+    }
 
     private static string FormatDuration(TimeSpan time)
     {
@@ -224,14 +271,14 @@ internal sealed class ColumnReader
         return string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalHours:00}:{withinHour:mm:ss.FFFFFFF}");
     }
 
-    private WideTime? ReadTimeOrSubstitute(DbDataReader row) => ReadTime(row) ?? InvalidDateSubstitute;
+    private WideTime? ReadTimeOrSubstitute(DbDataReader row) => ReadTime(row) ?? SubstituteInvalidDate();
 
     private WideTime? ReadTime(DbDataReader row)
     {
         var time = _dialect.ReadTime(row, _ordinal);
         if (time is null && _dialect.ReadInvalidTime(row, _ordinal)?.Split(' ')[0] is { } date and not "0000-00-00")
         {
-            _onInvalidDate?.Invoke(_column, date);
+            _notices?.ReportInvalidDate(_column, date);
         }
 
         return time;

@@ -33,8 +33,16 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     /// </summary>
     public Cursor? CatchUp { get; private init; }
 
+    /// <summary>
+    /// Whether this is the catch-up cursor for a mode or timestamp column that the user has chosen. It reads only rows
+    /// whose timestamp is null, and leaves the timestamp query and its part of the offset as they are.
+    /// </summary>
+    public bool ReadsNullTimes { get; private init; }
+
     /// <summary>Whether the counter's position is tracked separately from the timestamp's.</summary>
-    public bool CountsApart => CatchUp is { IsExact: true };
+    public bool CountsApart => CatchUp is { IsExact: true, ReadsNullTimes: false };
+
+    private bool MissesNullTimes => CatchUp is null && Times.Count > 0 && Times.All(column => column.IsNullable);
 
     /// <param name="choice">
     /// A message for the user about the automatically chosen mode, or about nullable columns; null if there is none.
@@ -85,6 +93,11 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             }
         }
 
+        if (DescribeIgnoredSettings(settings, table, mode) is { } ignored)
+        {
+            choice = $"{choice} {ignored}".Trim();
+        }
+
         if (mode == ReadMode.Bulk)
         {
             return Bulk;
@@ -100,6 +113,13 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
         {
             cursor = cursor with { CatchUp = new Cursor(ReadMode.Incrementing, cursor.Counter, []) };
             choice += $" Rows without a value in {JoinNames(times)} are read once, when they are new.";
+        }
+        else if (cursor.MissesNullTimes && settings.Config.Find(SourceConfig.NonNull) is null)
+        {
+            var catchUp = cursor.IsExact ? new Cursor(ReadMode.Incrementing, cursor.Counter, []) : Bulk;
+            cursor = cursor with { CatchUp = catchUp with { ReadsNullTimes = true } };
+            var how = cursor.IsExact ? $"read once, if {cursor.Counter!.Name} counts up" : "all read once an hour";
+            choice = $"{choice} Rows of {table} without a value in {JoinNames(times)} are {how}.".Trim();
         }
 
         if (cursor.FindNullProblem(table) is { } problem)
@@ -118,6 +138,18 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             columns.FirstOrDefault(column => column.Name == name)
             ?? columns.FirstOrDefault(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             ?? throw new ConfigException($"{table} has no column '{name}'. It has {JoinNames(columns)}.");
+    }
+
+    private static string? DescribeIgnoredSettings(SourceSettings settings, string table, ReadMode mode)
+    {
+        string[] timeSettings = [SourceConfig.Delay, SourceConfig.InitialTimestamp];
+        var ignored = timeSettings.Where(name => settings.Config.Find(name) is not (null or "0")).ToList();
+        if (ignored.Count == 0 || mode is ReadMode.Timestamp or ReadMode.TimestampIncrementing)
+        {
+            return null;
+        }
+
+        return $"{table} is not read by time, so these settings have no effect: {string.Join(", ", ignored)}.";
     }
 
     private static ReadMode ChooseMode(bool hasCounter, bool hasTimes)
@@ -172,16 +204,13 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     /// <returns>A message if this cursor misses rows with nulls in its columns; otherwise null.</returns>
     private string? FindNullProblem(string table)
     {
-        var usesCounter = Mode != ReadMode.Timestamp;
-        var missesNullCounters = usesCounter && Counter!.IsNullable;
-        var missesNullTimes = CatchUp is null && Times.Count > 0 && Times.All(column => column.IsNullable);
-        if (!missesNullCounters && !missesNullTimes)
+        List<Column> columns = MissesNullTimes ? [.. Times] : [];
+        if (Mode != ReadMode.Timestamp && Counter!.IsNullable)
         {
-            return null;
+            columns.Add(Counter);
         }
 
-        var columns = usesCounter ? Times.Append(Counter!) : Times;
-        return $"Rows of {table} without a value in {JoinNames(columns)} are never read.";
+        return columns.Count == 0 ? null : $"Rows of {table} without a value in {JoinNames(columns)} are never read.";
     }
 
     /// <returns>The primary key if it is a single integer column; otherwise null.</returns>

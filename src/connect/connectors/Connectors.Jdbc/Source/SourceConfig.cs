@@ -65,7 +65,9 @@ internal static class SourceConfig
         {
             Group = "Mode", Importance = ConfigImportance.Low
         },
-        new(NonNull, ConfigType.Boolean, "Fail where these columns may be null: such rows are never found.")
+        new(NonNull, ConfigType.Boolean,
+            "True fails where these columns may be null, and false skips such rows. "
+            + "Left out, a second query reads the rows without a time.")
         {
             Group = "Mode", Importance = ConfigImportance.Low
         },

@@ -41,12 +41,13 @@ internal sealed record SourceSettings(
     public const string Plain = "plain";
 
     public static readonly TimeSpan DefaultPollInterval = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan DefaultBulkInterval = TimeSpan.FromHours(1);
 
     /// <summary>
     /// The poll interval where bulk reads were chosen automatically. It is long by default, so that whole tables are
     /// not copied every few seconds.
     /// </summary>
-    public TimeSpan BulkInterval => PollInterval ?? TimeSpan.FromHours(1);
+    public TimeSpan BulkInterval => PollInterval ?? DefaultBulkInterval;
 
     public string BulkIntervalText =>
         PollInterval is { } interval

@@ -30,6 +30,7 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     private const string RowKey = "milena_row";
     private const string ShiftKey = "milena_shift_ms";
     private const string TieBreakerKey = "milena_tie_breaker";
+    private const string NullTimeCounterKey = "milena_null_time_counter";
     private const string InvalidTimeKey = "milena_invalid_time";
     private const string InvalidCounterKey = "milena_invalid_time_counter";
 
@@ -65,6 +66,9 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     /// </summary>
     public long? TieBreaker { get; init; }
 
+    /// <summary>The last incrementing value of a cursor that <see cref="Cursor.ReadsNullTimes"/>.</summary>
+    public long? NullTimeCounter { get; init; }
+
     /// <summary>
     /// The timestamp and incrementing value of the last row read, if that row sorts after <see cref="Time"/> and has an
     /// invalid date, such as MySQL's 2025-02-30.
@@ -98,6 +102,7 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
             Row = FindNumber(offset, RowKey),
             Shift = shift,
             TieBreaker = FindNumber(offset, TieBreakerKey),
+            NullTimeCounter = FindNumber(offset, NullTimeCounterKey),
             Invalid = offset.GetValueOrDefault(InvalidTimeKey) is string invalid
                 ? (invalid, FindNumber(offset, InvalidCounterKey))
                 : null,
@@ -142,6 +147,11 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
         if (TieBreaker is { } tieBreaker)
         {
             offset[TieBreakerKey] = tieBreaker;
+        }
+
+        if (NullTimeCounter is { } nullTimeCounter)
+        {
+            offset[NullTimeCounterKey] = nullTimeCounter;
         }
 
         if (Invalid is { } invalid)

@@ -25,7 +25,15 @@ internal static class TableQuery
         var parameters = new Parameters(dialect, command);
         var text = new StringBuilder($"SELECT {string.Join(", ", columns.Select(dialect.Select))} FROM {from}");
         var counter = cursor.Counter is null ? null : dialect.Quote(cursor.Counter.Name);
-        if (isCatchUp)
+        if (isCatchUp && cursor.CatchUp!.ReadsNullTimes)
+        {
+            text.Append(" WHERE ").AppendJoin(" AND ", cursor.Times.Select(time => $"{dialect.TimeIn(time)} IS NULL"));
+            if (counter is not null)
+            {
+                text.Append(" AND " + BuildIncrementingClauses(position.NullTimeCounter));
+            }
+        }
+        else if (isCatchUp)
         {
             AppendCatchUpClauses();
         }
@@ -41,7 +49,7 @@ internal static class TableQuery
         }
         else if (counter is not null)
         {
-            AppendIncrementingClauses();
+            text.Append(" WHERE " + BuildIncrementingClauses(position.Counter));
         }
 
         if (limit is { } rows)
@@ -111,7 +119,7 @@ internal static class TableQuery
                 text.Append(')');
             }
 
-            if (cursor.CatchUp is not null)
+            if (cursor.CatchUp is { ReadsNullTimes: false })
             {
                 text.Append($" AND NOT ({dialect.HasNoTime(cursor.Times[0])})");
             }
@@ -125,18 +133,10 @@ internal static class TableQuery
             }
         }
 
-        void AppendIncrementingClauses()
+        string BuildIncrementingClauses(long? after)
         {
-            if (position.Counter is { } last)
-            {
-                text.Append($" WHERE {counter} > {parameters.Add(last)}");
-            }
-            else
-            {
-                text.Append($" WHERE {counter} IS NOT NULL");
-            }
-
-            text.Append($" ORDER BY {counter}");
+            var condition = after is { } last ? $"> {parameters.Add(last)}" : "IS NOT NULL";
+            return $"{counter} {condition} ORDER BY {counter}";
         }
 
         string BuildAfterCondition(string time, WideTime last)

@@ -22,8 +22,11 @@ internal sealed class TableReader(
     /// </summary>
     private const string MissingTableIncarnation = "gone";
 
+    private const long BeforeFirstCounter = -1;
+
     private readonly Dialect _dialect = database.Dialect;
-    private readonly List<string> _invalidDateColumns = [];
+    private readonly ValueNotices _notices = new(context, FormatName(table));
+    private readonly CounterWatch _counterWatch = new(context, FormatName(table));
     private TablePosition _position = start;
     private Cursor? _cursor;
     private string? _modeStatus;
@@ -67,7 +70,7 @@ internal sealed class TableReader(
     /// <summary>When to read next, as <see cref="Environment.TickCount64"/>.</summary>
     public long DueAt { get; private set; }
 
-    public string Name => table?.ToString() ?? "the query";
+    public string Name => FormatName(table);
 
     /// <returns>The next rows; empty if there are none now.</returns>
     public async Task<IReadOnlyList<SourceRecord>> ReadAsync(DbConnection connection, CancellationToken cancellation)
@@ -146,6 +149,8 @@ internal sealed class TableReader(
         await (command?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
+    private static string FormatName(TableName? table) => table?.ToString() ?? "the query";
+
     private string FromClause => table is null ? $"(\n{settings.Query}\n) milena_query" : _dialect.Quote(table);
 
     /// <summary>
@@ -162,6 +167,11 @@ internal sealed class TableReader(
     private void OnTableMissing()
     {
         _position = _position with { Incarnation = MissingTableIncarnation };
+        if (_position.NullTimeCounter is not null)
+        {
+            _position = _position with { NullTimeCounter = BeforeFirstCounter };
+        }
+
         if (!_isMissing)
         {
             _isMissing = true;
@@ -205,7 +215,7 @@ internal sealed class TableReader(
         _columns =
         [
             .. columns.Select(
-                (column, index) => new ColumnReader(_dialect, column, index, settings, ReportInvalidDate)),
+                (column, index) => new ColumnReader(_dialect, column, index, settings, _notices)),
         ];
         _emptyFingerprint = new RowFingerprint(columns);
         if (!cursor.CountsApart && _position.TieBreaker is { } tieBreaker)
@@ -215,16 +225,22 @@ internal sealed class TableReader(
             _position = _position with { Counter = counter, TieBreaker = null };
         }
 
-        if (_cursor.Mode == ReadMode.Incrementing)
+        _catchUpEnd = null;
+        if (_cursor is { ReadsNullTimes: true, Counter: { } nullTimeCounter })
+        {
+            await InitializeNullTimePositionAsync(connection, columns, nullTimeCounter, cancellation);
+        }
+        else if (_cursor.Mode == ReadMode.Incrementing)
         {
             if (!await TryHandleRecreatedTableAsync(connection, columns, cursor.Counter!, cancellation))
             {
                 return null;
             }
 
-            _catchUpEnd = _isCatchUp
-                ? await FindRowAsync(connection, columns, cursor.Counter!, upTo: null, cancellation)
-                : null;
+            if (_isCatchUp)
+            {
+                _catchUpEnd = await FindRowAsync(connection, columns, cursor.Counter!, upTo: null, cancellation);
+            }
         }
         else if (!cursor.CountsApart)
         {
@@ -265,15 +281,14 @@ internal sealed class TableReader(
         }
     }
 
-    private void ReportInvalidDate(Column column, string date)
+    /// <summary>With an initial timestamp, the existing rows without a time count as older than it.</summary>
+    private async Task InitializeNullTimePositionAsync(
+        DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
     {
-        if (!_invalidDateColumns.Contains(column.Name))
+        if (_position.NullTimeCounter is null && settings.Config.Find(SourceConfig.InitialTimestamp) is not null)
         {
-            _invalidDateColumns.Add(column.Name);
-            context.ReportStatus(
-                $"dates of {Name}",
-                $"Dates in {Name} that the calendar lacks, such as {date}, arrive as null, or as 1970-01-01 in a field that cannot be null. "
-                + $"Columns: {string.Join(", ", _invalidDateColumns)}.");
+            var last = await FindRowAsync(connection, columns, counter, upTo: null, cancellation);
+            _position = _position with { NullTimeCounter = last?.Counter ?? BeforeFirstCounter };
         }
     }
 
@@ -302,14 +317,17 @@ internal sealed class TableReader(
         // table. Read the row before the incarnation, so that a row of a newer table is never stored with the old
         // incarnation.
         var isBetweenPages = _dialect.ReadsInPages && _rowsInPage == settings.BatchRows;
-        var current = table is null || isBetweenPages
-            ? null
-            : await FindLastRowAsync(connection, columns, counter, cancellation);
+        var checksLastRow = table is not null && !isBetweenPages;
+        var current = checksLastRow ? await FindLastRowAsync(connection, columns, counter, cancellation) : null;
         var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
         if (_position is not { Counter: { } lastCounter, Incarnation: { } previousIncarnation }
             || previousIncarnation == incarnation)
         {
             _position = _position with { Row = current?.Print ?? _position.Row };
+            if (checksLastRow && !_isCatchUp && _position.Counter is { } offset)
+            {
+                _counterWatch.CheckCounter(offset, current?.Counter);
+            }
         }
         else
         {
@@ -329,6 +347,7 @@ internal sealed class TableReader(
                     $"table {Name}",
                     $"{Name} was made again without the row last read ({lastRowText}), so it is read from its beginning.");
                 _position = TablePosition.Start;
+                _counterWatch.ClearFindings();
             }
             else if (!isComparable)
             {
@@ -430,6 +449,11 @@ internal sealed class TableReader(
             return _position with { Time = time, TieBreaker = counter, Invalid = null };
         }
 
+        if (_cursor.ReadsNullTimes)
+        {
+            return _position with { NullTimeCounter = counter };
+        }
+
         if (_isCatchUp)
         {
             return _position with { Counter = counter, Row = fingerprint };
@@ -461,7 +485,11 @@ internal sealed class TableReader(
 
         // A full page continues with the same query. Otherwise the catch-up and timestamp queries alternate.
         _isCatchUpNext = isPageFull ? _isCatchUp : !_isCatchUp;
-        if (_isCatchUp && isAutomaticBulk)
+        if (_cursor is { ReadsNullTimes: true, Mode: ReadMode.Bulk })
+        {
+            _catchUpDueAt = Environment.TickCount64 + (long)SourceSettings.DefaultBulkInterval.TotalMilliseconds;
+        }
+        else if (_isCatchUp && isAutomaticBulk)
         {
             _catchUpDueAt = Environment.TickCount64 + pauseMs;
         }
