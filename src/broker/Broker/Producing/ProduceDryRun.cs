@@ -35,7 +35,7 @@ public sealed class ProduceDryRun(BrokerContext broker, IRecordSchemas schemas)
         var settings = _settings.Of(topic);
         var requirement = _requirements.FindForTopic(topic);
         var schemaCheck = requirement is null ? null : new SchemaCheck(requirement, schemas);
-        var rules = settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds()) with
+        var rules = settings.Rules(nowMs: 0) with
         {
             RecordCheck = settings.KeyIndex ? new IndexedKeyCheck(schemaCheck) : schemaCheck,
             // Records get their timestamps when they are sent.

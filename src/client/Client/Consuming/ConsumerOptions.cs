@@ -39,7 +39,7 @@ public sealed record ConsumerOptions
         init => ExplicitReadCommitted = value;
     }
 
-    /// <summary>Null unless <see cref="ReadCommitted"/> was set, so that a component can have its own default.</summary>
+    /// <summary>Null unless <see cref="ReadCommitted"/> was set, so that a component can choose a default.</summary>
     internal bool? ExplicitReadCommitted { get; private init; }
 
     /// <summary>
