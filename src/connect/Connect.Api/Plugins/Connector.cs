@@ -165,6 +165,14 @@ public interface IPluginContext
     void TellTrouble(string subject, string? sentence) => Tell(subject, sentence);
 
     /// <summary>
+    /// Like <see cref="ReportStatus"/>, but for data that is or may be lost, doubled or changed while records keep
+    /// flowing. It raises an alert until a user restarts or changes the connector, or accepts the subject.
+    /// </summary>
+    /// <param name="subject">Such as <c>columns of orders</c>. It has no comma, because users list it.</param>
+    /// <param name="sentence">What happens, and how to prevent it. Null withdraws the report.</param>
+    void ReportDataLoss(string subject, string? sentence) => Tell(subject, sentence);
+
+    /// <summary>
     /// Counts records that a task leaves out by itself because it cannot read or write them. The task's status shows
     /// the count and the last cause, and a large share raises an alert. <see cref="ISinkTaskContext.RejectAsync"/>
     /// counts its record without this call.

@@ -80,6 +80,9 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     public void TellTrouble(string subject, string? sentence) =>
         Setup.Parts.SetNote(new JobId(Setup.Connector, Setup.Index), subject, sentence, isFailure: true);
 
+    public void ReportDataLoss(string subject, string? sentence) =>
+        DataLossReporter.SetNote(this, Settings, subject, sentence);
+
     public virtual void ReportDropped(string position, string cause, long count = 1) =>
         Drops.Add(new DropCause(cause, Position: position), count);
 

@@ -59,6 +59,9 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     public void TellTrouble(string subject, string? sentence) =>
         _dependencies.SetNote(new JobId(_config.Name, Task: null), subject, sentence, isFailure: true);
 
+    public void ReportDataLoss(string subject, string? sentence) =>
+        DataLossReporter.SetNote(this, _settings, subject, sentence);
+
     public void ReportDropped(string position, string cause, long count = 1) =>
         _drops.Add(new DropCause(cause, Position: position), count);
 

@@ -55,6 +55,7 @@ internal sealed partial class JobActor : ReceiveActor
     {
         ConnectMetrics.CountJob(_id, 1);
         _drops.Begin(_id);
+        _publisher.AdoptDataLosses(_id);
     }
 
     protected override void PostStop()
@@ -74,6 +75,11 @@ internal sealed partial class JobActor : ReceiveActor
     private void OnJobSpec(JobSpec spec)
     {
         var isNewVersion = _spec?.Version != spec.Version;
+        if (isNewVersion && _spec is not null)
+        {
+            _publisher.ClearDataLosses(_id);
+        }
+
         _spec = spec;
         if (isNewVersion)
         {
@@ -92,6 +98,7 @@ internal sealed partial class JobActor : ReceiveActor
         if (!restart.OnlyFailed || hasFailed)
         {
             _publisher.Set(_id, PluginStatus.Restarting);
+            _publisher.ClearDataLosses(_id);
             ResetAndRestart();
         }
     }

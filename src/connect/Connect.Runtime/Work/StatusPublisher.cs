@@ -72,6 +72,28 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         }
     }
 
+    /// <summary>Ends a job's alert about lost or changed data.</summary>
+    public void ClearDataLosses(JobId job)
+    {
+        foreach (var subject in _statuses.GetValueOrDefault(job)?.Notes.Keys.Where(DataLossNotes.IsDataLoss) ?? [])
+        {
+            SetNote(job, subject, sentence: null);
+        }
+    }
+
+    /// <summary>Takes over the data losses of a job that returns from another worker.</summary>
+    public void AdoptDataLosses(JobId job)
+    {
+        lock (_statusLock)
+        {
+            var hasRunElsewhere = store.Statuses.Find(job.Connector, job.Task)?.Worker != worker;
+            if (hasRunElsewhere && _statuses.TryGetValue(job, out var status))
+            {
+                _statuses[job] = CopyStoredDataLosses(job, status);
+            }
+        }
+    }
+
     public void SetRetrying(JobId job, Retrying? retrying)
     {
         if (_statuses.GetValueOrDefault(job)?.Retrying != retrying)
@@ -160,11 +182,20 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         lock (_statusLock)
         {
             var previous = _statuses.GetValueOrDefault(job)
-                ?? new PluginStatus(PluginStatus.Running, worker, Trace: null, Version: null);
+                ?? CopyStoredDataLosses(job, new(PluginStatus.Running, worker, Trace: null, Version: null));
             var status = change(previous);
             _statuses[job] = status;
             Post(StatusReplay.CreateStatusRecord(job.Connector, job.Task, status, _generation));
         }
+    }
+
+    /// <summary>A loss may be reported only once, so its alert must outlive the worker that has reported it.</summary>
+    private PluginStatus CopyStoredDataLosses(JobId job, PluginStatus status)
+    {
+        var stored = store.Statuses.Find(job.Connector, job.Task);
+        var losses = stored?.Notes.Where(note => DataLossNotes.IsDataLoss(note.Key)) ?? [];
+        var otherNotes = status.Notes.RemoveRange(status.Notes.Keys.Where(DataLossNotes.IsDataLoss));
+        return status with { Notes = otherNotes.SetItems(losses) };
     }
 
     /// <summary>Queues a record for the status topic, in place of a waiting one with the same key.</summary>

@@ -237,7 +237,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     {
         if (_topicsWithTombstones.Add(topic))
         {
-            Context.ReportStatus($"tombstones of {topic}", $"Tombstones of {topic} are left out, and delete no rows.");
+            Context.ReportDataLoss($"tombstones of {topic}", $"Tombstones of {topic} are left out, and delete no rows.");
         }
     }
 
@@ -251,7 +251,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 
         if (fields.Add(field))
         {
-            Context.ReportStatus(
+            Context.ReportDataLoss(
                 $"columns of {table}",
                 $"The table {table} has no columns for these fields, which are left out: {string.Join(", ", fields)}");
         }

@@ -113,8 +113,11 @@ internal static class ConnectStatus
         output.WriteDetails([.. fields, ("tasks", tasks), ("notices", notices)]);
     }
 
-    private static Finding? DiagnoseConnector(ConnectorStatus status) =>
-        FailedConnectors.Of(ConnectorFacts.Of(status)) ?? DroppedRecords.Of(ConnectorFacts.Of(status));
+    private static Finding? DiagnoseConnector(ConnectorStatus status)
+    {
+        var facts = ConnectorFacts.Of(status);
+        return FailedConnectors.Of(facts) ?? DroppedRecords.Of(facts) ?? LossyConnectors.Of(facts);
+    }
 
     private static string FormatCondition(Condition condition) => condition.ToString().ToLowerInvariant();
 

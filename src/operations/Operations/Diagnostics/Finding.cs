@@ -101,6 +101,7 @@ public static class Checks
         new StalledQueries(),
         new LeftoverRows(),
         new DroppedRecords(),
+        new LossyConnectors(),
         new HeldUpMirrors(),
         new IncompleteMirrors(),
         new SilentServices(),

@@ -28,6 +28,9 @@ public sealed record ConnectorFacts(
     /// <summary>The drop report of the task with the highest drop ratio; null if no records were dropped.</summary>
     public DropReport? Dropped { get; init; }
 
+    /// <summary>The first report of lost or changed data, after its subject; null if there is none.</summary>
+    public string? DataLoss { get; init; }
+
     public static ConnectorFacts Of(ConnectorStatus status) => new(
         status.Name,
         status.Condition,
@@ -36,7 +39,14 @@ public sealed record ConnectorFacts(
         status.Group)
     {
         Dropped = status.Tasks.Prepend(status.State).Select(job => job.Dropped).MaxBy(dropped => dropped?.RecentShare),
+        DataLoss = TruncateReason(FindDataLoss(status)),
     };
+
+    private static string? FindDataLoss(ConnectorStatus status) => status.Tasks.Prepend(status.State)
+        .SelectMany(job => job.Notes)
+        .Where(note => DataLossNotes.IsDataLoss(note.Key))
+        .Select(note => $"'{note.Key[DataLossNotes.SubjectPrefix.Length..]}': {note.Value}")
+        .FirstOrDefault();
 
     private static string? TruncateReason(string? reason)
     {

@@ -87,6 +87,27 @@ public sealed class AlertAdviceTests : IDisposable
     }
 
     [SkippableFact]
+    [FollowsAdvice(typeof(LossyConnectors))]
+    public async Task A_connector_that_changes_data_alerts_until_that_is_accepted()
+    {
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
+        _commands.AddServices();
+        Start();
+        await using var alerts = new AlertWatch(_node.Address);
+        await File.WriteAllBytesAsync(PathOf("names"), [0xE4, (byte)'\n']);
+        var apply = "connect apply names --set connector.class=FileStreamSource --set topic=names "
+            + $"--set 'file={PathOf("names")}'";
+
+        await _commands.SucceedAsync(apply);
+        var loss = await alerts.WaitForAlertAsync<LossyConnectors>("milena.accepted.data.loss");
+        var status = await _commands.SucceedAsync(NodeCommands.ExtractCommand(loss));
+        Assert.Contains("data loss: encoding", status, StringComparison.Ordinal);
+
+        await _commands.SucceedAsync($"{apply} --set milena.accepted.data.loss=encoding");
+        await alerts.AllClearedAsync();
+    }
+
+    [SkippableFact]
     [FollowsAdvice(typeof(StalledQueries))]
     public async Task A_query_that_makes_no_progress_is_reported_and_idle_or_paused_ones_are_not()
     {

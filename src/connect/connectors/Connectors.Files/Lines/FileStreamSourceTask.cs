@@ -215,7 +215,7 @@ internal sealed class FileStreamSourceTask : SourceTask
         if (!_hasReportedEncoding && _reader!.FirstInvalidLinePosition is { } position)
         {
             _hasReportedEncoding = true;
-            _context.ReportStatus(
+            _context.ReportDataLoss(
                 "encoding",
                 $"{_path} is not in UTF-8 (the line at byte {position}): such letters arrive as U+FFFD. {Fix}");
         }

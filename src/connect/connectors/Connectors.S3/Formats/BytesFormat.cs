@@ -24,7 +24,7 @@ internal sealed class BytesFormat(
         if (!_hasReportedSeparator && _separator.Length > 0 && bytes.IndexOf(_separator) >= 0)
         {
             _hasReportedSeparator = true;
-            context.ReportStatus(
+            context.ReportDataLoss(
                 "separator",
                 "A record contains the separator, so a source would restore it as several records. "
                 + $"Set {FormatConfig.BytesSeparator} to a text that no record contains.");

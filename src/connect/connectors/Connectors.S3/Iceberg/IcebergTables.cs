@@ -30,7 +30,7 @@ internal sealed class IcebergTables(ISinkTaskContext context, ConfigValues confi
                 throw new ConnectException($"{problem} Iceberg tables need tasks.max=1 there.");
             }
 
-            context.ReportStatus(
+            context.ReportDataLoss(
                 "iceberg",
                 $"{problem} That includes a task that is cut off from the cluster, but still reaches the store.");
         }

@@ -58,7 +58,7 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         if (hasKeys && lastOffsets.Count > 1)
         {
             var topic = partition[0].Topic;
-            context.ReportStatus(
+            context.ReportDataLoss(
                 $"order of {topic}",
                 $"A partition of {topic} spans several folders, so the records of a key can change their order. "
                 + "A compacted topic may then keep an old value, or lose a new one to a tombstone.");

@@ -142,7 +142,7 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
     {
         var behavior = config.GetString(EventKeys.InvalidReplay).ToLowerInvariant();
         var nextEvents = behavior == "all" ? "all that are kept" : "new ones";
-        _context.ReportStatus(
+        _context.ReportDataLoss(
             "replay",
             "Salesforce does not keep the last event any more. Events may be missing; it goes on with "
             + $"{nextEvents} ({EventKeys.InvalidReplay}).");
