@@ -63,7 +63,8 @@ internal sealed class GroupPositions
             var continuesAtSource = outputs is null && !offsets.Keys.Any(partition => forced.Contains(partition.Topic))
                 && offsets.Any(
                     offset => offset.Value.Offset != group.Offsets.GetValueOrDefault(offset.Key)?.SourceOffset);
-            var results = backlog.FindAll(missing => !(continuesAtSource && switched.Contains(missing.Partition.Topic)));
+            var results = backlog.FindAll(
+                missing => !(continuesAtSource && switched.Contains(missing.Partition.Topic)));
             tracked.Positions.Add(
                 offsets, results.ToDictionary(missing => missing.Partition, missing => missing.Required));
             tracked.WaitsForLostRecords = results.Exists(
