@@ -46,6 +46,8 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         Failures[subject] = sentence;
     }
 
+    public void ReportDataLoss(string subject, string? sentence) => TellTrouble(subject, sentence);
+
     public void RequestNewTasks()
     {
     }

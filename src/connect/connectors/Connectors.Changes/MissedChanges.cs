@@ -10,7 +10,7 @@ namespace Milena.Connectors.Changes;
 internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext context, Action forget)
 {
     /// <summary>Says in the status that a snapshot takes the place of missed changes.</summary>
-    public void Report(string reason) => context.ReportStatus(
+    public void Report(string reason) => context.ReportDataLoss(
         "missed",
         $"Changes are missed: {reason}. All rows were read again. Rows that were deleted meanwhile stay in their topics.");
 

@@ -183,7 +183,7 @@ public class RecreatedTableTests(DatabaseServers servers)
         database.Run("INSERT INTO sales (amount) VALUES (20), (30)");
         await source.ReadAsync(1);
 
-        Assert.StartsWith("Rows of sales are missed", source.Reported["counter of sales"], StringComparison.Ordinal);
+        Assert.StartsWith("Rows of sales are missed", source.Reported["rows of sales"], StringComparison.Ordinal);
     }
 
     private static string CreateTableSql(TestDatabase database) =>

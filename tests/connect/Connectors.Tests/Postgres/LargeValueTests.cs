@@ -71,7 +71,6 @@ public sealed class LargeValueTests(DatabaseServers servers)
 
         database.Run("GRANT SELECT ON t TO large_reader", "UPDATE t SET n = 2");
         Assert.NotNull((await ReadRowAsync(database))["c0"]);
-        Assert.Null(database.Failures["large values"]);
 
         database.Run("BEGIN", "UPDATE t SET n = 3", "DELETE FROM t", "COMMIT");
         await database.ReadAsync(3);

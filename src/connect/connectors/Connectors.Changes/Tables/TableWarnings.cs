@@ -54,7 +54,7 @@ internal sealed class TableWarnings
             if (_isReportDue)
             {
                 _isReportDue = false;
-                context.ReportFailure("topics", _topicWarning);
+                context.ReportDataLoss("topics", _topicWarning);
                 context.ReportStatus("masks", _maskWarning);
             }
         }

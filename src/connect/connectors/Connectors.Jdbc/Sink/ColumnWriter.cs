@@ -354,7 +354,8 @@ internal sealed class ColumnWriter(
         if (!_hasReportedChange)
         {
             _hasReportedChange = true;
-            context.ReportStatus($"column {table}.{Name}", $"The column '{Name}' ({column.Type}) of {table} {change}.");
+            context.ReportDataLoss(
+                $"column {table}.{Name}", $"The column '{Name}' ({column.Type}) of {table} {change}.");
         }
     }
 }

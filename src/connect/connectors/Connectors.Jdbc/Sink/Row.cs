@@ -177,7 +177,7 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect, IPlugin
         var mayReplaceNull = settings.UsesDefaults && schema is { IsOptional: true, Default: not null };
         if (mayReplaceNull && source.WithoutDefault(name) is null && _defaultedFields.Add(name))
         {
-            context.ReportStatus(
+            context.ReportDataLoss(
                 $"field {name}",
                 $"The default of the field '{name}' replaces null. {SinkSettings.DefaultsKey}=false keeps null.");
         }

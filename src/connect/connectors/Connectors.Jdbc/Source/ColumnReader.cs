@@ -110,8 +110,7 @@ internal sealed class ColumnReader
         };
         if (ticks % TimeSpan.TicksPerMillisecond != 0)
         {
-            _notices?.ReportChange(
-                _column, $"is cut to milliseconds. {SourceConfig.Types}={SourceSettings.Plain} keeps all digits");
+            _notices?.ReportCutTime(_column);
         }
     }
 

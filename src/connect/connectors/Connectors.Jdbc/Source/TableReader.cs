@@ -347,7 +347,7 @@ internal sealed class TableReader(
                     $"table {Name}",
                     $"{Name} was made again without the row last read ({lastRowText}), so it is read from its beginning.");
                 _position = TablePosition.Start;
-                _counterWatch.ClearFindings();
+                _counterWatch.ForgetCounter();
             }
             else if (!isComparable)
             {

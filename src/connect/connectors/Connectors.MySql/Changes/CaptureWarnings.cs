@@ -10,7 +10,7 @@ internal sealed class CaptureWarnings(ISourceTaskContext context)
     {
         if (!_dateColumns.Contains(column))
         {
-            context.ReportStatus(
+            context.ReportDataLoss(
                 "dates",
                 $"Dates that the calendar lacks, such as {date}, arrive as null, or as 1970-01-01 in a column that is NOT NULL. "
                 + $"Keys that differ only in such dates become equal. Columns: {_dateColumns.Add([column])}.");

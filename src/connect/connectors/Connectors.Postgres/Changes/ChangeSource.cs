@@ -17,7 +17,6 @@ internal sealed class ChangeSource(
     private readonly Envelope _envelope = new(settings);
     private readonly UnreadTables _unreadTables = new(server, settings, context);
     private readonly RemovedRowNotes _removedRowNotes = new(context);
-    private readonly LargeValues _largeValues = new(server, context);
     private Position? _position = position;
     private LogicalReplicationConnection? _replication;
     private ChangeStream? _stream;
@@ -98,7 +97,7 @@ internal sealed class ChangeSource(
 
         _replication = await server.OpenReplicationAsync(cancellation);
         _stream = new ChangeStream(
-            server, settings, _catalog, _envelope, context, progress, _removedRowNotes, _largeValues, _position!);
+            server, settings, _catalog, _envelope, context, progress, _removedRowNotes, _position!);
         using var watchCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var watchTask = _unreadTables.WatchAsync(watchCancellation.Token);
         try
@@ -159,10 +158,9 @@ internal sealed class ChangeSource(
         }
     }
 
-    /// <summary>Closes the connections. Reading must have stopped before.</summary>
+    /// <summary>Closes the connection. Reading must have stopped before.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _largeValues.DisposeAsync();
         if (_replication is { } connection)
         {
             _replication = null;

@@ -20,7 +20,6 @@ internal sealed class ChangeStream(
     IPluginContext context,
     SnapshotProgress progress,
     RemovedRowNotes notes,
-    LargeValues largeValues,
     Position from)
 {
     private readonly Lock _lock = new();
@@ -65,6 +64,7 @@ internal sealed class ChangeStream(
         var xid = 0u;
         var timeUs = 0L;
         var options = new PgOutputReplicationOptions(settings.Publication, PgOutputProtocolVersion.V1);
+        await using var largeValues = new LargeValues(server, context);
         await using var chunks = new ChunkSource(
             server,
             settings,

@@ -18,15 +18,11 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
     private const int VisibilityTries = 1000;
 
     private const int MaxIdleMs = 1000;
-    private const string Subject = "large values";
 
     private NpgsqlConnection? _connection;
     private long _lastUse;
     private uint? _transaction;
     private bool _isVisible;
-
-    /// <summary>The alert for a table that the server refuses to read. It ends when a query of it succeeds.</summary>
-    private (uint Table, string Sentence)? _alert;
 
     /// <summary>
     /// Fills in the values of the new row. Values that cannot be read stay unavailable, and are reported in the status.
@@ -46,10 +42,9 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
             var reason = _isVisible
                 ? await ReadMissingValuesAsync(connection, change, positions, cancellation)
                 : "queries do not see its transaction yet";
-            EndAlert(change.Relation.RelationId);
-            if (reason is not null && _alert is null)
+            if (reason is not null)
             {
-                context.ReportStatus(Subject, DescribeMissingValues(table, reason));
+                ReportMissingValues(table, reason);
             }
         }
         catch (PostgresException e) when (RowQuery.IsMissing(e))
@@ -59,9 +54,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
         catch (PostgresException e) when (!Server.IsTransient(e))
         {
-            var sentence = DescribeMissingValues(table, e.MessageText);
-            _alert = (change.Relation.RelationId, sentence);
-            context.ReportFailure(Subject, sentence);
+            ReportMissingValues(table, e.MessageText);
         }
 
         _lastUse = Environment.TickCount64;
@@ -159,16 +152,8 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         return hasAlteredColumn ? "their column has been altered since" : null;
     }
 
-    private void EndAlert(uint table)
-    {
-        if (_alert is { } alert && alert.Table == table)
-        {
-            _alert = null;
-            context.ReportStatus(Subject, alert.Sentence);
-        }
-    }
-
-    private static string DescribeMissingValues(CapturedTable table, string reason) =>
+    private void ReportMissingValues(CapturedTable table, string reason) => context.ReportDataLoss(
+        "large values",
         $"A record of {table.SchemaName}.{table.Name} has a placeholder, null, 0 or nothing in place of large values: "
-        + $"{reason}. With REPLICA IDENTITY FULL the server sends them.";
+        + $"{reason}. With REPLICA IDENTITY FULL the server sends them.");
 }

@@ -47,7 +47,7 @@ internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
         if (goneIds.Count > 0)
         {
             var names = _droppedTables.Add(goneIds.Select(id => _namesById.GetValueOrDefault(id, $"object {id}")));
-            context.ReportStatus(
+            context.ReportDataLoss(
                 "definitions",
                 $"Tables were dropped or excluded. Their topics keep their rows, and lack unread changes: {names}.");
         }
