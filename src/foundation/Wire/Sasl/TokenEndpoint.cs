@@ -12,7 +12,7 @@ namespace Milena.Wire;
 internal sealed class TokenEndpoint(Uri address, string id, string secret, string? scope)
 {
     private static readonly HttpClient Http = HttpClientFactory.CreateClient(
-        HttpHandlerOptions.RuntimeDefaults,
+        new HttpHandlerOptions(),
         new HttpClientOptions { Timeout = TimeSpan.FromSeconds(30), MaxResponseBytes = 1 << 20 });
 
     /// <param name="login">
