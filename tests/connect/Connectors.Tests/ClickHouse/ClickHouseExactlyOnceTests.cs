@@ -54,6 +54,30 @@ public sealed class ClickHouseExactlyOnceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Only_one_of_two_first_inserts_is_journaled_also_after_the_offsets_are_deleted()
+    {
+        var settings = new Dictionary<string, string?>
+        {
+            ["hostname"] = "127.0.0.1",
+            ["port"] = $"{_service.Address.Port}",
+            ["ssl"] = "false",
+        };
+        await using var connector = new ClickHouseSinkConnector();
+        using var client = new ClickHouseServer(connector.Config.Parse(settings));
+        var table = new ProgressTable(client, "home");
+        var route = new Route(new SinkPartition("orders", 0), "orders");
+
+        for (var deletions = 0; deletions < 3; deletions++)
+        {
+            await table.ProposeAsync(route, Progress.None, new(1, 0, 2, $"winner{deletions}", 0), default);
+            await table.ProposeAsync(route, Progress.None, new(1, 0, 4, $"loser{deletions}", 0), default);
+
+            Assert.Equal($"winner{deletions}", $"{Assert.Single(_server.Offsets)["token"]}");
+            _server.Offsets.Clear();
+        }
+    }
+
+    [Fact]
     public async Task Records_are_written_again_after_the_stored_offsets_are_deleted()
     {
         await using var first = await StartAsync();

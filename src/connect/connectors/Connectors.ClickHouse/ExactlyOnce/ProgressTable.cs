@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 
@@ -8,6 +9,8 @@ namespace Milena.Connectors.ClickHouse;
 internal sealed class ProgressTable(ClickHouseServer server, string connector)
 {
     public const string Name = "milena_offsets";
+
+    private const int MaxStarts = 100;
 
     private const string CreateStatement =
         $"CREATE TABLE IF NOT EXISTS {Name} (connector String, topic String, topic_partition Int32, target String, "
@@ -41,11 +44,34 @@ internal sealed class ProgressTable(ClickHouseServer server, string connector)
     }
 
     /// <summary>Stores a change, unless another change of <paramref name="current"/> was stored before.</summary>
-    /// <remarks>
-    /// All successors of a version share a deduplication token, so the server keeps only the first. The first version
-    /// has a token of its own, or a route could not start again after a user has deleted its rows.
-    /// </remarks>
-    public Task ProposeAsync(Route route, Progress current, Progress next, CancellationToken cancellation)
+    /// <remarks>All successors of a version share a deduplication token, so the server keeps only the first.</remarks>
+    public Task ProposeAsync(Route route, Progress current, Progress next, CancellationToken cancellation) =>
+        current == Progress.None
+            ? ProposeFirstVersionAsync(route, next, cancellation)
+            : InsertVersionAsync(route, next, $"{current.Token}-{current.Version}", cancellation);
+
+    /// <summary>
+    /// The server still knows the tokens of rows that a user has deleted. So all tasks try the same series of tokens
+    /// until the route has a row, and compete for the first unused one.
+    /// </summary>
+    private async Task ProposeFirstVersionAsync(Route route, Progress first, CancellationToken cancellation)
+    {
+        var routeId = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes($"{connector}\n{route}")));
+        for (var start = 0; start < MaxStarts; start++)
+        {
+            await InsertVersionAsync(route, first, $"{routeId}-{start}", cancellation);
+            if (await ReadAsync(route, cancellation) != Progress.None)
+            {
+                return;
+            }
+        }
+
+        throw new ConnectException(
+            $"{Name} shows no row for {route} after {MaxStarts} inserts. If its rows were deleted that often, "
+            + "rename the connector. Otherwise, check the table's replicas and row policies.");
+    }
+
+    private Task InsertVersionAsync(Route route, Progress next, string token, CancellationToken cancellation)
     {
         var row = new JsonObject
         {
@@ -59,7 +85,6 @@ internal sealed class ProgressTable(ClickHouseServer server, string connector)
             ["token"] = next.Token,
             ["max_timestamp_ms"] = next.MaxTimestampMs,
         };
-        var token = current == Progress.None ? next.Token : $"{current.Token}-{current.Version}";
         var statement = Encoding.UTF8.GetBytes($"INSERT INTO {Name} FORMAT JSONEachRow\n{row.ToJsonString()}\n");
         return server.SendAsync(statement, Deduplication.FormatSettings(token), cancellation);
     }
