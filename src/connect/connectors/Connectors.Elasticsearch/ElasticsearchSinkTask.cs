@@ -106,7 +106,7 @@ internal sealed partial class ElasticsearchSinkTask(
             await CompleteNextRequestAsync(cancellation);
         }
 
-        _conflicts.ReportNewConflicts();
+        _conflicts.UpdateReport();
     }
 
     /// <summary>Drops the unsent records of these partitions, which now belong to another task.</summary>

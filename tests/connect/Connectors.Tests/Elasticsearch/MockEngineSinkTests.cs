@@ -73,6 +73,21 @@ public sealed class MockEngineSinkTests : SearchSinkTests
         Assert.Equal(isReported, sink.Reported.ContainsKey("versions"));
     }
 
+    [Theory]
+    [InlineData("a", false)]
+    [InlineData("b", true)]
+    public async Task A_conflict_is_withdrawn_if_the_partition_has_written_that_version(string key, bool staysReported)
+    {
+        const string Reason = "[a]: version conflict, current version [2] is higher or equal to the one provided [1]";
+        await using var sink = await StartAsync();
+        await WriteWithErrorAsync(sink, 409, "version_conflict_engine_exception", Reason);
+
+        await sink.PutAsync(Record("orders", 2, key, ("n", 2L)));
+        await sink.FlushAsync();
+
+        Assert.Equal(staysReported, sink.Reported["versions"] is not null);
+    }
+
     private protected override SearchEngine CreateEngine() => new MockSearchEngine();
 
     private async Task WriteWithErrorAsync(RunningSink sink, int status, string type, string reason)

@@ -2,53 +2,62 @@ namespace Milena.Connectors.Elasticsearch;
 
 /// <summary>Reports ignored records whose document may have its version from another partition. Thread-safe.</summary>
 /// <remarks>
-/// They do not count as dropped, because records that are read again after a restart have the same conflicts.
+/// Records that are read again have the same conflicts. Such a conflict is withdrawn when the partition's record at
+/// the stored version turns out to be for the same document.
 /// </remarks>
 internal sealed class VersionConflicts(IPluginContext context)
 {
+    private const int MaxConflicts = 10_000;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Topic, int Partition), long> _highestOffsets = [];
-    private long _count;
-    private string? _unreportedNotice;
+
+    /// <summary>The records that would explain the conflicts.</summary>
+    private readonly HashSet<(RecordOrigin Origin, string Target, string? Id)> _expectedRecords = [];
+
+    private bool _isReported;
 
     public void TrackOffsets(IReadOnlyList<Operation> operations)
     {
         lock (_gate)
         {
-            foreach (var (topic, partition, offset) in operations.Select(operation => operation.Record.Origin))
+            foreach (var operation in operations)
             {
-                _highestOffsets[(topic, partition)] = offset;
+                var origin = operation.Record.Origin;
+                _highestOffsets[(origin.Topic, origin.Partition)] = origin.Offset;
+                _expectedRecords.Remove((origin, operation.Target, operation.Id));
             }
         }
     }
 
     public void AddConflict(Operation operation, long storedVersion)
     {
-        var (topic, partition, _) = operation.Record.Origin;
+        var origin = operation.Record.Origin;
         lock (_gate)
         {
-            // A later request of this task may have overtaken this one.
-            if (storedVersion <= _highestOffsets[(topic, partition)])
+            var mayBeOvertaken = storedVersion <= _highestOffsets[(origin.Topic, origin.Partition)];
+            if (!mayBeOvertaken && _expectedRecords.Count < MaxConflicts)
             {
-                return;
+                _expectedRecords.Add((origin with { Offset = storedVersion }, operation.Target, operation.Id));
             }
-
-            _count++;
-            _unreportedNotice = $"Records that are ignored, because their documents have higher versions: {_count}, "
-                + $"such as {topic}-{partition}@{operation.Record.LogOffset}. That is harmless for records that are "
-                + $"read again. If keys have moved between partitions, updates are lost: set {SinkKeys.VersionHeader}.";
         }
     }
 
-    public void ReportNewConflicts()
+    public void UpdateReport()
     {
         lock (_gate)
         {
-            if (_unreportedNotice is not null)
+            var hasConflicts = _expectedRecords.Count > 0;
+            if (hasConflicts != _isReported)
             {
-                context.ReportStatus("versions", _unreportedNotice);
-                _unreportedNotice = null;
+                _isReported = hasConflicts;
+                context.ReportDataLoss("versions", hasConflicts ? DescribeConflicts() : null);
             }
         }
     }
+
+    private string DescribeConflicts() =>
+        $"Records for {_expectedRecords.First().Target} are ignored, because their documents have higher versions. "
+        + $"If keys have moved between partitions, updates are lost: set {SinkKeys.VersionHeader}. "
+        + "If the records are only read again, this report ends when the task has caught up.";
 }
