@@ -16,6 +16,10 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
     /// <summary>How much of a value an error message quotes.</summary>
     private const int MaxQuotedLength = 100;
 
+    private const string WholeValue = "the value";
+
+    public ValueChanges? Changes { get; init; }
+
     /// <exception cref="DataException">The value does not fit its schema.</exception>
     public void Write(Utf8JsonWriter json, Schema? schema, object? value)
     {
@@ -47,7 +51,29 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
 
     /// <param name="json">Null where a struct has no such member.</param>
     /// <exception cref="DataException">The JSON does not fit the schema.</exception>
-    public object? Read(Schema? schema, JsonElement? json)
+    public object? Read(Schema? schema, JsonElement? json) => ReadAndReportChange(schema, json, WholeValue);
+
+    private object? ReadAndReportChange(Schema? schema, JsonElement? json, string field)
+    {
+        var value = ReadValue(schema, json);
+        if (json is { ValueKind: JsonValueKind.Null } && value is not null)
+        {
+            ReportDefaultForNull(field);
+        }
+        else if (json is { ValueKind: JsonValueKind.Number } text
+            && value is double number
+            && DoubleDigits.IsRounded(text, number))
+        {
+            Changes?.ReportRoundedNumber(field);
+        }
+
+        return value;
+    }
+
+    private void ReportDefaultForNull(string field) => Changes?.ReportDefaultForNull(
+        field, isConfluent ? "Remove the default." : "Give the converter replace.null.with.default=false.");
+
+    private object? ReadValue(Schema? schema, JsonElement? json)
     {
         if (json is not { ValueKind: not JsonValueKind.Null } value)
         {
@@ -191,6 +217,11 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         {
             var field = fields.Schema.Fields[i];
             json.WritePropertyName(field.Name);
+            if (replaceNull && ValueChanges.IsNullWithDefault(fields, field))
+            {
+                ReportDefaultForNull(field.Name);
+            }
+
             var value = replaceNull ? fields[i] : fields.WithoutDefault(field.Name);
             Write(json, field.Schema, value);
         }
@@ -339,7 +370,7 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
     {
         try
         {
-            return Read(field.Schema, json);
+            return ReadAndReportChange(field.Schema, json, field.Name);
         }
         catch (DataException e) when (isConfluent && e.InnerException is null)
         {
@@ -363,7 +394,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         var map = new Dictionary<object, object?>();
         foreach (var member in value.EnumerateObject())
         {
-            map[member.Name] = Read(schema, member.Value);
+            var name = member.Name;
+            map[name] = ReadAndReportChange(schema, member.Value, name);
         }
 
         return map;

@@ -8,7 +8,7 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>JSON as Kafka's workers write it: with its schema (<c>{"schema": …, "payload": …}</c>), or plain.</summary>
 [Plugin("org.apache.kafka.connect.json.JsonConverter")]
-public sealed class JsonConverter : PlainConverter
+public sealed class JsonConverter : PlainConverter, IChangesValues
 {
     private const string WithSchemas = "schemas.enable";
     private const string CacheSize = "schemas.cache.size";
@@ -43,6 +43,12 @@ public sealed class JsonConverter : PlainConverter
     private bool _withSchemas = true;
     private bool _isKey;
     private Schema? _fixedSchema;
+    private ValueChanges? _changes;
+
+    ValueChanges? IChangesValues.Changes
+    {
+        set => _changes = value;
+    }
 
     public override ConfigDefinition Config { get; } =
     [
@@ -86,7 +92,7 @@ public sealed class JsonConverter : PlainConverter
         _serializedSchemas = new BoundedCache<Schema, byte[]>(config.GetInt(CacheSize));
         _parsedSchemas = new BoundedCache<string, Schema?>(config.GetInt(CacheSize));
         var isDecimalNumber = config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase);
-        _codec = new ConnectJsonCodec(isDecimalNumber, config.GetBoolean(ReplaceNull));
+        _codec = new ConnectJsonCodec(isDecimalNumber, config.GetBoolean(ReplaceNull)) { Changes = _changes };
         if (config.Find(SchemaContent) is { Length: > 0 } content)
         {
             try

@@ -13,12 +13,17 @@ internal sealed class RecordConverters : IDisposable
     /// <param name="schemas">
     /// For converters that write records with a schema. Null if the worker has no registry.
     /// </param>
+    /// <param name="task">Gets the reports of changed values. Null for none.</param>
     public RecordConverters(
         PluginCatalog plugins,
         ISchemaRegistry? schemas,
         IReadOnlyDictionary<string, string?> connector,
-        IReadOnlyDictionary<string, string?> worker)
+        IReadOnlyDictionary<string, string?> worker,
+        IPluginContext? task = null)
     {
+        var replacesNulls = connector.GetValueOrDefault("replace.null.with.default");
+        var keepsNulls = bool.TryParse(replacesNulls, out var replaces) && !replaces;
+        var changes = task is null ? null : new ValueChanges(task.ReportDataLoss) { SinkKeepsNulls = keepsNulls };
         (KeyClass, Key) = CreateConverter(ConnectorSettings.KeyConverter, isKey: true);
         (ValueClass, Value) = CreateConverter(ConnectorSettings.ValueConverter, isKey: false);
         var (headerClass, settings) = Find(
@@ -40,6 +45,11 @@ internal sealed class RecordConverters : IDisposable
             if (converter is IUsesSchemaRegistry registryUser)
             {
                 registryUser.WorkersRegistry = schemas;
+            }
+
+            if (converter is IChangesValues valueChanger)
+            {
+                valueChanger.Changes = changes;
             }
 
             Prefixed.Start($"{name}.", converter.Config, converterSettings, config => converter.Start(config, isKey));

@@ -58,7 +58,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         var consumerClient = GetOrCreateClient(ClientSettings.ConsumerPrefix);
         var producerClient = GetOrCreateClient(ClientSettings.ProducerPrefix);
         var converters =
-            new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
+            new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings, this);
         var transforms = new TransformChain(setup.Parts.Plugins, Settings);
         // Create the objects that hold connections last, so that a wrong setting leaks none.
         _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), producerClient, producerOptions);

@@ -26,7 +26,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     {
         _config = connector.Config.Parse(Settings);
         _converters = new RecordConverters(
-            setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
+            setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings, this);
         _transforms = new TransformChain(setup.Parts.Plugins, Settings);
         _topics = new TopicCreation(setup.Parts.Client.Admin, Settings, setup.Parts.WorkerSettings);
         _retries = new CallRetries(this, Errors, setup.Parts.Time);

@@ -30,6 +30,8 @@ internal sealed class OpenObject(
 
     public long Bytes => _parts.Sum(part => part.Staged.Length);
 
+    public bool HasRoundedIntegers => _parts.Exists(part => part.Content is TableContent { HasRoundedIntegers: true });
+
     public bool CanAccept(SinkRecord record) =>
         _parts.TrueForAll(part => part.Content.Takes(part.Definition.View(record).Schema));
 

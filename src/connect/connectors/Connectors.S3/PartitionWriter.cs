@@ -269,6 +269,13 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
         {
             await open.StoreAsync(sink.Store, sink.Tags, _mayHaveOrphanedParts, cancellation);
         }
+
+        if (open.HasRoundedIntegers)
+        {
+            sink.Context.ReportDataLoss(
+                $"integers of {open.Topic}",
+                "Integers beyond 2^53 are rounded, because their field also has fractions. Give the records a schema.");
+        }
     }
 
     /// <param name="Folder">The full path of the folder.</param>

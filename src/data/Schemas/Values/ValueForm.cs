@@ -18,6 +18,16 @@ internal abstract class ValueForm(TypeRules rules)
 
     public TypeRules Rules => rules;
 
+    /// <summary>Called when null is written to a field that readers then see as 0 or empty.</summary>
+    public virtual void ReportZeroForNull(string field)
+    {
+    }
+
+    /// <summary>Called when an unsigned number is read as a negative one.</summary>
+    public virtual void ReportNegativeNumber(string field)
+    {
+    }
+
     /// <summary>Creates a struct from its field values.</summary>
     /// <param name="type">A struct or a choice.</param>
     /// <param name="fields">The values in the order of the type's fields. The form may keep the array.</param>

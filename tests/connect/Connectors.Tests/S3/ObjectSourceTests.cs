@@ -205,6 +205,17 @@ public sealed class ObjectSourceTests(TestStores stores)
     }
 
     [Fact]
+    public async Task The_sink_reports_an_integer_that_it_rounds()
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        await using var sink = await store.StartSinkAsync(("format.class", "AvroFormat"), ("flush.size", "2"));
+
+        await sink.PutAsync(Records.Of(0, null, long.MaxValue), Records.Of(1, null, 0.5));
+
+        Assert.Contains("are rounded", sink.Reported["integers of orders"], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_sink_reports_a_byte_array_that_the_source_would_split()
     {
         var store = await stores.CreateAsync(TestStores.Google);

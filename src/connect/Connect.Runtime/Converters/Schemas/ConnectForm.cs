@@ -19,6 +19,11 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     private readonly Dictionary<DataType, Schema> _schemas = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<IReadOnlyList<DataField>, Schema> _structs = new(ReferenceEqualityComparer.Instance);
 
+    public ValueChanges? Changes { get; init; }
+
+    /// <summary>Avro has explicit nulls. In Protobuf, an absent field means its default.</summary>
+    public bool IsAvro { get; init; }
+
     /// <summary>Returns the precision that a decimal schema declares, or else the default precision.</summary>
     public static int PrecisionOf(Schema schema)
     {
@@ -90,6 +95,10 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
             {
                 value[type.Fields[i].Name] = field;
             }
+            else if (IsAvro && Changes is { SinkKeepsNulls: false } && value[i] is not null)
+            {
+                ReportDefaultForNull(type.Fields[i].Name);
+            }
         }
 
         return value;
@@ -136,6 +145,11 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
         }
 
         var keepsNull = Rules.KeepsNulls && targetField.Type.IsOptional;
+        if (!keepsNull && ValueChanges.IsNullWithDefault(row, fields[index]))
+        {
+            ReportDefaultForNull(targetField.Name);
+        }
+
         var fieldValue = keepsNull ? row.WithoutDefault(targetField.Name) : row[index];
         field = WrapFarTimes(fields[index].Schema, fieldValue);
         return true;
@@ -204,6 +218,13 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 
     public override string Describe(object value) =>
         value is FarTime far ? $"{far.Number} ({far.Kind})" : $"{JavaText.Of(value)} ({value.GetType().Name})";
+
+    public override void ReportZeroForNull(string field) => Changes?.ReportZeroForNull(field);
+
+    public override void ReportNegativeNumber(string field) => Changes?.ReportNegativeNumber(field);
+
+    private void ReportDefaultForNull(string field) => Changes?.ReportDefaultForNull(
+        field, IsAvro ? "Give the converter ignore.default.for.nullables=true." : "Remove the default.");
 
     private static DataKind GetTimeKind(Schema schema) => schema.Name switch
     {

@@ -46,7 +46,7 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
     {
         base.Start(config, isKey);
         var isDecimalNumber = config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase);
-        _codec = new ConnectJsonCodec(isDecimalNumber, replaceNull: true, isConfluent: true);
+        _codec = new ConnectJsonCodec(isDecimalNumber, replaceNull: true, isConfluent: true) { Changes = Changes };
         _isOptionalUnlessRequired = config.GetBoolean(OptionalUnlessRequired);
         _validatesWrites = config.GetBoolean(FailInvalid);
     }

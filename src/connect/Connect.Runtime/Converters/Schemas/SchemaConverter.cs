@@ -7,7 +7,7 @@ using Milena.Schemas.Rules;
 namespace Milena.Connect.Runtime;
 
 /// <summary>The base of converters that keep schemas in a registry and put a schema ID into each record.</summary>
-public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
+public abstract class SchemaConverter : Converter, IUsesSchemaRegistry, IChangesValues
 {
     // Error codes of the schema registry.
     private const int SchemaNotFound = 40403;
@@ -32,6 +32,13 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     {
         set => _workersRegistry = value;
     }
+
+    ValueChanges? IChangesValues.Changes
+    {
+        set => Changes = value;
+    }
+
+    private protected ValueChanges? Changes { get; private set; }
 
     private protected abstract SchemaFormat Format { get; }
 
@@ -142,19 +149,22 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     /// <exception cref="DataException">Connect's types cannot represent the schema.</exception>
     private protected abstract DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes);
 
-    private protected static WriteData CreateWriter(Schema schema, ParsedSchema target, TypeRules rules)
+    private protected WriteData CreateWriter(Schema schema, ParsedSchema target, TypeRules rules)
     {
-        var codec = ValueCodec.Create(target, [], new ConnectForm(rules));
+        var codec = ValueCodec.Create(target, [], CreateForm(rules));
         return (value, destination) => codec.Write(ConnectForm.WrapFarTimes(schema, value), destination);
     }
 
-    private protected static DataReader CreateReader(
+    private protected DataReader CreateReader(
         ParsedSchema writer, IReadOnlyList<int> messageIndexes, TypeRules rules)
     {
-        var form = new ConnectForm(rules);
+        var form = CreateForm(rules);
         var codec = ValueCodec.Create(writer, messageIndexes, form);
         return new DataReader(form.SchemaOf(codec.Type), codec.Read);
     }
+
+    private ConnectForm CreateForm(TypeRules rules) =>
+        new(rules) { Changes = Changes, IsAvro = Format == SchemaFormat.Avro };
 
     /// <summary>Maps an error to one that the worker can handle, such as a data error or a retriable error.</summary>
     private static ConnectException? ClassifyError(Exception e, string subject) => e switch

@@ -90,23 +90,37 @@ internal static class SchemaGuess
     };
 
     /// <summary>Converts a value that <see cref="RowCodec"/> has read so that it conforms to the schema.</summary>
-    public static object? ConvertToSchema(Schema schema, object? value) => (schema.Type, value) switch
+    /// <param name="onRounded">Called for an integer that loses digits.</param>
+    public static object? ConvertToSchema(Schema schema, object? value, Action onRounded) => (schema.Type, value) switch
     {
         (_, null) => null,
-        (SchemaType.Struct, KeyValuePair<object, object?>[] map) => FitFields(schema, map),
+        (SchemaType.Struct, KeyValuePair<object, object?>[] map) => FitFields(schema, map, onRounded),
         (SchemaType.Array, object?[] list) =>
-            Array.ConvertAll(list, item => ConvertToSchema(schema.ValueSchema!, item)),
+            Array.ConvertAll(list, item => ConvertToSchema(schema.ValueSchema!, item, onRounded)),
         (SchemaType.Int64, sbyte or short or int) => Convert.ToInt64(value, CultureInfo.InvariantCulture),
+        (SchemaType.Float64, long integer) => ConvertToDouble(integer, onRounded),
         (SchemaType.Float64, not double) => Convert.ToDouble(value, CultureInfo.InvariantCulture),
         // An empty object in a field that never had members becomes null.
         (_, KeyValuePair<object, object?>[]) => null,
         _ => value,
     };
 
+    private static bool FitsDouble(long integer) => (Int128)(double)integer == integer;
+
+    private static double ConvertToDouble(long integer, Action onRounded)
+    {
+        if (!FitsDouble(integer))
+        {
+            onRounded();
+        }
+
+        return integer;
+    }
+
     private static Schema WidenScalar(Schema? known, object value, bool keepsDigits, string place)
     {
         var wasDouble = known?.Type == SchemaType.Float64;
-        var isLargeInteger = keepsDigits && value is long integer && (Int128)(double)integer != integer;
+        var isLargeInteger = keepsDigits && value is long integer && !FitsDouble(integer);
         if (isLargeInteger && wasDouble)
         {
             throw CreateConflictError(place, "a whole number with more digits than a fraction holds", known);
@@ -201,7 +215,7 @@ internal static class SchemaGuess
         return Schema.OfArray(items ?? UnknownSchema).Optional();
     }
 
-    private static object?[] FitFields(Schema schema, KeyValuePair<object, object?>[] map)
+    private static object?[] FitFields(Schema schema, KeyValuePair<object, object?>[] map, Action onRounded)
     {
         var values = new object?[schema.Fields.Count];
         foreach (var (key, item) in map)
@@ -210,7 +224,7 @@ internal static class SchemaGuess
             var index = schema.IndexOf((string)key);
             if (index >= 0)
             {
-                values[index] = ConvertToSchema(schema.Fields[index].Schema, item);
+                values[index] = ConvertToSchema(schema.Fields[index].Schema, item, onRounded);
             }
         }
 

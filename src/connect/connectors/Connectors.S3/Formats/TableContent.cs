@@ -11,6 +11,9 @@ internal abstract class TableContent : ObjectContent
     private Schema? _inferredSchema;
     private Schema? _sealedSchema;
 
+    /// <summary>Whether an integer has lost digits when it was written.</summary>
+    public bool HasRoundedIntegers { get; private set; }
+
     /// <summary>
     /// Whether the format supports dates and timestamps outside the years 1 to 9999. Connect represents those as
     /// numbers.
@@ -109,7 +112,9 @@ internal abstract class TableContent : ObjectContent
     private object? ReadStagedValue(Schema schema, BinaryReader reader)
     {
         var value = RowCodec.Read(reader);
-        return _declaredSchema is null ? SchemaGuess.ConvertToSchema(schema, value) : value;
+        return _declaredSchema is null
+            ? SchemaGuess.ConvertToSchema(schema, value, onRounded: () => HasRoundedIntegers = true)
+            : value;
     }
 
     /// <param name="Values">In the form of <see cref="RowCodec"/>.</param>

@@ -237,6 +237,11 @@ internal sealed class ProtoValueReader(ValueForm form)
             return field.Shape.Enum!.FindName((int)bits) ?? ((int)bits).ToString(CultureInfo.InvariantCulture);
         }
 
+        if (bits > long.MaxValue && field.Shape.Kind is ProtoKind.UInt64 or ProtoKind.Fixed64)
+        {
+            form.ReportNegativeNumber(field.Shape.Name);
+        }
+
         var value = DecodeScalar(field.Shape.Kind, bits);
         return value is int number && field.Type.Kind != DataKind.Int32 ? form.OfNumber(field.Type, number) : value;
     }

@@ -26,6 +26,12 @@ internal readonly struct ProtoValueWriter(ProtoEncoder encoder, ValueForm form)
         var isFound = form.TryGetField(type, value, field.Place, out var content);
         var isOneOfMember = field.Member >= 0;
         var isSetToNull = isFound && content is null;
+        var canHoldNull = isOneOfMember || field.Shape.HasPresence || field.Shape.IsMessage;
+        if (isSetToNull && !canHoldNull && !field.Shape.IsRepeated)
+        {
+            form.ReportZeroForNull(field.Shape.Name);
+        }
+
         if (!isOneOfMember || isSetToNull)
         {
             return content;
