@@ -13,13 +13,14 @@ namespace Milena.Connect.Runtime;
 /// reloaded whenever the records' epoch or topic id changes.
 /// </remarks>
 internal sealed class SinkHistories(
-    TaskSetup setup, AdminClient admin, Consumer<byte[], byte[]> consumer, SinkPositions positions)
+    TaskSetup setup, AdminClient admin, Consumer<byte[], byte[]> consumer, SinkPositions positions, IPluginContext task)
 {
     /// <summary>How far a task may read past <see cref="PartitionHistory.KnownEndOffset"/> before a reload.</summary>
     private const long MaxRecordsPastKnownEnd = SinkLog.ShiftPerId / 10;
 
     private readonly ConcurrentDictionary<SinkPartition, SinkPartitionLog> _logs = [];
     private readonly SinkLogStore _store = new(setup.Parts.Offsets, setup.Connector);
+    private readonly SinkPositionAudit _audit = new(task, admin, SinkGroup.Of(setup.Connector, setup.AllSettings));
 
     private DateTimeOffset Now => setup.Parts.Time.GetUtcNow();
 
@@ -75,7 +76,9 @@ internal sealed class SinkHistories(
         logs = await LoadEndOffsetsAsync(logs, MaySeekIntoNewerFork, cancellation);
         var recreatedTopics = await FindRecreatedTopicsAsync(
             logs.FindAll(log => !log.IsStored && seeks.ContainsKey(log.Partition)), seeks, cancellation);
-        await StoreLogsAsync(logs.ConvertAll(ForkIfRecreated), cancellation);
+        logs = logs.ConvertAll(ForkIfRecreated);
+        await _audit.CheckOpenedLogsAsync(logs, seeks, cancellation);
+        await StoreLogsAsync(logs, cancellation);
 
         bool MaySeekIntoNewerFork(SinkPartitionLog log) =>
             log.History.Forks is [.., var last]
@@ -124,6 +127,12 @@ internal sealed class SinkHistories(
             }
 
             var log = _logs[partition].AdvanceTo(topic, Now);
+            if (topic.TopicId == _logs[partition].Topic?.TopicId)
+            {
+                // A restored topic has another id, and its fork is never late.
+                _audit.CheckNewFork(log, positions.FindNextOffset(partition));
+            }
+
             var readTopicId = consumer.GetReadTopicId(first.TopicPartition);
             if (log.FindResumeOffset(this[partition], first.Offset, positions.FindNextOffset(partition)) is { } offset)
             {

@@ -67,7 +67,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             SinkGroup.Of(setup.Connector, Settings), consumerOptions with { OnSkipped = _gaps.Add });
         _admin = consumerClient.Admin;
         _standby = new StandbyWatch(this, _admin, isSink: true);
-        _histories = new SinkHistories(setup, _admin, _consumer, _positions);
+        _histories = new SinkHistories(setup, _admin, _consumer, _positions, this);
         _records = new SinkRecords(Errors, converters, transforms, _deadLetters, _histories);
         var callbacks = new RebalanceCallbacks
         {

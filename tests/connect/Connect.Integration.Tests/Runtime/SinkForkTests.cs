@@ -58,6 +58,36 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
         Assert.Equal(
             [0, 1, 2, 3, .. Enumerable.Range(start, 6 - start).Select(offset => Shift + offset)],
             KeepingSink.RecordsOf(name).Select(record => record.Origin.Offset));
+        await WhenLossIsAsync(name, "fork", isReported: start < 4);
+    }
+
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    public async Task A_fork_that_an_older_worker_has_passed_is_reported(long committed, bool isReported)
+    {
+        var name = $"fork-passed-{committed}";
+        await WriteAsync(name, 0, 4);
+        await ForkAsync(name, 2);
+        await connect.Client.Admin.AlterGroupOffsetsAsync(
+            $"connect-{name}", new Dictionary<TopicPartition, long> { [new(name, 0)] = committed });
+
+        await StartAsync(name);
+
+        await connect.WhenCommittedAsync(name, 4);
+        await WhenLossIsAsync(name, "fork", isReported);
+    }
+
+    [Fact]
+    public async Task A_stored_offset_for_a_topic_that_the_sink_has_never_read_is_reported()
+    {
+        const string Name = "never-read";
+        await WriteAsync(Name, 0, 3);
+        KeepingSink.StoredOffsets[Name] = 2;
+
+        await StartAsync(Name);
+
+        await WhenLossIsAsync(Name, "offsets", isReported: true);
     }
 
     [Fact]
@@ -160,6 +190,7 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
 
         await connect.WhenCommittedAsync(Upgraded, 3);
         Assert.Equal([2], GetSinkOffsets(Upgraded));
+        await WhenLossIsAsync(Upgraded, "offsets", isReported: false);
     }
 
     [Fact]
@@ -223,6 +254,9 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
         Assert.Equal(logOffsets, records.Select(record => record.LogOffset));
         Assert.Equal(sinkOffsets.Distinct().Order(), sinkOffsets);
     }
+
+    private async Task WhenLossIsAsync(string name, string kind, bool isReported) => await connect.WhenStatusAsync(
+        name, status => status.GetRawText().Contains($"data loss: {kind} of", StringComparison.Ordinal) == isReported);
 
     private async Task RunAndDeleteAsync(string name, int endOffset)
     {
