@@ -63,6 +63,9 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <inheritdoc cref="ConsumerCore.FindStallReason"/>
     internal string? StallReason => _core.FindStallReason();
 
+    /// <summary>Whether the group has removed this member. The next read gives up its partitions.</summary>
+    internal bool IsRemovedFromGroup => _core.Membership.Member is { IsLost: true };
+
     /// <summary>
     /// Completes when the assignment or the membership has changed, a rebalance has run its callbacks, or a response
     /// has reported positions and lag.

@@ -220,6 +220,12 @@ internal sealed partial class TaskExecutor(
             return false;
         }
 
+        // The task's new owner processes the queued records, and its results must not be followed by older ones.
+        if (clients.Consumer.IsRemovedFromGroup)
+        {
+            return false;
+        }
+
         // A batch that has arrived must be queued first: the lag already counts its records as read, and they may be
         // earlier than the queued ones.
         if (read is { IsCompleted: true })

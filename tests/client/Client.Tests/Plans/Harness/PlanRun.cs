@@ -93,7 +93,7 @@ internal sealed class PlanRun : IAsyncDisposable
         {
             ClientId = name,
             Time = Clock,
-            Logs = new TestLogs(line => Ledger.AddNote($"{name}: {line}"), LogLevel.Warning, 0),
+            Logs = new TestLogs(line => Ledger.AddNote($"{name}: {line.Split('\n')[0]}"), LogLevel.Warning, 0),
         });
 
     public async ValueTask DisposeAsync()
