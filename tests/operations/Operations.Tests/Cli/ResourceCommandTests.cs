@@ -16,6 +16,9 @@ public sealed class ResourceCommandTests(WholeNode node)
 {
     private const string Password = "hunter2-of-the-shop";
 
+    /// <summary>Other tests leave queries and connectors running on the shared node.</summary>
+    private const string EvenInUse = "--prune-in-use";
+
     /// <summary>
     /// Schemas that are hard to replay: the second version of "address" is incompatible with the first, and "order"
     /// refers to it as version 7, a number that an empty registry would not assign.
@@ -196,7 +199,7 @@ public sealed class ResourceCommandTests(WholeNode node)
         var shorterRetentionRun =
             await node.RunAsync("apply", node.Write("topics: {kept: {settings: {retention.ms: 1000}}}"));
         Assert.Equal((ExitCodes.Usage, ""), (shorterRetentionRun.ExitCode, shorterRetentionRun.Output));
-        var declined = await Run.OfAsync(["apply", reducedFile, "--prune", .. node.Options], typed: "n");
+        var declined = await Run.OfAsync(["apply", reducedFile, "--prune", EvenInUse, .. node.Options], typed: "n");
         Assert.Equal((ExitCodes.Failure, ""), (declined.ExitCode, declined.Output));
         Assert.Contains(
             "update topic kept: The change of retention.ms may delete records.",
@@ -359,13 +362,13 @@ public sealed class ResourceCommandTests(WholeNode node)
         });
         var file = node.Write($$"""{topics: {}, connectors: {c: {settings: {{Settings(after)}} } } }""");
 
-        var plan =
-            await Run.OfAsync(["plan", file, "--prune", "--server", node.Server, "--worker", $"{worker.Address}"]);
+        var plan = await Run.OfAsync(
+            ["plan", file, "--prune", EvenInUse, "--server", node.Server, "--worker", $"{worker.Address}"]);
 
         Assert.Equal(reason is null, plan.Lines.Contains("- topic spare"));
         Assert.Equal(reason is null ? ExitCodes.Success : ExitCodes.Failure, plan.ExitCode);
         Assert.Contains(reason ?? "", plan.Errors, StringComparison.Ordinal);
-        AssertSuccess(await node.RunAsync("apply", node.Write("topics: {}"), "--prune", "--yes"));
+        AssertSuccess(await node.RunAsync("apply", node.Write("topics: {}"), "--prune", EvenInUse, "--yes"));
 
         static string Settings(string pairs) =>
             JsonSerializer.Serialize(
@@ -447,7 +450,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     {
         var file = node.Write("topics: {ledger: {settings: {milena.key.index: true}}}");
         AssertSuccess(await node.RunAsync("apply", file));
-        var unchanged = AssertSuccess(await node.RunAsync("plan", file, "--prune", "--prune-in-use"));
+        var unchanged = AssertSuccess(await node.RunAsync("plan", file, "--prune", EvenInUse));
         Assert.DoesNotContain("~ topic ledger", unchanged.Lines);
 
         await using var client = MilenaClient.Connect(node.Server);
