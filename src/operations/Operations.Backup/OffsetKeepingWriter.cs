@@ -40,6 +40,9 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
     /// </summary>
     private (long Id, short Epoch, long FirstOffset)? _producer;
 
+    /// <summary>Whether a key index rejects the keys that it would not find. Set it if the source had none.</summary>
+    public bool ChecksKeys { get; init; }
+
     /// <summary>Advances the log start offset, unless the partition already ends after that offset.</summary>
     public async Task StartAtAsync(long offset, CancellationToken cancellation)
     {
@@ -176,6 +179,7 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
             throw CreateRestoreError(ErrorCode.LeaderNotAvailable, message: null);
         }
 
+        request.ChecksKeys = ChecksKeys;
         request.TopicId = topic.Id;
         request.PartitionIndex = partition.Partition;
         request.TimeoutMs = (int)_cluster.Options.RequestTimeout.TotalMilliseconds;

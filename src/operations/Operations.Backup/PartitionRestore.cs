@@ -26,7 +26,10 @@ internal sealed class PartitionRestore(MilenaClient client, TopicRestorePlan pla
     {
         var start = plan.GetLogStartOffset(_saved);
         var count = 0L;
-        using var writer = new OffsetKeepingWriter(client, _name, _existingEnd, ChooseBatchBytes());
+        using var writer = new OffsetKeepingWriter(client, _name, _existingEnd, ChooseBatchBytes())
+        {
+            ChecksKeys = !plan.IsIndexed,
+        };
         await writer.StartAtAsync(start, cancellation).ConfigureAwait(false);
         await foreach (var record in records.Where(record => record.Offset >= start).ConfigureAwait(false))
         {

@@ -15,9 +15,6 @@ internal sealed class KeyPlacement(MetadataImage image, TopicPartition partition
     private readonly KeyPartitioning _partitioning =
         KeyPartitioner.FindRequired(image.ConfigOf(ConfigResource.Topic(partition.Topic)));
 
-    /// <summary>True in a restore, because a topic may have taken long keys before it got its index.</summary>
-    public bool AllowsLongKeys { get; init; }
-
     public string? FindProblem(in RecordView record)
     {
         if (record.HasKey && FindProblem(record.Key) is { } problem)
@@ -28,11 +25,8 @@ internal sealed class KeyPlacement(MetadataImage image, TopicPartition partition
         return next?.FindProblem(record);
     }
 
-    public string? FindProblem(ReadOnlySpan<byte> key)
-    {
-        var lengthProblem = AllowsLongKeys ? null : KeyIndexes.CheckLimits(key.Length);
-        return lengthProblem ?? CheckPartition(key, "topic with a key index");
-    }
+    public string? FindProblem(ReadOnlySpan<byte> key) =>
+        KeyIndexes.CheckLimits(key.Length) ?? CheckPartition(key, "topic with a key index");
 
     /// <param name="kind">Describes the topic in the error message, such as "topic with a key index".</param>
     /// <returns>Null if the key belongs in the partition.</returns>

@@ -19,6 +19,11 @@ internal readonly record struct ProducedBatch(
 {
     /// <summary>True for a batch of <see cref="RestoreRecordsHandler"/>.</summary>
     public bool KeepsOffsets { get; init; }
+
+    /// <summary>
+    /// True for a copy of an indexed log. It is taken whole, even with keys that an older release has misplaced.
+    /// </summary>
+    public bool SkipsKeyCheck { get; init; }
 }
 
 /// <summary>The progress of one partition's append, from the request to the response.</summary>
@@ -229,7 +234,7 @@ internal sealed class BatchAppender(
                 $"The topic takes only conditional appends ({KeyIndexes.ConditionalOnlySetting}=true).");
         }
 
-        var rules = CreateBatchRules(leader, settings, header, batch.KeepsOffsets, out var schemaCheck);
+        var rules = CreateBatchRules(leader, settings, header, batch, out var schemaCheck);
         var validation = BatchValidator.Validate(bytes.Span, rules);
         if (!validation.IsValid)
         {
@@ -261,11 +266,11 @@ internal sealed class BatchAppender(
         Replica leader,
         LogSettings settings,
         in RecordBatchHeader header,
-        bool keepsOffsets,
+        in ProducedBatch batch,
         out SchemaCheck? schemaCheck)
     {
-        var rules =
-            settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds()) with { KeepsOffsets = keepsOffsets };
+        var nowMs = broker.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var rules = settings.Rules(nowMs) with { KeepsOffsets = batch.KeepsOffsets };
         var scheduleTarget = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
         var requirement = _requirements.FindForTopic(scheduleTarget ?? leader.TopicPartition.Topic);
         schemaCheck = requirement is null ? null : new SchemaCheck(requirement, schemas);
@@ -275,12 +280,9 @@ internal sealed class BatchAppender(
         {
             recordCheck = new ScheduleCheck(broker, leader.TopicPartition, scheduleTarget, schemaCheck, header, rules);
         }
-        else if (settings.KeyIndex)
+        else if (settings.KeyIndex && !batch.SkipsKeyCheck)
         {
-            recordCheck = new KeyPlacement(broker.Image, leader.TopicPartition, next: schemaCheck)
-            {
-                AllowsLongKeys = keepsOffsets,
-            };
+            recordCheck = new KeyPlacement(broker.Image, leader.TopicPartition, next: schemaCheck);
         }
 
         return recordCheck is null ? rules : rules with { RecordCheck = recordCheck };

@@ -107,8 +107,12 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
             Records = new Records(records),
         };
         var append = new PartitionAppend(new());
-        _appender.Append(
-            new ProducedBatch(context, produce, request.TopicId, data) { KeepsOffsets = true }, ref append);
+        var batch = new ProducedBatch(context, produce, request.TopicId, data)
+        {
+            KeepsOffsets = true,
+            SkipsKeyCheck = !request.ChecksKeys,
+        };
+        _appender.Append(batch, ref append);
         if (append.Queued is { } queued)
         {
             append = await queued;

@@ -293,16 +293,33 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     }
 
     [Fact]
-    public async Task A_key_is_not_restored_into_a_partition_where_no_read_finds_it()
+    public async Task A_restore_that_adds_the_index_rejects_a_key_that_no_read_would_find()
     {
-        var partition = new TopicPartition("misplaced-restored", 1 - Murmur2Hash.PartitionOf("alice"u8, Partitions));
-        await Target.Admin.CreateTopicAsync(partition.Topic, Partitions, configs: CreateKeyIndexSettings());
-        using var writer = new OffsetKeepingWriter(Target, partition, end: 0, maxBatchBytes: 1000);
-        await writer.AddAsync(RecordAt(partition, 0, "alice"), Wait.Token());
+        const string Topic = "newly-indexed-restored";
+        await Source.Admin.CreateTopicAsync(Topic, Partitions);
+        await Source.SendAsync(Topic, "alice", "value", partition: 1 - Murmur2Hash.PartitionOf("alice"u8, Partitions));
+        await BackUpAsync(Topic);
 
-        var error = await Assert.ThrowsAsync<ClientException>(async () => await writer.SkipToAsync(2, Wait.Token()));
+        var error = await Assert.ThrowsAsync<ClientException>(
+            () => RestoreAsync(Target, All with { Settings = CreateKeyIndexSettings() }));
 
         Assert.Contains("belongs in partition", error.Message, StringComparison.Ordinal);
+        await DeleteAsync(Topic);
+    }
+
+    [Fact]
+    public async Task An_indexed_topic_that_holds_a_misplaced_key_is_restored_whole()
+    {
+        var partition = new TopicPartition("stray-key-restored", 1 - Murmur2Hash.PartitionOf("alice"u8, Partitions));
+        await Source.Admin.CreateTopicAsync(partition.Topic, Partitions, configs: CreateKeyIndexSettings());
+        using var writer = new OffsetKeepingWriter(Source, partition, end: 0, maxBatchBytes: 1000);
+        await writer.AddAsync(RecordAt(partition, 0, "alice"), Wait.Token());
+        await writer.SkipToAsync(2, Wait.Token());
+        await BackUpAsync(partition.Topic);
+
+        await RestoreAsync(Target, All);
+
+        Assert.Equal(1, BatchAt(clusters.Target, partition, 0).RecordCount);
     }
 
     [Fact]

@@ -6,6 +6,7 @@ request
   PartitionIndex int32 0+                                     # the partition, from 0
   LogStartOffset int64 0+                                     # the log start offset is first raised to it; at most the high watermark
   Records records 0+ null 0+                                  # null, or one batch whose base offset is the log end offset; it may have gaps
+  ChecksKeys bool 0+ tag 0 0+                                 # whether a key index checks the keys as it checks produced ones
 
 response
   ThrottleTimeMs int32 0+                                     # how long the client has to wait because of a quota
