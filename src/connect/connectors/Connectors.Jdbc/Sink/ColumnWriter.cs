@@ -21,8 +21,6 @@ internal sealed class ColumnWriter(
     /// </summary>
     private const long MinDateInDigits = 10_000_000;
 
-    private const string UnavailableValue = "__debezium_unavailable_value";
-
     private readonly TypeName _typeName = TypeName.Parse(column.Type);
     private readonly ColumnType _type = dialect.Classify(TypeName.Parse(column.Type));
     private readonly Func<object, object>? _convert =
@@ -55,7 +53,12 @@ internal sealed class ColumnWriter(
         }
 
         CheckTimePrecision(columnValue);
-        if (columnValue is string text)
+        if (Placeholders.IsPlaceholder(value))
+        {
+            ReportChangeOnce(
+                $"gets {Placeholders.Text} in place of a large value. Set REPLICA IDENTITY FULL on the source table");
+        }
+        else if (columnValue is string text)
         {
             CheckText(text);
         }
@@ -104,11 +107,7 @@ internal sealed class ColumnWriter(
 
     private void CheckText(string text)
     {
-        if (text == UnavailableValue)
-        {
-            ReportChangeOnce($"gets {text} in place of a large value. Set REPLICA IDENTITY FULL on the source table");
-        }
-        else if (dialect.MayReplaceLetters(_typeName) && !Ascii.IsValid(text))
+        if (dialect.MayReplaceLetters(_typeName) && !Ascii.IsValid(text))
         {
             ReportChangeOnce("gets letters outside of ASCII, and stores ? for those that its code page lacks");
         }

@@ -29,6 +29,45 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
     public async Task WriteAsync(
         DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)
     {
+        var wholeRows = new List<Row>(rows.Count);
+        foreach (var row in rows)
+        {
+            if (await FindPartialUpdateAsync(connection, row, cancellation) is { } update)
+            {
+                await WriteWholeRowsAsync(connection, transaction, wholeRows, cancellation);
+                wholeRows.Clear();
+                if (await update.TryUpdateRowAsync(connection, transaction, row, cancellation))
+                {
+                    continue;
+                }
+            }
+
+            wholeRows.Add(row);
+        }
+
+        await WriteWholeRowsAsync(connection, transaction, wholeRows, cancellation);
+    }
+
+    private async ValueTask<PartialUpdate?> FindPartialUpdateAsync(
+        DbConnection connection, Row row, CancellationToken cancellation)
+    {
+        if (row.IsDelete || !row.Values.Any(Placeholders.IsPlaceholder))
+        {
+            return null;
+        }
+
+        var (statement, statements) = await FindStatementAsync(connection, row, cancellation);
+        if (statement is not null)
+        {
+            CheckRowSize(MeasureRow(statement, row));
+        }
+
+        return statements.PartialUpdate;
+    }
+
+    private async Task WriteWholeRowsAsync(
+        DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)
+    {
         if (connection.CanCreateBatch)
         {
             await SendInBatchesAsync(connection, transaction, rows, cancellation);
@@ -110,12 +149,8 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
                 continue;
             }
 
-            var size = statement.Length + RowOverheadBytes + row.Values.Sum(GetEscapedSize);
-            if (size > MaxMessageLength)
-            {
-                throw new DataException($"The row has {size} bytes, and the server takes {MaxMessageLength} at once.");
-            }
-
+            var size = MeasureRow(statement, row);
+            CheckRowSize(size);
             var exceedsSizeLimit = batchBytes > 0 && batchBytes + size > Math.Min(MaxBatchBytes, MaxMessageLength);
             if (batch.BatchCommands.Count == MaxStatements || exceedsSizeLimit)
             {
@@ -136,6 +171,17 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
             await batch.ExecuteNonQueryAsync(cancellation);
         }
     }
+
+    private void CheckRowSize(long size)
+    {
+        if (size > MaxMessageLength)
+        {
+            throw new DataException($"The row has {size} bytes, and the server takes {MaxMessageLength} at once.");
+        }
+    }
+
+    private static long MeasureRow(string statement, Row row) =>
+        statement.Length + RowOverheadBytes + row.Values.Sum(GetEscapedSize);
 
     /// <summary>The size of a value in bytes, including MySQL's escape characters.</summary>
     private static long GetEscapedSize(object? value) => value switch

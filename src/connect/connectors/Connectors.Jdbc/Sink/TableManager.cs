@@ -17,6 +17,9 @@ internal sealed record TableStatements(
 {
     /// <summary>Whether a rollback undoes the statements.</summary>
     public bool HasTransactions { get; init; } = true;
+
+    /// <summary>Null if <see cref="Write"/> never changes an existing row.</summary>
+    public PartialUpdate? PartialUpdate { get; init; }
 }
 
 /// <summary>
@@ -165,10 +168,14 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         };
         var writers = shape.All.Select(
             field => new ColumnWriter(
-                dialect, table, FindColumn(columns, field.Name)!, field.Schema, settings.Clock, context));
+                dialect, table, FindColumn(columns, field.Name)!, field.Schema, settings.Clock, context)).ToList();
         var delete = keys.Count == 0 ? null : $"DELETE FROM {name} WHERE {where}";
         var firstWritten = settings.Insert == InsertMode.Update ? keys.Count : 0;
-        return new TableStatements(write, delete, [.. writers], firstWritten);
+        var updatesRows = settings.Insert != InsertMode.Insert && keys.Count > 0;
+        return new TableStatements(write, delete, writers, firstWritten)
+        {
+            PartialUpdate = updatesRows ? new PartialUpdate(dialect, table, writers) : null,
+        };
     }
 
     private async Task<IReadOnlyList<Column>> ExecuteDdlAsync(
