@@ -158,7 +158,7 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("mariadb")]
     [InlineData("postgresql")]
-    public async Task Rows_of_a_query_without_any_time_are_not_repeated_at_each_poll(string kind)
+    public async Task Rows_of_a_query_without_a_time_or_counter_are_reported(string kind)
     {
         var database = servers.Create(kind);
         database.Run(
@@ -166,10 +166,11 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
             "INSERT INTO sales VALUES (NULL, 1, NULL), (NULL, 2, '2020-01-01')");
         await using var source = await new TestSource(
             database.Url, ("query", "SELECT * FROM sales"), ("timestamp.column.name", "a,b")).StartAsync();
-        Assert.Equal([1], Versions(await source.ReadAsync(1)));
         Assert.Equal([2], Versions(await source.ReadAsync(1)));
+        Assert.Contains("are not read: 1.", source.Reported["null times of the query"]);
 
         database.Run("INSERT INTO sales VALUES ('2020-01-02', 3, NULL)");
+        await source.RestartAsync();
 
         Assert.Equal([3], Versions(await source.ReadAsync(1)));
     }

@@ -42,7 +42,7 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     /// <summary>Whether the counter's position is tracked separately from the timestamp's.</summary>
     public bool CountsApart => CatchUp is { IsExact: true, ReadsNullTimes: false };
 
-    private bool MissesNullTimes => CatchUp is null && Times.Count > 0 && Times.All(column => column.IsNullable);
+    public bool MissesNullTimes => CatchUp is null && Times.Count > 0 && Times.All(column => column.IsNullable);
 
     /// <param name="choice">
     /// A message for the user about the automatically chosen mode, or about nullable columns; null if there is none.
@@ -114,11 +114,11 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             cursor = cursor with { CatchUp = new Cursor(ReadMode.Incrementing, cursor.Counter, []) };
             choice += $" Rows without a value in {JoinNames(times)} are read once, when they are new.";
         }
-        else if (cursor.MissesNullTimes && settings.Config.Find(SourceConfig.NonNull) is null)
+        else if (cursor is { MissesNullTimes: true, IsExact: true } && settings.ExpectsNullTimes)
         {
-            var catchUp = cursor.IsExact ? new Cursor(ReadMode.Incrementing, cursor.Counter, []) : Bulk;
-            cursor = cursor with { CatchUp = catchUp with { ReadsNullTimes = true } };
-            var how = cursor.IsExact ? $"read once, if {cursor.Counter!.Name} counts up" : "all read once an hour";
+            var catchUp = new Cursor(ReadMode.Incrementing, cursor.Counter, []) { ReadsNullTimes = true };
+            cursor = cursor with { CatchUp = catchUp };
+            var how = $"read once, if {cursor.Counter!.Name} counts up";
             choice = $"{choice} Rows of {table} without a value in {JoinNames(times)} are {how}.".Trim();
         }
 

@@ -67,7 +67,7 @@ internal static class SourceConfig
         },
         new(NonNull, ConfigType.Boolean,
             "True fails where these columns may be null, and false skips such rows. "
-            + "Left out, a second query reads the rows without a time.")
+            + "Left out, a second query reads or reports the rows without a time.")
         {
             Group = "Mode", Importance = ConfigImportance.Low
         },

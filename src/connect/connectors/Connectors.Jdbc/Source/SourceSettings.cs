@@ -41,13 +41,15 @@ internal sealed record SourceSettings(
     public const string Plain = "plain";
 
     public static readonly TimeSpan DefaultPollInterval = TimeSpan.FromSeconds(5);
-    public static readonly TimeSpan DefaultBulkInterval = TimeSpan.FromHours(1);
 
     /// <summary>
     /// The poll interval where bulk reads were chosen automatically. It is long by default, so that whole tables are
     /// not copied every few seconds.
     /// </summary>
-    public TimeSpan BulkInterval => PollInterval ?? DefaultBulkInterval;
+    public TimeSpan BulkInterval => PollInterval ?? TimeSpan.FromHours(1);
+
+    /// <summary>Whether the user has neither forbidden rows without a time, nor chosen to skip them.</summary>
+    public bool ExpectsNullTimes => Config.Find(SourceConfig.NonNull) is null;
 
     public string BulkIntervalText =>
         PollInterval is { } interval

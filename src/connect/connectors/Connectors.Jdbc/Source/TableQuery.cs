@@ -27,11 +27,8 @@ internal static class TableQuery
         var counter = cursor.Counter is null ? null : dialect.Quote(cursor.Counter.Name);
         if (isCatchUp && cursor.CatchUp!.ReadsNullTimes)
         {
-            text.Append(" WHERE ").AppendJoin(" AND ", cursor.Times.Select(time => $"{dialect.TimeIn(time)} IS NULL"));
-            if (counter is not null)
-            {
-                text.Append(" AND " + BuildIncrementingClauses(position.NullTimeCounter));
-            }
+            text.Append(" WHERE " + BuildNullTimeCondition(dialect, cursor));
+            text.Append(" AND " + BuildIncrementingClauses(position.NullTimeCounter));
         }
         else if (isCatchUp)
         {
@@ -186,6 +183,9 @@ internal static class TableQuery
         dialect.Expect(command, columns);
         return command;
     }
+
+    public static string BuildNullTimeCondition(Dialect dialect, Cursor cursor) =>
+        string.Join(" AND ", cursor.Times.Select(time => $"{dialect.TimeIn(time)} IS NULL"));
 
     private static string BuildTimeExpression(Dialect dialect, Cursor cursor)
     {

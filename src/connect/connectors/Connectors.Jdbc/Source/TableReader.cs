@@ -27,6 +27,7 @@ internal sealed class TableReader(
     private readonly Dialect _dialect = database.Dialect;
     private readonly ValueNotices _notices = new(context, FormatName(table));
     private readonly CounterWatch _counterWatch = new(context, FormatName(table));
+    private readonly NullTimeWatch _nullTimeWatch = new(context, database.Dialect, FormatName(table));
     private TablePosition _position = start;
     private Cursor? _cursor;
     private string? _modeStatus;
@@ -210,6 +211,11 @@ internal sealed class TableReader(
         if (cursor.Times.Count > 0)
         {
             await InitializeTimePositionAsync(connection, cursor, cancellation);
+        }
+
+        if (cursor.MissesNullTimes && settings.ExpectsNullTimes)
+        {
+            await _nullTimeWatch.CheckRowsAsync(connection, FromClause, cursor, cancellation);
         }
 
         _columns =
@@ -485,11 +491,7 @@ internal sealed class TableReader(
 
         // A full page continues with the same query. Otherwise the catch-up and timestamp queries alternate.
         _isCatchUpNext = isPageFull ? _isCatchUp : !_isCatchUp;
-        if (_cursor is { ReadsNullTimes: true, Mode: ReadMode.Bulk })
-        {
-            _catchUpDueAt = Environment.TickCount64 + (long)SourceSettings.DefaultBulkInterval.TotalMilliseconds;
-        }
-        else if (_isCatchUp && isAutomaticBulk)
+        if (_isCatchUp && isAutomaticBulk)
         {
             _catchUpDueAt = Environment.TickCount64 + pauseMs;
         }
