@@ -214,7 +214,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task A_table_that_may_have_been_unlogged_is_read_again_or_reported_if_it_has_no_key()
+    public async Task A_table_that_may_have_been_unlogged_is_reported()
     {
         await using var database = new CapturedDatabase(servers);
         database.Run(
@@ -235,9 +235,10 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         database.Run("VACUUM FULL packed", "TRUNCATE emptied", "INSERT INTO emptied VALUES (1)");
         await database.StartAsync();
 
-        var driver = new KillDriver(database, new Random(1), isExactlyOnce: true);
-        await PollUntilTopicsMatchTablesAsync(database, driver, "narrow", "emptied");
-        Assert.All(GetSnapshotRecords(driver), row => Assert.Equal("shop.public.narrow", row.Topic));
+        await database.ReadAsync(1);
+
+        // The table "emptied" can be named too, if another database takes a file number during its truncation.
+        Assert.EndsWith("public.narrow.", database.Failures["rewritten tables"], StringComparison.Ordinal);
         Assert.EndsWith("Tables: public.keyless.", database.Notes["logging"], StringComparison.Ordinal);
     }
 

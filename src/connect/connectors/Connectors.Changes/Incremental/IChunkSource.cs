@@ -27,7 +27,7 @@ internal record ListedTable(string Schema, string Name, string Id)
 
     /// <summary>
     /// Whether logging can be suspended for the table with a new storage file as the only trace. A new file is not
-    /// proof of that, because maintenance also creates one. A table with a key is read again in both cases.
+    /// proof of that, because maintenance also creates one.
     /// </summary>
     public bool MayPauseLogging { get; init; }
 

@@ -31,6 +31,7 @@ internal sealed class IncrementalSnapshot(
     private long _nextRead;
     private TimeSpan _retryDelay = FirstRetryDelay;
     private readonly NameList _perhapsUnlogged = new();
+    private readonly NameList _rewrittenTables = new();
     private Window? _window;
     private int _chunkRows = settings.ChunkRows;
 
@@ -190,19 +191,30 @@ internal sealed class IncrementalSnapshot(
         }
     }
 
+    /// <summary>These tables are not read again, because routine maintenance must not start a snapshot.</summary>
+    private void ReportNewFiles(IReadOnlyList<ListedTable> listed)
+    {
+        const string Sentence = "Tables have new files. That is harmless after TRUNCATE, VACUUM FULL or CLUSTER. "
+            + "After SET UNLOGGED, the topics lack the changes of that time.";
+        var namesByHasKey = listed
+            .Where(table => table.MayPauseLogging && progress.HasNewFile(table))
+            .ToLookup(table => table.KeyOrder is not null, table => $"{table}");
+        if (namesByHasKey[true].Any())
+        {
+            var names = _rewrittenTables.Add(namesByHasKey[true]);
+            context.ReportDataLoss("rewritten tables", $"{Sentence} Tables: {names}.");
+        }
+
+        // Without an index, every TRUNCATE looks like a rewrite and would raise the alert.
+        if (namesByHasKey[false].Any())
+        {
+            context.ReportStatus("logging", $"{Sentence} Tables: {_perhapsUnlogged.Add(namesByHasKey[false])}.");
+        }
+    }
+
     private void UpdatePendingTables(IReadOnlyList<ListedTable> listed)
     {
-        var names = listed
-            .Where(table => table.MayPauseLogging && progress.HasNewFile(table))
-            .Select(table => $"{table}")
-            .ToList();
-        if (names.Count > 0)
-        {
-            context.ReportStatus(
-                "logging",
-                "Tables have new files. That is harmless after TRUNCATE, VACUUM FULL or CLUSTER. After SET UNLOGGED, the topics lack the changes "
-                + $"of that time. Tables: {_perhapsUnlogged.Add(names)}.");
-        }
+        ReportNewFiles(listed);
 
         // Put a partly read table first. Otherwise keep the existing order, which has the delayed tables at the end.
         var positions = _pendingTables.Index().ToDictionary(entry => entry.Item, entry => entry.Index);

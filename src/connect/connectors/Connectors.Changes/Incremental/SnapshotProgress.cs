@@ -190,7 +190,7 @@ internal sealed class SnapshotProgress
 
         var hasSameStorage = readVersion[..PartLength] == version[..PartLength];
         var hasSameColumns = readVersion[PartLength..] == version[PartLength..];
-        return hasSameStorage || (hasSameColumns && !table.MayPauseLogging);
+        return hasSameStorage || hasSameColumns;
     }
 
     private string JoinTables() =>
