@@ -96,7 +96,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
         await database.StartAsync();
         await database.ReadAsync(1);
 
-        Assert.Contains("DEFERRABLE in public.t", database.Notes["keys"], StringComparison.Ordinal);
+        Assert.Contains("DEFERRABLE in public.t", database.Failures["deferrable keys"], StringComparison.Ordinal);
     }
 
     [SkippableFact]

@@ -6,11 +6,16 @@ internal sealed class KeyNotes(IPluginContext context)
     private const string StatusKey = "keys";
 
     private string? _reported;
+    private string? _deferrableTables;
 
     public void Report(IReadOnlyList<StoredTable> tables, bool hasChanges)
     {
+        if (hasChanges)
+        {
+            ReportDeferrableKeys(tables);
+        }
+
         var withPartialKey = tables.Where(table => table.UnsentKeyColumns is not null).ToList();
-        var deferrable = tables.Where(table => hasChanges && table.HasDeferrableKey && table.HasFullIdentity).ToList();
         var lacksIdentity = hasChanges && withPartialKey.Exists(table => !table.HasFullIdentity);
         var sentences = new List<string>();
         if (withPartialKey.Count > 0)
@@ -27,13 +32,6 @@ internal sealed class KeyNotes(IPluginContext context)
                 + "or publish the columns; generated ones need PostgreSQL 18 and publish_generated_columns = stored.");
         }
 
-        if (deferrable.Count > 0)
-        {
-            sentences.Add(
-                $"The key is DEFERRABLE in {FormatNames(deferrable.Select(table => $"{table}"))}. If two rows share a key within a transaction, "
-                + "the last record of that key may delete the row that remains.");
-        }
-
         var note = string.Join(' ', sentences);
         if (note == _reported)
         {
@@ -48,6 +46,20 @@ internal sealed class KeyNotes(IPluginContext context)
         else
         {
             context.ReportStatus(StatusKey, note.Length == 0 ? null : note);
+        }
+    }
+
+    private void ReportDeferrableKeys(IReadOnlyList<StoredTable> tables)
+    {
+        var deferrable = tables.Where(table => table.HasDeferrableKey && table.HasFullIdentity).ToList();
+        var names = FormatNames(deferrable.Select(table => $"{table}"));
+        if (deferrable.Count > 0 && names != _deferrableTables)
+        {
+            _deferrableTables = names;
+            context.ReportDataLoss(
+                "deferrable keys",
+                $"The key is DEFERRABLE in {names}. If two rows share a key within a transaction, "
+                + "the last record of that key may delete the row that remains.");
         }
     }
 
