@@ -38,16 +38,13 @@ public sealed class CaptureWarningTests
     }
 
     [Fact]
-    public async Task A_table_that_only_the_offset_has_is_reported()
+    public async Task A_dropped_table_is_reported_and_an_excluded_one_is_not()
     {
         await using var db = new CapturedTables();
-        db.Create("gone");
-        await db.StartWithTableAsync();
+        var captures = new Captures(Instances: [], Uncaptured: [], ExistingIds: ["7"]);
 
-        db.Set(("table.exclude.list", "dbo.gone"));
-        await db.RestartAsync();
+        new CaptureWarnings(db, TimeProvider.System).CheckDroppedTables(captures, "7,8");
 
-        await db.ReadNothingUntilAsync(() => db.Notes.ContainsKey("definitions"));
-        Assert.Matches(@"dropped or excluded.*: object \d+\.$", db.Notes["definitions"]);
+        Assert.EndsWith(": object 8.", db.Failures["definitions"]);
     }
 }

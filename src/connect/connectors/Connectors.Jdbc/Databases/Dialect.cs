@@ -211,7 +211,10 @@ internal abstract class Dialect
     /// <summary>How many digits of a second's fraction a time column stores exactly; null if unknown.</summary>
     public virtual int? GetFractionDigits(TypeName type) => type.First;
 
-    /// <summary>Whether a column may silently store a question mark for a letter outside of ASCII.</summary>
+    /// <summary>Whether a column rounds this time although it has enough digits.</summary>
+    public virtual bool RoundsMilliseconds(TypeName type, Int128 ticks) => false;
+
+    /// <summary>Whether a column may silently store a question mark for a letter outside of its code page.</summary>
     public virtual bool MayReplaceLetters(TypeName type) => false;
 
     public abstract ColumnType Classify(TypeName type);

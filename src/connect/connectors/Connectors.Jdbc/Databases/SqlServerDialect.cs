@@ -165,9 +165,13 @@ internal sealed class SqlServerDialect : Dialect
     public override int? GetFractionDigits(TypeName type) => type.Name switch
     {
         "smalldatetime" => 0,
-        "datetime" => 2,
+        "datetime" => 3,
         _ => null,
     };
+
+    /// <summary>A datetime counts in steps of 1/300 of a second.</summary>
+    public override bool RoundsMilliseconds(TypeName type, Int128 ticks) =>
+        type.Name == "datetime" && (int)(ticks / TimeSpan.TicksPerMillisecond % 10) is not (0 or 3 or 7);
 
     public override bool MayReplaceLetters(TypeName type) => type.Name is "char" or "varchar" or "text";
 

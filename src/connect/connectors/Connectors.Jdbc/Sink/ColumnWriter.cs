@@ -99,7 +99,7 @@ internal sealed class ColumnWriter(
             _ => 0,
         };
         var step = Math.Max(TimeSpan.TicksPerSecond / (long)Math.Pow(10, digits), 1);
-        if (ticks % step != 0)
+        if (ticks % step != 0 || dialect.RoundsMilliseconds(_typeName, ticks))
         {
             ReportChangeOnce("rounds fractions of a second");
         }
@@ -107,9 +107,9 @@ internal sealed class ColumnWriter(
 
     private void CheckText(string text)
     {
-        if (dialect.MayReplaceLetters(_typeName) && !Ascii.IsValid(text))
+        if (dialect.MayReplaceLetters(_typeName) && text.AsSpan().ContainsAnyExceptInRange('\0', '\u00FF'))
         {
-            ReportChangeOnce("gets letters outside of ASCII, and stores ? for those that its code page lacks");
+            ReportChangeOnce("gets letters outside of Latin-1, and stores ? for those that its code page lacks");
         }
     }
 

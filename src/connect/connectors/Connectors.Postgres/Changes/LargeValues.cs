@@ -92,12 +92,15 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         return _connection;
     }
 
-    /// <returns>The reason why some values could not be read; null if all were read.</returns>
+    /// <returns>The reason why some values could not be read; null if there is nothing to report.</returns>
     private static async Task<string?> ReadMissingValuesAsync(
         NpgsqlConnection connection, RowChange change, IReadOnlyList<int> positions, CancellationToken cancellation)
     {
         var relation = change.Relation;
         var values = change.After!;
+
+        // A placeholder does no harm in a row that is gone. Any other substitute looks like a real value.
+        var lacksPlaceholder = change.Table.FindOmittedValues(values, allowsPlaceholders: true).Count > 0;
         var keyValues = change.Table.KeyValuesOf(values);
         if (keyValues.Length == 0)
         {
@@ -109,7 +112,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
             connection);
         if (await command.ExecuteScalarAsync(cancellation) is not string from)
         {
-            return "the table has been dropped since";
+            return lacksPlaceholder ? "the table has been dropped since" : null;
         }
 
         var currentColumns = await TableCatalog.FindColumnsAsync(
@@ -141,7 +144,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         var query = new RowQuery(from, columnsToRead).Where(key, "=", keyValues);
         if (await query.ReadAsync(connection, cancellation).FirstOrDefaultAsync(cancellation) is not { } row)
         {
-            return "the row has been deleted since, or has another key";
+            return lacksPlaceholder ? "the row has been deleted since, or has another key" : null;
         }
 
         foreach (var (index, value) in valueIndexes.Zip(row))

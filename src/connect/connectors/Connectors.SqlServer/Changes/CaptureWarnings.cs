@@ -34,14 +34,14 @@ internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
         }
     }
 
-    public void CheckDroppedTables(Captures captures, Position position)
+    /// <param name="readTables">The value of <see cref="Position.Tables"/>.</param>
+    public void CheckDroppedTables(Captures captures, string readTables)
     {
         const StringSplitOptions Options = StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries;
-        var goneIds = position.Tables.Split(',', Options).ToHashSet();
+        var goneIds = readTables.Split(',', Options).Except(captures.ExistingIds).ToList();
         foreach (var table in captures.Instances.Select(instance => instance.Table))
         {
             _namesById[$"{table.Id}"] = $"{table}";
-            goneIds.Remove($"{table.Id}");
         }
 
         if (goneIds.Count > 0)
@@ -49,7 +49,7 @@ internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
             var names = _droppedTables.Add(goneIds.Select(id => _namesById.GetValueOrDefault(id, $"object {id}")));
             context.ReportDataLoss(
                 "definitions",
-                $"Tables were dropped or excluded. Their topics keep their rows, and lack unread changes: {names}.");
+                $"Tables were dropped. Their topics keep their rows, and lack unread changes: {names}.");
         }
     }
 

@@ -62,7 +62,7 @@ internal sealed class ChangeStream(
             }
 
             reportTables(captures);
-            warnings.CheckDroppedTables(captures, Position);
+            warnings.CheckDroppedTables(captures, Position.Tables);
             await warnings.CheckColumnsAsync(catalog, captures, cancellation);
             HasBegun = true;
             _idlePosition = null;

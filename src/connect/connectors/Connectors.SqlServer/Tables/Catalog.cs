@@ -17,7 +17,9 @@ internal sealed record CaptureInstance(SourceTable Table, int Id, string ChangeT
 
 /// <summary>The capture state of the tables that match the include and exclude lists.</summary>
 /// <param name="Instances">The capture instances, grouped by table, with the older instance first.</param>
-internal sealed record Captures(IReadOnlyList<CaptureInstance> Instances, IReadOnlyList<SourceTable> Uncaptured);
+/// <param name="ExistingIds">The object ids of all tables, including the excluded ones.</param>
+internal sealed record Captures(
+    IReadOnlyList<CaptureInstance> Instances, IReadOnlyList<SourceTable> Uncaptured, IReadOnlyList<string> ExistingIds);
 
 /// <summary>Reads table definitions and CDC metadata from the database.</summary>
 internal sealed class Catalog(ISession session, SqlServerSettings settings)
@@ -132,7 +134,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
             instances.Add(new CaptureInstance(table, id, name, start, Version: $"{row[6]} {row[7]}"));
         }
 
-        return new Captures(instances, uncaptured);
+        return new Captures(instances, uncaptured, [.. rows.Select(row => row[0]!)]);
     }
 
     /// <returns>The full names of the included columns that the change table lacks.</returns>
