@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Client.EntityFrameworkCore;
 
 /// <summary>
@@ -16,6 +18,35 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
     private readonly Producer _runProducer = client.CreateProducer(client.Options.Producer);
 
     private readonly RecordForwarder _forwarder = new(client, client.Options.Producer);
+
+    /// <summary>
+    /// Checks that the topic exists, if one of its rows has a delivery time. Sending would create an ordinary topic,
+    /// which never delivers them.
+    /// </summary>
+    /// <returns>Null if the rows may be sent.</returns>
+    public async Task<ClientException?> CheckScheduleTopicAsync(string topic, IEnumerable<OutboxRecord> rows)
+    {
+        var headers = rows.SelectMany(row => OutboxHeaders.Unpack(row.Headers));
+        if (!headers.Any(header => header.Key is Schedules.AtHeader or Schedules.AfterHeader))
+        {
+            return null;
+        }
+
+        try
+        {
+            await client.Admin.DescribeTopicAsync(topic).ConfigureAwait(false);
+            return null;
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
+        {
+            return new ClientException(
+                e.Code, $"The schedule topic '{topic}' is missing. Create it with {Schedules.TargetSetting}.", e);
+        }
+        catch (ClientException e)
+        {
+            return e;
+        }
+    }
 
     /// <param name="canSendBatch">Whether another batch may be sent.</param>
     /// <returns>How many rows were acknowledged, and the error of the next row if that has failed.</returns>

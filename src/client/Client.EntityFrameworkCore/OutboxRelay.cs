@@ -125,8 +125,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
 
         ConcurrentBag<long> sentIds = [];
         ConcurrentBag<(OutboxRecord Row, Exception Error)> failures = [];
-        await Task.WhenAll(rows.GroupBy(row => row.Lane).Select(lane => SendLaneAsync([.. lane])))
-            .ConfigureAwait(false);
+        await Task.WhenAll(rows.GroupBy(row => row.Topic).Select(SendTopicAsync)).ConfigureAwait(false);
 
         // Delete the sent rows even if the host is stopping. Otherwise the next relay would send them again.
         var ids = sentIds.ToList();
@@ -143,6 +142,18 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         return true;
 
         bool CanStartBatch() => _time.GetElapsedTime(startedAt) <= ThirdOfLease && !stopping.IsCancellationRequested;
+
+        async Task SendTopicAsync(IGrouping<string, OutboxRecord> topic)
+        {
+            if (await sender.CheckScheduleTopicAsync(topic.Key, topic).ConfigureAwait(false) is { } error)
+            {
+                failures.Add((topic.First(), error));
+                return;
+            }
+
+            await Task.WhenAll(topic.GroupBy(row => row.Lane).Select(lane => SendLaneAsync([.. lane])))
+                .ConfigureAwait(false);
+        }
 
         async Task SendLaneAsync(List<OutboxRecord> lane)
         {

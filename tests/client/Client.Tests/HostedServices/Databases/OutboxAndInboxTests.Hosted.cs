@@ -1,3 +1,4 @@
+using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -28,6 +29,30 @@ public abstract partial class OutboxAndInboxTests
         await WhenCommittedAsync(Name, 4);
         Assert.Equal(["apples", "follow-up"], await ListSoldItemsAsync());
         await logs.WhenLoggedAsync("keeps records for longer than the inbox's Retention");
+        await host.StopAsync();
+    }
+
+    [SkippableFact]
+    public async Task A_schedule_waits_in_the_outbox_until_its_topic_exists()
+    {
+        var later = $"{Name}-later";
+        await Observer.Admin.CreateTopicAsync(Name, partitions: 1);
+        await using var database = Open();
+        await database.AddToOutboxAsync<string, string>(later, "cancelled", null);
+        await database.AddToOutboxAsync(later, "bob", "pears", headers: [new("milena.deliver.after", [.. "0s"u8])]);
+        await database.AddToOutboxAsync(Name, "alice", "apples");
+        await database.SaveChangesAsync();
+
+        using var host = await StartInstanceAsync();
+        await WhenAsync(
+            stored => stored.Set<OutboxRecord>().AnyAsync(row => row.Error!.Contains("is missing")), "sending fails");
+        await WaitForOutboxCountAsync(2);
+        Dictionary<string, string> settings =
+            new() { ["milena.schedule.target"] = Name, ["cleanup.policy"] = "compact" };
+        await Observer.Admin.CreateTopicAsync(later, partitions: 1, configs: settings);
+
+        await using var target = Observer.CreateConsumer<string, string>([Name], group: null);
+        Assert.Equal(["apples", "pears"], await target.Take(2).Select(record => record.Value).ToListAsync(Deadline));
         await host.StopAsync();
     }
 
