@@ -128,14 +128,16 @@ internal sealed partial class FailedRecords(
     /// <returns>Null if the record stays where it is.</returns>
     private string? ChooseTopic(PendingRecord record, bool isPermanent)
     {
-        if (isPermanent)
+        // A rejection may pass, so the retry topic is tried again for as long as attempts remain.
+        var isExhausted = record.Faults >= options.MaxAttempts;
+        if (isPermanent || (record.IsRejectedByRetryTopic && isExhausted))
         {
             return options.DeadLetterTopic;
         }
 
-        if (options.RetryTopics.Count == 0 || record.IsRejectedByRetryTopic)
+        if (options.RetryTopics.Count == 0)
         {
-            return record.Faults >= options.MaxAttempts ? options.DeadLetterTopic : null;
+            return isExhausted ? options.DeadLetterTopic : null;
         }
 
         return options.RetryTopics.ElementAtOrDefault(record.RetryTopicCount)?.Name ?? options.DeadLetterTopic;
