@@ -42,6 +42,11 @@ internal sealed class AbandonedRetriesCheck : IConsumerCheck
         {
             var partition = new TopicPartition(topic, index);
             var start = offsets.GetValueOrDefault(partition).Offset;
+            if (start >= end.Offset)
+            {
+                continue;
+            }
+
             var retries = consumer.Client.ReadCommittedAsync(partition, start, end.Offset ?? 0, cancellation)
                 .Take(MaxRecordsPerPartition)
                 .Select(FailedRecords.FindRetryOwner)

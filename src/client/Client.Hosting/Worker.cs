@@ -154,7 +154,8 @@ internal sealed partial class Worker<TKey, TValue>(
         {
             var next = () => registration.Handle(batch, scope, token);
             var innermostFirst = scope.GetServices<IConsumerMiddleware>().Reverse().ToList();
-            foreach (var guard in innermostFirst.Skip(1).OfType<IHandlerGuard>())
+            var guards = innermostFirst.SkipWhile(middleware => middleware is IHandlerGuard).OfType<IHandlerGuard>();
+            foreach (var guard in guards)
             {
                 var handle = next;
                 next = () => guard.GuardHandlerAsync(_group, handle, token);
