@@ -23,7 +23,8 @@ internal sealed partial class ConsumerStartup(
         {
             try
             {
-                await WaitForTopicOwnersAsync(stopping).ConfigureAwait(false);
+                await WaitForTopicOwnersAsync(consumer.Topics.Union(failureTopics.Names), stopping)
+                    .ConfigureAwait(false);
                 await failureTopics.PrepareAsync(stopping).ConfigureAwait(false);
                 return true;
             }
@@ -68,10 +69,10 @@ internal sealed partial class ConsumerStartup(
     }
 
     /// <summary>
-    /// Reading a missing topic creates it with default settings. So the host's other services, such as a journal, get
+    /// Reading or preparing a missing topic fixes its settings. So the host's other services, such as a journal, get
     /// the time to create it with theirs.
     /// </summary>
-    private async Task WaitForTopicOwnersAsync(CancellationToken stopping)
+    private async Task WaitForTopicOwnersAsync(IEnumerable<string> names, CancellationToken stopping)
     {
         if (services.GetService<IHostApplicationLifetime>() is not { } host)
         {
@@ -83,7 +84,7 @@ internal sealed partial class ConsumerStartup(
         {
             started.Token.ThrowIfCancellationRequested();
             // Do not cancel the request itself, because the application shares its connection.
-            var topics = await consumer.Client.Admin.DescribeTopicsAsync(consumer.Topics, cancellation: stopping)
+            var topics = await consumer.Client.Admin.DescribeTopicsAsync(names, cancellation: stopping)
                 .WaitAsync(started.Token)
                 .ConfigureAwait(false);
             if (topics.Errors.Values.Any(error => error.Code == ErrorCode.UnknownTopicOrPartition))

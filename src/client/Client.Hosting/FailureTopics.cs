@@ -14,22 +14,26 @@ internal sealed partial class FailureTopics(
     /// <summary>How long a due record of a new retry topic waits at least for a consumer that is down.</summary>
     private static readonly TimeSpan MinDowntime = TimeSpan.FromDays(7);
 
+    /// <summary>In the order of their creation, because a schedule topic needs its target.</summary>
+    public IReadOnlyList<string> Names =>
+    [
+        .. options.RetryTopics.SelectMany(retry => new[] { retry.Name, retry.ScheduleTopic })
+            .Append(options.DeadLetterTopic)
+            .OfType<string>(),
+    ];
+
     /// <exception cref="InvalidOperationException">A retry topic would lose records.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task PrepareAsync(CancellationToken cancellation)
     {
-        var names = options.RetryTopics.SelectMany(retry => new[] { retry.Name, retry.ScheduleTopic })
-            .Append(options.DeadLetterTopic)
-            .OfType<string>()
-            .ToList();
-        if (names.Count == 0)
+        if (Names.Count == 0)
         {
             return;
         }
 
-        var existing = await TopicLimits.ReadAsync(client, [.. sources, .. names], cancellation).ConfigureAwait(false);
+        var existing = await TopicLimits.ReadAsync(client, [.. sources, .. Names], cancellation).ConfigureAwait(false);
         var sourceMaxBytes = sources.Max(source => existing.GetValueOrDefault(source)?.MaxBytes);
-        foreach (var name in names)
+        foreach (var name in Names)
         {
             if (existing.TryGetValue(name, out var limits))
             {

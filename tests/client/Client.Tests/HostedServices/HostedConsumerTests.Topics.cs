@@ -43,16 +43,17 @@ public sealed partial class HostedConsumerTests
             await CreateTopicAsync(topic, "max.message.bytes", "20000");
         }
 
-        // A batch with one such record has 72 more bytes, so the first one fills the limit exactly.
+        // A batch with one such record has 86 more bytes, so the first one fills the limit exactly.
         var random = new Random(1);
-        List<byte[]> values = [new byte[19_928], new byte[19_800], new byte[19_400], new byte[10]];
+        List<byte[]> values = [new byte[19_914], new byte[19_800], new byte[19_400], new byte[10]];
         values.ForEach(random.NextBytes);
         values.Add(new byte[2_000_000]);
         await using var gzip = Observer.CreateProducer(
             new ProducerOptions { Compression = CompressionCodec.Gzip, MaxRequestBytes = int.MaxValue });
         foreach (var value in values)
         {
-            await (value == values[^1] ? gzip : Observer.Producer).SendAsync(name, key: null, value);
+            var producer = value == values[^1] ? gzip : Observer.Producer;
+            await producer.SendAsync(name, key: null, value, [new("outbox.id", "a/1"u8.ToArray())]);
         }
 
         var error = new IOException(random.GetHexString(100_000));
@@ -70,7 +71,8 @@ public sealed partial class HostedConsumerTests
         await host.StopAsync(Deadline);
 
         Assert.All(values, value => Assert.Single(letters, letter => letter.Value.AsSpan().SequenceEqual(value)));
-        var withSpace = letters.Where(letter => !haveSameLimit || letter.Value!.Length is not (19_928 or 19_800));
+        Assert.All(letters, letter => Assert.Equal("a/1", GetHeaderText(letter, "outbox.id")));
+        var withSpace = letters.Where(letter => !haveSameLimit || letter.Value!.Length is not (19_914 or 19_800));
         Assert.All(withSpace, letter => Assert.Equal(name, GetHeaderText(letter, "dead-letter.topic")));
 
         Task FailAsync()
@@ -123,16 +125,19 @@ public sealed partial class HostedConsumerTests
     }
 
     [Fact]
-    public async Task A_service_that_starts_later_can_create_the_topic_of_a_consumer()
+    public async Task A_service_that_starts_later_can_create_the_topics_of_a_consumer()
     {
         await SendAsync("present", 1);
         using var host = await StartAsync(services => services.AddMilenaClient(Address)
             .AddMilenaConsumer<string, int>("owned", "owned", NoteAsync)
+            .AddMilenaConsumer<string, int>(
+                "present", "failing", (_, _, _) => Task.CompletedTask, new() { DeadLetterTopic = "owned-dead" })
             .AddMilenaConsumer<string, int>("present", "present", NoteAsync)
             .AddHostedService(_ => new Starter(async () =>
             {
                 await _events.WhenCountAsync(1);
                 await CreateTopicAsync("owned", "milena.key.index", "true");
+                await CreateTopicAsync("owned-dead", "retention.ms", "-1");
             })));
 
         await SendAsync("owned", 2);
