@@ -23,6 +23,12 @@ internal sealed class StoredValueCheck<T>(KeyClient keys, string topic, ISerde<T
     /// <param name="version">The version of the stored append.</param>
     public async Task<bool> HasOtherValuesAsync(byte[] key, IReadOnlyList<KeyRecord<T>> records, long version)
     {
+        // Reading back could hide the difference, because it drops the stored fields that the sent type lacks.
+        if (serde is not IComparableSerde<T> && records.All(HasStableBytes))
+        {
+            return true;
+        }
+
         try
         {
             return await CompareStoredRecordsAsync(key, records, version).ConfigureAwait(false);
@@ -30,7 +36,7 @@ internal sealed class StoredValueCheck<T>(KeyClient keys, string topic, ISerde<T
         catch (Exception e) when (IsUnreadable(e))
         {
             // The bytes are all that is known, and they prove a difference only if the serde always writes the same.
-            return records.All(record => AreEqual(SerializeValue(record).Value, SerializeValue(record).Value));
+            return records.All(HasStableBytes);
         }
     }
 
@@ -42,6 +48,9 @@ internal sealed class StoredValueCheck<T>(KeyClient keys, string topic, ISerde<T
     };
 
     private static bool AreEqual(byte[] first, byte[] second) => first.AsSpan().SequenceEqual(second);
+
+    private bool HasStableBytes(KeyRecord<T> record) =>
+        AreEqual(SerializeValue(record).Value, SerializeValue(record).Value);
 
     private async Task<bool> CompareStoredRecordsAsync(byte[] key, IReadOnlyList<KeyRecord<T>> records, long version)
     {
