@@ -59,17 +59,22 @@ internal sealed class ShareStateWriter(
 
     public async Task<(ErrorCode Error, long StartOffset, IReadOnlyList<StateBatch> Batches)> ReadAsync()
     {
+        var epochStarts = owner.Replica.Log.LeaderEpochs.Starts.Select(
+            start => new ReadShareGroupStateRequest.EpochStart
+            {
+                LeaderEpoch = start.Epoch,
+                StartOffset = start.StartOffset,
+            });
+        var partition = new ReadShareGroupStateRequest.PartitionData
+        {
+            Partition = owner.Id.Partition,
+            LeaderEpoch = owner.LeaderEpoch,
+            EpochStarts = [.. epochStarts],
+        };
         var request = new ReadShareGroupStateRequest
         {
             GroupId = owner.Id.Group,
-            Topics =
-            [
-                new()
-                {
-                    TopicId = owner.Id.TopicId,
-                    Partitions = [new() { Partition = owner.Id.Partition, LeaderEpoch = owner.LeaderEpoch }],
-                },
-            ],
+            Topics = [new() { TopicId = owner.Id.TopicId, Partitions = [partition] }],
         };
         ReadShareGroupStateResponse.PartitionResult? state = null;
         var error = await SendWithRetriesAsync(request, response =>

@@ -168,7 +168,7 @@ public sealed class ShareCoordinator : ICoordinator
             foreach (var partition in topic.Partitions)
             {
                 var id = new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition);
-                result.Partitions.Add(ReadState(id, partition.LeaderEpoch, effects, budget));
+                result.Partitions.Add(ReadState(id, partition, effects, budget));
             }
 
             response.Results.Add(result);
@@ -269,18 +269,21 @@ public sealed class ShareCoordinator : ICoordinator
     }
 
     private ReadShareGroupStateResponse.PartitionResult ReadState(
-        in SharePartitionId id, int leaderEpoch, CoordinatorEffects effects, BatchBudget budget)
+        in SharePartitionId id,
+        ReadShareGroupStateRequest.PartitionData request,
+        CoordinatorEffects effects,
+        BatchBudget budget)
     {
+        var leaderEpoch = request.LeaderEpoch;
         var state = _states.GetValueOrDefault(id);
         var (error, message) = ShareResponses.CheckReader(id, state, leaderEpoch);
         if (error == ErrorCode.None && leaderEpoch > state!.LeaderEpoch)
         {
             // Record the new leader epoch: the former leader must not write after the new leader has read.
-            if (budget.TryReserve(id, batches: 0))
+            if (budget.TryReserve(id, state.Batches.Count))
             {
-                state = state.WithUpdate(leaderEpoch, state.StartOffset, state.CompleteCount, []);
+                state = BeginLeaderEpoch(id, state, request, effects);
                 _states[id] = state;
-                AppendRecord(ShareRecords.Update(id, state, []), effects);
             }
             else
             {
@@ -307,6 +310,31 @@ public sealed class ShareCoordinator : ICoordinator
             StartOffset = state.StartOffset,
             StateBatches = [.. batches],
         };
+    }
+
+    /// <summary>
+    /// After a power cut or an unclean election, a new epoch can reuse offsets that the group has finished. The state
+    /// forgets those, or the group would skip their new records.
+    /// </summary>
+    private ShareState BeginLeaderEpoch(
+        in SharePartitionId id,
+        ShareState state,
+        ReadShareGroupStateRequest.PartitionData request,
+        CoordinatorEffects effects)
+    {
+        var next = state.WithUpdate(request.LeaderEpoch, state.StartOffset, state.CompleteCount, []);
+        var followingEpoch = request.EpochStarts.Find(start => start.LeaderEpoch > state.LeaderEpoch);
+        if (state.HasProgress && followingEpoch is not null && followingEpoch.StartOffset < state.EndOffset)
+        {
+            next = next.TruncateTo(followingEpoch.StartOffset);
+            AppendRecord(ShareRecords.Snapshot(id, next), effects);
+        }
+        else
+        {
+            AppendRecord(ShareRecords.Update(id, next, []), effects);
+        }
+
+        return next;
     }
 
     private DeleteShareGroupStateResponse.PartitionResult DeleteState(

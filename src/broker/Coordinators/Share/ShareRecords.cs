@@ -27,6 +27,7 @@ internal static class ShareRecords
             DeliveryCompleteCount = state.CompleteCount,
             CreateTimestamp = state.CreatedMs,
             WriteTimestamp = state.WrittenMs,
+            HasProgress = state.HasProgress,
             StateBatches =
             [
                 .. state.Batches.Select(batch => new ShareSnapshotValue.StateBatch
@@ -112,7 +113,10 @@ internal static class ShareRecords
         states[id] = new ShareState(
             snapshot.SnapshotEpoch, snapshot.StateEpoch, snapshot.LeaderEpoch, snapshot.StartOffset,
             snapshot.DeliveryCompleteCount, snapshot.CreateTimestamp,
-            snapshot.WriteTimestamp, batches);
+            snapshot.WriteTimestamp, batches)
+        {
+            HasProgress = snapshot.HasProgress,
+        };
         return true;
     }
 

@@ -21,6 +21,33 @@ internal sealed record ShareState(
     /// <summary>How many updates were written since the last snapshot.</summary>
     public int Updates { get; init; }
 
+    /// <summary>
+    /// Whether a leader has written offsets since the last reset. They then refer to the log as it was in
+    /// <see cref="LeaderEpoch"/>, whereas a reset may name an offset of any later epoch.
+    /// </summary>
+    public bool HasProgress { get; init; }
+
+    /// <summary>The offset after the last record that the state knows.</summary>
+    public long EndOffset => Batches is [.., var last] ? last.Last + 1 : StartOffset;
+
+    /// <summary>The next snapshot, which knows nothing from <paramref name="endOffset"/> on.</summary>
+    public ShareState TruncateTo(long endOffset)
+    {
+        var kept = Batches
+            .Where(batch => batch.First < endOffset)
+            .Select(batch => batch with { Last = Math.Min(batch.Last, endOffset - 1) })
+            .ToList();
+        var complete = kept.Where(batch => batch.State != DeliveryStates.Available);
+        return this with
+        {
+            SnapshotEpoch = SnapshotEpoch + 1,
+            StartOffset = Math.Min(StartOffset, endOffset),
+            CompleteCount = (int)complete.Sum(batch => batch.Last - batch.First + 1),
+            Batches = kept,
+            Updates = 0,
+        };
+    }
+
     /// <summary>The state after an update.</summary>
     /// <param name="startOffset">The new start offset; -1 for no change.</param>
     public ShareState WithUpdate(
@@ -35,6 +62,7 @@ internal sealed record ShareState(
             CompleteCount = completeCount,
             Batches = StateBatches.Merge(Batches, batches, start),
             Updates = Updates + 1,
+            HasProgress = HasProgress || start > StartOffset || batches.Count > 0,
         };
     }
 

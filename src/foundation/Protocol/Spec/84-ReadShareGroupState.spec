@@ -7,6 +7,9 @@ request
     Partitions []PartitionData 0+                             # one entry a partition
       Partition int32 0+                                      # the partition, from 0
       LeaderEpoch int32 0+                                    # the leader epoch
+      EpochStarts []EpochStart 0+ tag 10000 0+ ignorable      # Milena's own: the latest epochs of the leader's log, oldest first
+        LeaderEpoch int32 0+                                  # the leader epoch
+        StartOffset int64 0+                                  # the first offset of the epoch
 
 response
   Results []ReadStateResult 0+                                # one entry a thing asked for

@@ -34,6 +34,22 @@ public sealed class ShareCoordinatorTests
     }
 
     [Fact]
+    public void Progress_at_reused_offsets_is_forgotten_but_a_reset_is_kept()
+    {
+        Initialize(stateEpoch: 1, startOffset: 50);
+        Assert.Equal(50, BeginEpoch(1, startOffset: 10).StartOffset);
+
+        Write(leaderEpoch: 1, 60, new StateBatch(62, 69, DeliveryStates.Acknowledged, 1));
+        Assert.Equal(69, Assert.Single(BeginEpoch(2, startOffset: 70).StateBatches).LastOffset);
+        Assert.Equal(64, Assert.Single(BeginEpoch(3, startOffset: 65).StateBatches).LastOffset);
+        Assert.Empty(BeginEpoch(4, startOffset: 55).StateBatches);
+        Assert.Equal((1, 55), ReadEpochAndStartOffset());
+
+        ReadShareGroupStateResponse.PartitionResult BeginEpoch(int epoch, long startOffset) =>
+            Read(epoch, [new() { LeaderEpoch = 0 }, new() { LeaderEpoch = epoch, StartOffset = startOffset }]);
+    }
+
+    [Fact]
     public void A_late_duplicate_initialize_request_does_not_reset_the_state()
     {
         Assert.Equal(ErrorCode.None, Initialize(stateEpoch: 1, startOffset: -1));
@@ -204,11 +220,15 @@ public sealed class ShareCoordinatorTests
             ],
             }).Results[0].Partitions[0];
 
-    private ReadShareGroupStateResponse.PartitionResult Read(int leaderEpoch) =>
+    private ReadShareGroupStateResponse.PartitionResult Read(
+        int leaderEpoch, params List<ReadShareGroupStateRequest.EpochStart> starts) =>
         SendRequest<ReadShareGroupStateResponse>(new ReadShareGroupStateRequest
         {
             GroupId = "g",
-            Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0, LeaderEpoch = leaderEpoch }] }],
+            Topics =
+            [
+                new() { TopicId = Topic, Partitions = [new() { LeaderEpoch = leaderEpoch, EpochStarts = starts }] },
+            ],
         }).Results[0].Partitions[0];
 
     private (int StateEpoch, long StartOffset) ReadEpochAndStartOffset()

@@ -11,3 +11,4 @@ record 0 ShareSnapshotValue 0 flexible 0+
     LastOffset int64 0+                                       # the last offset, inclusive
     DeliveryState int8 0+                                     # 0 available, 2 acknowledged, 4 archived
     DeliveryCount int16 0+                                    # how often the records were delivered
+  HasProgress bool 0+ tag 10000 0+ ignorable                  # Milena's own: whether a leader has written offsets since the last reset
