@@ -37,20 +37,25 @@ internal sealed class KeyPlacement(MetadataImage image, TopicPartition partition
             return null;
         }
 
-        var usesCrc32 = _partitioning == KeyPartitioning.Crc32;
-        var expected = usesCrc32
-            ? (int)(Crc32.HashToUInt32(key) % (uint)_partitionCount)
-            : Murmur2Hash.PartitionOf(key, _partitionCount);
+        var expected = HashToPartition(key);
         if (expected == partition.Partition)
         {
             return null;
         }
 
-        var advice = usesCrc32
+        var advice = _partitioning == KeyPartitioning.Crc32
             ? $"The topic has {KeyPartitioner.Setting}=crc32. Use librdkafka's default partitioner, or a Milena client "
                 + "later than 0.4.0."
             : "Use the partitioner of Kafka's Java client; with librdkafka, set partitioner=murmur2_random, or create "
                 + $"the topic with {KeyPartitioner.Setting}=crc32.";
         return $"This key belongs in partition {expected} of the {kind}, not in {partition.Partition}. {advice}";
     }
+
+    /// <returns>Null if any partition of the topic takes the key.</returns>
+    public int? FindRequiredPartition(byte[]? key) =>
+        key is null || _partitioning == KeyPartitioning.None ? null : HashToPartition(key);
+
+    private int HashToPartition(ReadOnlySpan<byte> key) => _partitioning == KeyPartitioning.Crc32
+        ? (int)(Crc32.HashToUInt32(key) % (uint)_partitionCount)
+        : Murmur2Hash.PartitionOf(key, _partitionCount);
 }

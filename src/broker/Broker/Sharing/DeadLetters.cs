@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Milena.Broker.Keys;
 using Milena.Coordinators.Runtime;
 using Milena.Coordinators.Share;
 using Milena.Metadata.Image;
@@ -62,6 +63,9 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private sealed record Letter(
         long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)
     {
+        /// <summary>The partition to write to, modulo the topic's partition count.</summary>
+        public int Partition { get; init; }
+
         public int MaxBytes =>
             (Key?.Length ?? 0) + (Value?.Length ?? 0) + Headers.Sum(header => header.Key.Length + header.Value!.Length)
             + FramingBytes;
@@ -89,9 +93,12 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             {
                 var copiesRecords = groupConfig.GetValueOrDefault(CopySetting) == "true";
                 var maxBytes = GetMaxMessageBytes(topicName);
-                foreach (var batch in SplitIntoBatches(maxBytes, ReadLetters(id, source, letters, copiesRecords)))
+                var placement = new KeyPlacement(broker.Image, new TopicPartition(topicName, 0));
+                var placed = ReadLetters(id, source, letters, copiesRecords).Select(
+                    letter => letter with { Partition = placement.FindRequiredPartition(letter.Key) ?? id.Partition });
+                foreach (var batch in SplitIntoBatches(maxBytes, placed))
                 {
-                    problem = await SendBatchAsync(topicName, id.Partition, BuildFittingBatch(topicName, batch));
+                    problem = await SendBatchAsync(topicName, batch[0].Partition, BuildFittingBatch(topicName, batch));
                     if (problem is not null)
                     {
                         break;
@@ -153,7 +160,9 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private int GetMaxMessageBytes(string topicName) => int.Parse(
         broker.Configs.TopicValue(broker.Image, topicName, "max.message.bytes")!, CultureInfo.InvariantCulture);
 
-    /// <summary>Splits records into batches that fit the topic's size limit. An oversized record goes alone.</summary>
+    /// <summary>
+    /// Splits records into batches of one partition that fit the topic's size limit. An oversized record goes alone.
+    /// </summary>
     private static IEnumerable<List<Letter>> SplitIntoBatches(int maxMessageBytes, IEnumerable<Letter> letters)
     {
         var limit = Math.Min(BatchBytes, maxMessageBytes);
@@ -161,7 +170,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         var bytes = 0L;
         foreach (var letter in letters)
         {
-            if (batch.Count > 0 && bytes + letter.MaxBytes > limit)
+            if (batch.Count > 0 && (bytes + letter.MaxBytes > limit || letter.Partition != batch[0].Partition))
             {
                 yield return batch;
                 batch = [];
@@ -346,12 +355,12 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     }
 
     /// <returns>An error message, or null if the batch was written.</returns>
-    private async Task<string?> SendBatchAsync(string name, int sourcePartition, byte[] batch)
+    private async Task<string?> SendBatchAsync(string name, int partition, byte[] batch)
     {
         var started = broker.Replicas.Time.GetTimestamp();
         while (true)
         {
-            var (problem, isRetriable) = await ProduceOnceAsync(name, sourcePartition, batch);
+            var (problem, isRetriable) = await ProduceOnceAsync(name, partition, batch);
             if (!isRetriable || broker.Replicas.Time.GetElapsedTime(started) > RetryTimeout)
             {
                 return problem;
@@ -362,7 +371,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     }
 
     private async Task<(string? Problem, bool IsRetriable)> ProduceOnceAsync(
-        string name, int sourcePartition, byte[] batch)
+        string name, int partition, byte[] batch)
     {
         const string NoLeader = "the partition has no leader";
         if (broker.Image.FindTopic(name) is not { } topic)
@@ -370,7 +379,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             return (NoLeader, IsRetriable: true);
         }
 
-        var index = sourcePartition % topic.Partitions.Length;
+        var index = partition % topic.Partitions.Length;
         if (topic.Find(index) is not { Leader: >= 0 } registration)
         {
             return (NoLeader, IsRetriable: true);

@@ -144,6 +144,33 @@ public sealed class DeadLetterTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task A_topic_with_a_key_index_takes_the_dead_letters_of_all_keys()
+    {
+        const string Indexed = "dlq.indexed";
+        _cluster.CreateTopic(1, new()
+        {
+            Name = Indexed,
+            NumPartitions = 3,
+            ReplicationFactor = 1,
+            Configs = [new() { Name = "milena.key.index", Value = "true" }],
+        });
+        await SetAsync(ConfigResource.Topic(Indexed), "errors.deadletterqueue.group.enable", "true");
+        await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.topic.name", Indexed);
+        string[] keys = ["a", "b", "c", "d", "e", "f"];
+        foreach (var key in keys)
+        {
+            await _client.SendAsync(Jobs, key, "bad", cancellation: Cancellation);
+        }
+
+        await using var consumer = CreateConsumer();
+        await RejectAsync(consumer, await consumer.Take(keys.Length).ToListAsync(Cancellation));
+
+        await using var reader = _client.CreateConsumer<string, string>([Indexed], group: null);
+        var letters = await reader.Take(keys.Length).ToListAsync(Cancellation);
+        Assert.Equal(keys, letters.Select(letter => letter.Key).Order());
+    }
+
     /// <remarks>A move to another directory closes the log that a reader has just looked up.</remarks>
     [Fact]
     public async Task A_closed_log_is_not_mistaken_for_a_missing_record()
