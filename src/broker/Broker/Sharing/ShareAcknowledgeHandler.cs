@@ -62,7 +62,10 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
             {
                 var id = new SharePartitionId(group, topic.TopicId, partition.PartitionIndex);
                 var acknowledgements = partition.AcknowledgementBatches.ConvertAll(
-                    batch => new Acknowledgement(batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes));
+                    batch => new Acknowledgement(batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes)
+                    {
+                        IsUnread = batch.IsUnread,
+                    });
                 pending.Add((id, requests.AcknowledgeAsync(context, id, member, acknowledgements, request.IsRenewAck)));
             }
         }

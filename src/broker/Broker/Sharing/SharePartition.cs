@@ -60,7 +60,11 @@ public enum AcknowledgeType : sbyte
 /// <summary>A consumer's acknowledgement of a range of records.</summary>
 /// <param name="Last">The last offset, inclusive.</param>
 /// <param name="Types">Either one <see cref="AcknowledgeType"/> for the whole range, or one per offset.</param>
-public readonly record struct Acknowledgement(long First, long Last, IReadOnlyList<sbyte> Types);
+public readonly record struct Acknowledgement(long First, long Last, IReadOnlyList<sbyte> Types)
+{
+    /// <summary>Whether the application never got the records. Their release then does not use a delivery.</summary>
+    public bool IsUnread { get; init; }
+}
 
 /// <summary>A change of state for the share coordinator to persist.</summary>
 /// <param name="CompleteCount">The number of complete records from the start offset on.</param>
@@ -260,6 +264,16 @@ public sealed class SharePartition
         var (first, last, types) = acknowledgement;
         _inFlight.Change(Math.Max(first, StartOffset), last, (range, put) =>
         {
+            if (acknowledgement is { IsUnread: true, Types: [(sbyte)AcknowledgeType.Release] })
+            {
+                _hasChanges = true;
+                put(UnlockWithState(range, DeliveryState.Available) with
+                {
+                    Deliveries = (short)(range.Deliveries - 1),
+                });
+                return;
+            }
+
             if (types.Count == 1)
             {
                 put(ApplyAcknowledgement(range, (AcknowledgeType)types[0], nowMs));

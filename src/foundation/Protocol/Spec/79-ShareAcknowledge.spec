@@ -13,6 +13,7 @@ request
         FirstOffset int64 0+                                  # the first offset, inclusive
         LastOffset int64 0+                                   # the last offset, inclusive
         AcknowledgeTypes []int8 0+                            # for each record, or once for all: 0 gap, 1 accept, 2 release, 3 reject, 4 renew
+        IsUnread bool 0+ tag 10000 0+ ignorable               # Milena's own: whether released records never reached the application
 
 response
   ThrottleTimeMs int32 0+                                     # how long the client is to wait before its next request, in ms, because of a quota

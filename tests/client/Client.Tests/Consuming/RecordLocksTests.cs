@@ -45,7 +45,7 @@ public sealed class RecordLocksTests
         var fresh = Acquire(0);
         var redelivered = Acquire(1, deliveryCount: 2);
         RunRenewals(seconds: 10);
-        Assert.Equal([(0, 0, ShareAckType.Release)], _locks.TakeOutcomes().Ranges[Jobs]);
+        Assert.Equal([(0, 0, ShareAckType.Unread)], _locks.TakeOutcomes().Ranges[Jobs]);
         Assert.False(_locks.TryHandOut(fresh));
         RunRenewals(seconds: 60);
         Assert.True(_locks.TryHandOut(redelivered));

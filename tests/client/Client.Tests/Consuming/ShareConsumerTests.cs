@@ -202,6 +202,23 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
 public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumerTests(node)
 {
     [SkippableFact]
+    public async Task A_record_that_members_fetch_but_never_read_keeps_its_deliveries()
+    {
+        const string Name = "unread";
+        await PrepareAsync(Name, 1);
+        await SendAsync(Name, 0, 0, 100);
+        await using (var first = Client.CreateShareConsumer<string, int>([Name], Name))
+        {
+            // Quick reads make the fetches grow beyond what is read.
+            await first.Take(10).ToListAsync(Deadline);
+            await first.CommitAsync(Deadline);
+        }
+
+        await using var second = Client.CreateShareConsumer<string, int>([Name], Name);
+        Assert.All(await ReadAsync(second, 90), record => Assert.Equal(1, record.DeliveryCount));
+    }
+
+    [SkippableFact]
     public async Task Rejected_records_go_to_the_dead_letter_topic_of_the_group()
     {
         await PrepareAsync("bad", 1);

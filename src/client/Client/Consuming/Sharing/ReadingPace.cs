@@ -6,7 +6,7 @@ internal readonly record struct ShareFetchSize(int Records, bool IsExact);
 
 /// <summary>Measures how fast the application works, and sizes a share consumer's fetches to match.</summary>
 /// <remarks>
-/// Thread-safe. A fetched record is withheld from the other members, and has used one of its deliveries. So a fetch
+/// Thread-safe. A fetched record is withheld from the other members, and may lose one of its deliveries. So a fetch
 /// asks for about one second of work.
 /// </remarks>
 internal sealed class ReadingPace(int maxRecords, TimeProvider time)

@@ -9,6 +9,9 @@ internal enum ShareAckType : sbyte
     Release = 2,
     Reject = 3,
     Renew = 4,
+
+    /// <summary>Sent as <see cref="Release"/>, with a tag that asks Milena not to count the delivery.</summary>
+    Unread = -1,
 }
 
 /// <summary>The acquisition lock of one delivery of a record. Only its owner changes it.</summary>

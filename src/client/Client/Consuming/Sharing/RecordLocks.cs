@@ -175,6 +175,18 @@ internal sealed partial class RecordLocks(
         }
     }
 
+    /// <summary>Queues the release of all records that the application has not got.</summary>
+    public void ReleaseUnreadRecords()
+    {
+        lock (_gate)
+        {
+            foreach (var held in _held.Values.Where(held => !held.IsHandedOut))
+            {
+                Acknowledge(held, ShareAckType.Unread);
+            }
+        }
+    }
+
     public async Task<ErrorCode> RenewAsync(RecordLock held)
     {
         ShareAcks renewals;
@@ -352,20 +364,19 @@ internal sealed partial class RecordLocks(
 
     private void RenewOrRelease(RecordLock held, TimeSpan now)
     {
-        // A record that waits behind a long job goes to another member. That costs a delivery, so it is done only
-        // once: the group must not give up a record that no handler has seen.
-        if (held is { IsHandedOut: false, DeliveryCount: 1 })
-        {
-            Acknowledge(held, ShareAckType.Release);
-            return;
-        }
-
         if (maxProcessingTime != Timeout.InfiniteTimeSpan && now - held.HeldSince >= maxProcessingTime)
         {
             held.IsRenewable = false;
         }
 
-        if (held.IsRenewable)
+        // A record that waits behind a long job goes to another member. On Kafka that uses a delivery, so a redelivered
+        // record is kept for as long as possible.
+        var mayWait = held is { DeliveryCount: > 1, IsRenewable: true };
+        if (!held.IsHandedOut && !mayWait)
+        {
+            Acknowledge(held, ShareAckType.Unread);
+        }
+        else if (held.IsRenewable)
         {
             _renewals.Locks.Add(held);
         }

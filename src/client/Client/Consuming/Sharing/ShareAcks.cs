@@ -63,7 +63,8 @@ internal sealed class ShareAcks(bool isRenewal)
         {
             FirstOffset = range.First,
             LastOffset = range.Last,
-            AcknowledgeTypes = [(sbyte)range.Type],
+            AcknowledgeTypes = [EncodeType(range.Type)],
+            IsUnread = range.Type == ShareAckType.Unread,
         });
         return new() { PartitionIndex = partition.Partition.Partition, AcknowledgementBatches = batches };
     }
@@ -78,13 +79,17 @@ internal sealed class ShareAcks(bool isRenewal)
             }),
     ];
 
+    private static sbyte EncodeType(ShareAckType type) =>
+        (sbyte)(type == ShareAckType.Unread ? ShareAckType.Release : type);
+
     private ShareAcknowledgeRequest.AcknowledgePartition ToAcknowledgePartition(SharePartitionKey partition)
     {
         var batches = Ranges[partition].ConvertAll(range => new ShareAcknowledgeRequest.AcknowledgementBatch
         {
             FirstOffset = range.First,
             LastOffset = range.Last,
-            AcknowledgeTypes = [(sbyte)range.Type],
+            AcknowledgeTypes = [EncodeType(range.Type)],
+            IsUnread = range.Type == ShareAckType.Unread,
         });
         return new() { PartitionIndex = partition.Partition.Partition, AcknowledgementBatches = batches };
     }

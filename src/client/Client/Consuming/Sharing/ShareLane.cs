@@ -97,6 +97,7 @@ internal sealed partial class ShareLane(
             if (_epoch != OpenSessionEpoch)
             {
                 _epoch = CloseSessionEpoch;
+                Locks.ReleaseUnreadRecords();
                 await SendAcknowledgementsAsync(Locks.TakeOutcomes(), cancellation).ConfigureAwait(false);
             }
         }
@@ -213,8 +214,11 @@ internal sealed partial class ShareLane(
         var wait = mayWait && !hasAcks ? Locks.LimitFetchWait(options.MaxWait) : TimeSpan.Zero;
         var request = CreateFetchRequest(assigned, acks, size, wait);
         var requestedAt = Locks.Now;
+
+        // Closing interrupts only a wait. Otherwise the response may bring records that must be returned as unread.
+        var isInterruptible = wait > TimeSpan.Zero || _epoch == OpenSessionEpoch;
         var response = new SharedFetchResponse(await cluster.RequestAsync<ShareFetchResponse>(
-            broker, ConnectionUse.Fetching, ApiKey.ShareFetch, request, hasAcks ? cluster.Closing : stopping,
+            broker, ConnectionUse.Fetching, ApiKey.ShareFetch, request, isInterruptible ? stopping : cluster.Closing,
             cluster.Options.RequestTimeout + wait,
             lane).ConfigureAwait(false));
         try
