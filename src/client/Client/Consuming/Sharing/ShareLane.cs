@@ -32,6 +32,7 @@ internal sealed partial class ShareLane(
 {
     private const int OpenSessionEpoch = 0;
     private const int CloseSessionEpoch = -1;
+    private const short FirstVersionWithRenewals = 2;
 
     /// <summary>The acquire mode in which a broker keeps to the record limit, even in the middle of a batch.</summary>
     private const sbyte RecordLimitMode = 1;
@@ -153,7 +154,7 @@ internal sealed partial class ShareLane(
     {
         if (Locks.TakeRenewals() is { } renewals)
         {
-            return SendAcknowledgementsAsync(renewals, cluster.Closing);
+            return SendRenewalsAsync(renewals);
         }
 
         var assigned = _assignedPartitions;
@@ -355,6 +356,22 @@ internal sealed partial class ShareLane(
             response.Release();
             Interlocked.Decrement(ref _bufferedFetches);
         }
+    }
+
+    /// <summary>A broker that knows no renewals is treated like a group that forbids them.</summary>
+    private async Task SendRenewalsAsync(ShareAcks renewals)
+    {
+        _sentAcks = renewals;
+        var connection =
+            await cluster.ConnectAsync(broker, ConnectionUse.Fetching, cluster.Closing, lane).ConfigureAwait(false);
+        if (connection.VersionOf(ApiKey.ShareAcknowledge) < FirstVersionWithRenewals)
+        {
+            var errors = renewals.Ranges.Keys.ToDictionary(key => key, _ => ErrorCode.InvalidRequest);
+            Locks.CompleteAcks(renewals, errors, Locks.Now);
+            return;
+        }
+
+        await SendAcknowledgementsAsync(renewals, cluster.Closing).ConfigureAwait(false);
     }
 
     private async Task SendAcknowledgementsAsync(ShareAcks acks, CancellationToken cancellation)
