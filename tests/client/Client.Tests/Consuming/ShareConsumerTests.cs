@@ -158,6 +158,20 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
     }
 
     [SkippableFact]
+    public async Task A_record_that_is_left_unacknowledged_returns_after_the_lock_of_the_group()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "Outlasts a lock in real time: nightly.");
+        const string Name = "left-behind";
+        await Client.Admin.AlterConfigAsync(
+            ConfigResource.Group(Name), "share.record.lock.duration.ms", "15000", Deadline);
+        await PrepareAsync(Name, 1);
+        await SendAsync(Name, 0, 0, 1);
+        await using var consumer = Client.CreateShareConsumer<string, int>([Name], Name, ManualAcknowledgement);
+
+        Assert.Equal([1, 2], (await ReadAsync(consumer, 2)).Select(record => record.DeliveryCount));
+    }
+
+    [SkippableFact]
     public async Task Records_before_an_unreadable_one_are_returned_before_the_error()
     {
         await PrepareAsync("text-shared", 1);

@@ -95,7 +95,9 @@ public sealed class ShareConsumerPlanTests(ITestOutputHelper output)
     private static async Task ConsumeConcurrentlyAsync(Member member)
     {
         await using var consumer = member.Client.CreateShareConsumer<string, string>(
-            [PlanRun.Topic], PlanRun.Group, new ShareConsumerOptions { AcceptsByItself = false });
+            [PlanRun.Topic],
+            PlanRun.Group,
+            new ShareConsumerOptions { AcceptsByItself = false, MaxProcessingTime = TimeSpan.FromHours(1) });
         var options = new ParallelOptions { MaxDegreeOfParallelism = 4, CancellationToken = member.Stopping };
         await Parallel.ForEachAsync(consumer, options, async (record, _) =>
         {

@@ -228,7 +228,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await StartAtAsync(Source, 6);
         await using (var consumer = Target.CreateShareConsumer<string, string>([name], name))
         {
-            Assert.Equal([6, 7, 8, 9], (await consumer.NextBatchAsync(_timeout)).Select(record => record.Offset));
+            Assert.Equal([6, 7, 8, 9], await consumer.Take(4).Select(record => record.Offset).ToListAsync(_timeout));
             await consumer.CommitAsync();
         }
 

@@ -34,6 +34,9 @@ internal sealed class RecordLock(RecordLocks owner, SharePartitionKey partition,
 
     public bool IsHandedOut { get; set; }
 
+    /// <summary>Whether the application has left the record to its lock, by reading on.</summary>
+    public bool IsLeftBehind { get; set; }
+
     /// <summary>Whether the broker may have given the record to another member.</summary>
     public bool IsLost { get; set; }
 

@@ -175,6 +175,14 @@ internal sealed partial class RecordLocks(
         }
     }
 
+    public void StopRenewals(RecordLock held)
+    {
+        lock (_gate)
+        {
+            held.IsLeftBehind = true;
+        }
+    }
+
     /// <summary>Queues the release of all records that the application has not got.</summary>
     public void ReleaseUnreadRecords()
     {
@@ -364,7 +372,8 @@ internal sealed partial class RecordLocks(
 
     private void RenewOrRelease(RecordLock held, TimeSpan now)
     {
-        if (maxProcessingTime != Timeout.InfiniteTimeSpan && now - held.HeldSince >= maxProcessingTime)
+        var isOverdue = maxProcessingTime != Timeout.InfiniteTimeSpan && now - held.HeldSince >= maxProcessingTime;
+        if (isOverdue || held.IsLeftBehind)
         {
             held.IsRenewable = false;
         }
@@ -420,7 +429,8 @@ internal sealed partial class RecordLocks(
     [LoggerMessage(
         Level = LogLevel.Warning,
         Message = "Share group {Group}: records of {Partition} from offset {Offset} on could not be acknowledged "
-            + "({Code}), and may be delivered again. Their locks have expired, or the connection or leader changed")]
+            + "({Code}), and may be delivered again. The connection or leader changed, or their locks have expired: "
+            + "set MaxProcessingTime for long jobs")]
     private static partial void NotAcknowledged(
         ILogger logger, string group, TopicPartition partition, long offset, ErrorCode code);
 }

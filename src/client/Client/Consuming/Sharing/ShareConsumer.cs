@@ -20,6 +20,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     private readonly FetchedRecordReader<TKey, TValue> _decoder;
     private readonly RecordFunc<ConsumedRecord<TKey, TValue>?> _decodeRecord;
     private readonly RecordsInHand _inHand = new();
+    private readonly List<RecordLock> _renewedUntilNextRead = [];
     private AcquiredRecords? _currentFetch;
     private Task? _serdePreparation;
 
@@ -167,6 +168,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     private async ValueTask<ConsumedRecord<TKey, TValue>> ReadRecordAsync(CancellationToken cancellation)
     {
         AcceptDeliveredRecords();
+        _renewedUntilNextRead.ForEach(held => held.Owner.StopRenewals(held));
+        _renewedUntilNextRead.Clear();
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
@@ -275,6 +278,11 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         }
 
         _inHand.Add(held);
+        if (_options is { AcceptsByItself: false, RenewsAfterNextRead: false })
+        {
+            _renewedUntilNextRead.Add(held);
+        }
+
         return true;
     }
 

@@ -39,12 +39,12 @@ public sealed record ShareConsumerOptions
     /// <see cref="Timeout.InfiniteTimeSpan"/> sets no limit.
     /// </summary>
     /// <remarks>
-    /// The default is one hour. It is five minutes if <see cref="AcceptsByItself"/> is off, because a forgotten record
-    /// then looks like a long job.
+    /// The default is one hour. Unless this option is set, renewals also end when the application reads again, because
+    /// it may have left the record to be redelivered. So set it for concurrent jobs that can outlast the lock.
     /// </remarks>
     public TimeSpan MaxProcessingTime
     {
-        get => _maxProcessingTime ?? TimeSpan.FromMinutes(AcceptsByItself ? 60 : 5);
+        get => _maxProcessingTime ?? TimeSpan.FromHours(1);
         init => _maxProcessingTime = value;
     }
 
@@ -67,4 +67,6 @@ public sealed record ShareConsumerOptions
 
     /// <summary>Whether to verify the CRC of each fetched batch (<c>check.crcs</c>).</summary>
     public bool CheckCrcs { get; init; } = true;
+
+    internal bool RenewsAfterNextRead => _maxProcessingTime is not null;
 }
