@@ -27,6 +27,7 @@ public sealed record CommittableOffset : ICommittable
     internal CommittableOffset(PartitionLease lease, long offset, int leaderEpoch, string metadata)
     {
         Lease = lease;
+        PreviousEndOffset = lease.PreviousEndOffset;
         Offset = offset;
         LeaderEpoch = leaderEpoch;
         Metadata = metadata;
@@ -49,6 +50,8 @@ public sealed record CommittableOffset : ICommittable
     private bool IsCommitted => Lease.CommittedEndOffset > Offset;
 
     private int LeaderEpoch { get; }
+
+    private long PreviousEndOffset { get; }
 
     /// <inheritdoc/>
     public Task CommitAsync(CancellationToken cancellation = default)
@@ -75,7 +78,8 @@ public sealed record CommittableOffset : ICommittable
     /// Marks the record as processed. Its offset is then committed at the latest when the partition is revoked or the
     /// source ends.
     /// </summary>
-    internal void MarkProcessed() => Lease.MarkProcessed(new CommittedOffset(Offset + 1, Metadata, LeaderEpoch));
+    internal void MarkProcessed() =>
+        Lease.MarkProcessed(new CommittedOffset(Offset + 1, Metadata, LeaderEpoch), PreviousEndOffset);
 }
 
 /// <summary>Offsets that are committed together.</summary>

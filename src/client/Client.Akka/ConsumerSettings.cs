@@ -35,7 +35,17 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
     /// How long a revocation waits for the stream to process the partition's records in flight. The next reader gets
     /// the unprocessed ones again.
     /// </summary>
-    public TimeSpan RevokeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
+    /// <remarks>
+    /// The default is 0.5 s. Unless it is set, a stream that drains or commits the offset of each record gets half of
+    /// <see cref="ConsumerOptions.MaxPollInterval"/> in addition.
+    /// </remarks>
+    public TimeSpan RevokeTimeout
+    {
+        get => ExplicitRevokeTimeout ?? TimeSpan.FromMilliseconds(500);
+        init => ExplicitRevokeTimeout = value;
+    }
+
+    internal TimeSpan? ExplicitRevokeTimeout { get; private init; }
 
     internal TimeSpan? ExplicitStopTimeout { get; private init; }
 
@@ -57,7 +67,7 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
             Group = section.ReadKafkaSetting("group.id"),
             Options = section.Apply(KafkaSettings.ConsumerSetters, defaults.Options),
             ExplicitStopTimeout = section.FindDuration("stop-timeout"),
-            RevokeTimeout = section.ReadDuration("wait-close-partition", defaults.RevokeTimeout),
+            ExplicitRevokeTimeout = section.FindDuration("wait-close-partition"),
         });
     }
 }

@@ -28,6 +28,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
     private readonly bool _isCommittable;
     private readonly Consumer<TKey, TValue> _consumer;
     private readonly ConcurrentDictionary<TopicPartition, (PartitionLease Lease, RecordInbox<TKey, TValue> Inbox)> _leases = [];
+    private readonly CommitPattern _commitPattern = new();
     private readonly SemaphoreSlim _commitLock = new(1);
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -286,7 +287,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
 
         foreach (var partition in partitions)
         {
-            var lease = new PartitionLease(partition, this);
+            var lease = new PartitionLease(partition, this, _commitPattern);
             var inbox = _sharedInbox ?? CreateInbox();
             _leases[partition] = (lease, inbox);
             inbox.Open(lease);
@@ -316,16 +317,13 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
 
         if (_isCommittable && !isLost)
         {
-            if (_isDraining)
+            var leases = revokedLeases.ConvertAll(holder => holder.Lease);
+            if (_isDraining || !_isEnding)
             {
-                await WaitForLastRecordsAsync(allProcessed).ConfigureAwait(false);
-            }
-            else if (!_isEnding)
-            {
-                await WaitAtMostAsync(allProcessed, _settings.RevokeTimeout).ConfigureAwait(false);
+                await WaitForRevokedRecordsAsync(leases, allProcessed).ConfigureAwait(false);
             }
 
-            await CommitQuietlyAsync([.. revokedLeases.Select(holder => holder.Lease)]).ConfigureAwait(false);
+            await CommitQuietlyAsync(leases).ConfigureAwait(false);
         }
 
         // Wait for any commit in progress, even if the partitions were lost. Otherwise the consumer could rejoin
@@ -338,6 +336,27 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
         if (_subscription.OnRevoke is { } onRevoke)
         {
             await onRevoke(partitions).ConfigureAwait(false);
+        }
+    }
+
+    private async Task WaitForRevokedRecordsAsync(List<PartitionLease> leases, Task allProcessed)
+    {
+        var finished = Task.WhenAny(allProcessed, _shutdownRequested.Task);
+        await WaitAtMostAsync(finished, _settings.RevokeTimeout).ConfigureAwait(false);
+        if (finished.IsCompleted || _settings.ExplicitRevokeTimeout is not null)
+        {
+            return;
+        }
+
+        if (_isDraining || _commitPattern.ExpectsOffsets(leases))
+        {
+            // The group would remove a member that takes the whole interval, and refuse its commit.
+            var timeout = _settings.Options.MaxPollInterval / 2;
+            _log.Info(
+                "Group {0}: a rebalance waits up to {1} for records in flight. RevokeTimeout sets another limit.",
+                _settings.Group,
+                timeout);
+            await WaitAtMostAsync(finished, timeout).ConfigureAwait(false);
         }
     }
 

@@ -30,7 +30,7 @@ internal interface ILeaseCommitter
 /// A partition that is assigned again gets a new lease. So an offset that is processed late cannot overwrite commits
 /// that other members made in between.
 /// </remarks>
-internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter committer)
+internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter committer, CommitPattern pattern)
 {
     private readonly Lock _lock = new();
     private long _emittedEndOffset;
@@ -44,7 +44,8 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
     public ILeaseCommitter Committer => committer;
 
     /// <summary>
-    /// The offset of the second-to-last emitted record plus one; 0 if there is none. Use only on the source's thread.
+    /// The offset of the second-to-last emitted record plus one; 0 if there is none. Use only on the source's thread,
+    /// or after <see cref="End"/>.
     /// </summary>
     public long PreviousEndOffset { get; private set; }
 
@@ -100,12 +101,14 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
         }
     }
 
-    public void MarkProcessed(CommittedOffset offset)
+    /// <param name="previousEndOffset">The offset after the last record that was emitted before these.</param>
+    public void MarkProcessed(CommittedOffset offset, long previousEndOffset)
     {
         lock (_lock)
         {
             if (offset.Offset > _processed.Offset)
             {
+                pattern.NoteProcessedRecord(skipsRecords: previousEndOffset > _processed.Offset);
                 _processed = offset;
                 SignalIfAllProcessed();
             }

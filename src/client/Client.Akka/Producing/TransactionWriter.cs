@@ -129,8 +129,9 @@ internal sealed class TransactionWriter<TKey, TValue>(
         {
             // Mark the offset as committed first. Otherwise the source could see it as processed but uncommitted,
             // and commit it outside the transaction.
+            var previousEndOffset = lease.CommittedEndOffset;
             lease.MarkCommitted(offset.Offset);
-            lease.MarkProcessed(offset);
+            lease.MarkProcessed(offset, previousEndOffset);
         }
 
         return

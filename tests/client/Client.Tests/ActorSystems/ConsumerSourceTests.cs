@@ -121,6 +121,25 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     }
 
     [Fact]
+    public async Task A_rebalance_does_not_wait_for_records_that_the_stream_filters_out()
+    {
+        await FillAsync("sieve", 2, 3);
+        var settings = CreateConsumerSettings("sifters");
+        settings = settings with { Options = settings.Options with { MaxPollInterval = TimeSpan.FromHours(1) } };
+        var stream = MilenaConsumer.CommittableSource(settings, Subscriptions.Topics("sieve"))
+            .Where(message => message.Record.Value == 1)
+            .Select(message => message.CommittableOffset)
+            .ToMaterialized(Committer.Sink(new CommitterSettings { MaxBatch = 1 }), DrainingControl.Create)
+            .Run(Materializer);
+        await WhenCommittedAsync("sifters", atLeast: 4);
+
+        await using var other = Client.CreateConsumer<string, int>(["sieve"], "sifters", settings.Options);
+
+        Assert.Equal(2, (await other.NextAsync(Deadline)).Value);
+        await stream.DrainAndShutdownAsync().WaitAsync(Deadline);
+    }
+
+    [Fact]
     public async Task A_backpressured_stream_takes_part_in_rebalances_and_loses_no_record()
     {
         await FillAsync("still", 2, 3000);

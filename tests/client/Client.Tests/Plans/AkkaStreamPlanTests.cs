@@ -17,12 +17,12 @@ public sealed class AkkaStreamPlanTests(ITestOutputHelper output)
     /// <summary>How long a finished job may be on its way to a commit, with timers that fire a step late.</summary>
     private static readonly TimeSpan CommitDelay = TimeSpan.FromSeconds(2);
 
-    /// <summary>When streams have failed, or have lost partitions while they were not draining.</summary>
-    private readonly Recorded<(Member Member, TimeSpan At)> _interruptions = [];
+    /// <summary>When streams have failed, which abandons their other jobs in flight.</summary>
+    private readonly Recorded<(Member Member, TimeSpan At)> _failures = [];
 
     [Theory]
     [MemberData(nameof(Plan.Seeds), MemberType = typeof(Plan))]
-    public async Task A_committable_stream_repeats_only_the_jobs_in_flight_or_of_a_killed_member(int seed)
+    public async Task A_committable_stream_repeats_only_the_jobs_of_a_failed_or_killed_member(int seed)
     {
         await using var run = await PlanRun.StartAsync(Plan.Generate(seed, Hazards.All));
 
@@ -66,6 +66,27 @@ public sealed class AkkaStreamPlanTests(ITestOutputHelper output)
         ledger.AssertNoRepeats();
     }
 
+    [Theory]
+    [InlineData(false, 20)]
+    [InlineData(true, 60)]
+    public async Task A_rebalance_waits_for_slow_jobs(bool isTransactional, int joinSeconds)
+    {
+        var plan = Plan.Uniform(count: 6, TimeSpan.FromSeconds(40)) with
+        {
+            Changes =
+            [
+                new(TimeSpan.Zero, MemberAction.Join, 0),
+                new(TimeSpan.FromSeconds(joinSeconds), MemberAction.Join, 1),
+                new(TimeSpan.FromSeconds(joinSeconds), MemberAction.Join, 2),
+            ],
+        };
+        await using var run = await PlanRun.StartAsync(plan);
+
+        var ledger = await ExecuteAsync(run, isTransactional ? CreateTransactionalStream : CreateCommittableStream);
+
+        ledger.AssertNoRepeats();
+    }
+
     private static List<int> SortIdsByKey(IEnumerable<Job> jobs) =>
         [.. jobs.OrderBy(job => job.Key, StringComparer.Ordinal).Select(job => job.Id)];
 
@@ -86,8 +107,8 @@ public sealed class AkkaStreamPlanTests(ITestOutputHelper output)
         return jobs;
     }
 
-    private IRunnableGraph<DrainingControl<Done>> CreateCommittableStream(Member member) =>
-        MilenaConsumer.CommittablePartitionedSource(CreateSettings(member), CreateSubscription(member))
+    private static IRunnableGraph<DrainingControl<Done>> CreateCommittableStream(Member member) =>
+        MilenaConsumer.CommittablePartitionedSource(CreateSettings(member), Subscriptions.Topics(PlanRun.Topic))
             .MergeMany(100, partition => partition.Records.SelectAsync(1, async message =>
             {
                 await member.HandleAsync(message.Record.Value);
@@ -95,8 +116,8 @@ public sealed class AkkaStreamPlanTests(ITestOutputHelper output)
             }))
             .ToMaterialized(Committer.Sink(), DrainingControl.Create);
 
-    private IRunnableGraph<DrainingControl<Done>> CreateTransactionalStream(Member member) =>
-        MilenaConsumer.TransactionalSource(CreateSettings(member), CreateSubscription(member))
+    private static IRunnableGraph<DrainingControl<Done>> CreateTransactionalStream(Member member) =>
+        MilenaConsumer.TransactionalSource(CreateSettings(member), Subscriptions.Topics(PlanRun.Topic))
             .SelectAsync(1, async message =>
             {
                 await member.HandleAsync(message.Record.Value);
@@ -107,25 +128,12 @@ public sealed class AkkaStreamPlanTests(ITestOutputHelper output)
                 MilenaProducer.TransactionalSink(new ProducerSettings<string, string>(member.Client)),
                 DrainingControl.Create);
 
-    private Subscription CreateSubscription(Member member) => Subscriptions.Topics(PlanRun.Topic) with
-    {
-        OnRevoke = _ =>
-        {
-            if (!member.Stopping.IsCancellationRequested)
-            {
-                _interruptions.Add((member, member.Clock.Elapsed));
-            }
-
-            return Task.CompletedTask;
-        },
-    };
-
     private bool MayBeRepeated(Attempt attempt)
     {
-        var wasInFlight = _interruptions
-            .Where(interruption => interruption.Member == attempt.Member)
-            .Any(interruption =>
-                attempt.StartedAt <= interruption.At && interruption.At <= attempt.EndedAt + CommitDelay);
+        var wasInFlight = _failures
+            .Where(failure => failure.Member == attempt.Member)
+            .Any(failure =>
+                attempt.StartedAt <= failure.At && failure.At <= attempt.EndedAt + CommitDelay);
         return wasInFlight || attempt.IsStuck || attempt.Member.WasKilled;
     }
 
@@ -143,7 +151,7 @@ public sealed class AkkaStreamPlanTests(ITestOutputHelper output)
             }
             catch (Exception e) when (e.GetBaseException() is JobFailedException failure)
             {
-                _interruptions.Add((member, member.Clock.Elapsed));
+                _failures.Add((member, member.Clock.Elapsed));
                 throw failure;
             }
         });
