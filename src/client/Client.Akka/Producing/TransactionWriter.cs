@@ -35,10 +35,15 @@ internal sealed class TransactionWriter<TKey, TValue>(
                 var source = sourceMessages.Key;
                 using var holding = await source.HoldAsync().ConfigureAwait(false);
                 var ownedMessages = sourceMessages.Where(message => source.IsHeld(message.PassThrough.Lease)).ToList();
+                var revokedInputs = sourceMessages.Select(message => message.PassThrough)
+                    .Where(input => !source.IsHeld(input.Lease))
+                    .ToList();
                 if (ownedMessages.Count > 0)
                 {
                     results.AddRange(await CommitAsync(source, ownedMessages).ConfigureAwait(false));
                 }
+
+                RequireUncommitted(revokedInputs);
             }
         }
         catch (Exception e)
@@ -52,6 +57,18 @@ internal sealed class TransactionWriter<TKey, TValue>(
     }
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    /// <summary>Dropping a message is safe only if the partition's next owner reads its record again.</summary>
+    private static void RequireUncommitted(List<PartitionOffset> revokedInputs)
+    {
+        if (revokedInputs.Find(input => input.Offset < input.Lease.CommittedEndOffset) is { } repeated)
+        {
+            throw new InvalidOperationException(
+                $"A second message for offset {repeated.Offset} of {repeated.Partition} has reached a transactional "
+                    + "sink after the record was committed and its partition revoked. The message is not written. "
+                    + "Make one message of each record with ProducerMessage.Multi, and process this record again.");
+        }
+    }
 
     private static Dictionary<PartitionLease, CommittedOffset> CollectOffsetsToCommit(
         IEnumerable<PartitionOffset> positions)

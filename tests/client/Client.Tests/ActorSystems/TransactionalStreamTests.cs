@@ -234,6 +234,30 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     }
 
     [Fact]
+    public async Task A_second_message_fails_the_stream_also_after_its_partition_was_revoked()
+    {
+        await FillAsync(_name, partitions: 1, 1);
+        var settings = CreateConsumerSettings(_name);
+        settings = settings with { Options = settings.Options with { InstanceId = "first" } };
+        var lost = CreateSignal();
+        var subscription = Subscriptions.Topics(_name) with { OnRevoke = _ => Task.FromResult(lost.TrySetResult()) };
+        var stream = Run(MilenaConsumer.TransactionalSource(settings, subscription)
+            .SelectMany(message => new[] { Task.CompletedTask, lost.Task }.Select(ready => (message, ready)))
+            .SelectAsync(1, async copy =>
+            {
+                await copy.ready;
+                return copy.message;
+            }));
+        await WhenCopiedAsync(1, stream);
+
+        await Client.Admin.RemoveMembersAsync(_name, ["first"], cancellation: Deadline);
+
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => stream.StreamCompletion.WaitAsync(Deadline));
+        Assert.Contains("second message for offset 0", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Settings_that_cannot_guarantee_exactly_once_are_rejected()
     {
         Assert.Throws<ArgumentException>(
