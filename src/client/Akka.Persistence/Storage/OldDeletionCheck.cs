@@ -23,7 +23,8 @@ internal sealed class OldDeletionCheck(Topics topics, PersistenceOptions options
             return;
         }
 
-        var key = Deletions.KeyPrefix + persistenceId;
+        // An id may come from user input, and the command is pasted into a shell.
+        var key = Deletions.KeyPrefix + persistenceId.Replace("'", @"'\''", StringComparison.Ordinal);
         var replayCommand = $"milena key append {topics.State} '{key}' --expect {mark.Version} --value 0";
         if (hasDeletedSnapshots || !await UsesSnapshotsAsync().WaitAsync(cancellation).ConfigureAwait(false))
         {
