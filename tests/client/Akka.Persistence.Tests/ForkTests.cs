@@ -117,6 +117,21 @@ public sealed class ForkTests(MilenaFixture milena)
     }
 
     [Fact]
+    public async Task An_upgrade_keeps_the_deletion_marks_from_before_a_cutover_of_the_old_release()
+    {
+        await using var app = await StartAsync();
+        var state = $"{app.Topic}-state";
+        await app.WriteAsync("a", JournalTests.Events(1, 3));
+        await (await app.WriteAsync("b", JournalTests.Events(1, 1))).SaveSnapshotAsync(new Booked(1));
+        await Client.Keys.AppendAsync(state, "deleted/a", KeyVersion.None, "2");
+        await ForkAsync(state, _ => int.MaxValue, hasLogId: false);
+
+        await using var upgraded = await Application.StartAsync(Client, app.Topic);
+
+        Assert.Equal([new Booked(3)], (await upgraded.RecoverAsync("a")).Replayed);
+    }
+
+    [Fact]
     public async Task A_running_application_continues_without_its_outdated_incarnations()
     {
         await using var app = await StartAsync();
@@ -205,7 +220,7 @@ public sealed class ForkTests(MilenaFixture milena)
         Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic), setting, value);
 
     /// <summary>Replaces a topic with a forked copy that has only the first records of each key.</summary>
-    private async Task ForkAsync(string topic, Func<string, int> countKept)
+    private async Task ForkAsync(string topic, Func<string, int> countKept, bool hasLogId = true)
     {
         var records = await ReadAllAsync(new TopicPartition(topic, 0));
         var kept = records.GroupBy(record => record.Key!).SelectMany(key => key.Take(countKept(key.Key))).ToList();
@@ -217,6 +232,11 @@ public sealed class ForkTests(MilenaFixture milena)
             ["milena.log.id"] = Uuid.ToText((await Client.Admin.DescribeTopicAsync(topic)).Id),
             ["milena.forks"] = $"1700000000:{kept.Count}",
         };
+        if (!hasLogId)
+        {
+            settings.Remove("milena.log.id");
+        }
+
         await Client.Admin.DeleteTopicAsync(topic);
         await Client.Admin.CreateTopicAsync(topic, partitions: 1, configs: settings);
         foreach (var record in kept)

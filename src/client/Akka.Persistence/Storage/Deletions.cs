@@ -51,7 +51,7 @@ internal sealed class Deletions(Topics topics)
         var sequenceNr = long.Parse(last.Value ?? "0", CultureInfo.InvariantCulture);
         return new DeletionMark(sequenceNr, last.Headers.GetNumber(Headers.DiscardedTo), page.Version)
         {
-            PrecedesFork = topics.StateForks.All.Any(fork => last.Offset < fork.GetStartOffset(last.Partition)),
+            PrecedesFork = topics.StateLog.Forks.All.Any(fork => last.Offset < fork.GetStartOffset(last.Partition)),
         };
     }
 

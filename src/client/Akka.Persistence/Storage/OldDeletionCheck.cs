@@ -26,7 +26,11 @@ internal sealed class OldDeletionCheck(Topics topics, PersistenceOptions options
         // An id may come from user input, and the command is pasted into a shell.
         var key = Deletions.KeyPrefix + persistenceId.Replace("'", @"'\''", StringComparison.Ordinal);
         var replayCommand = $"milena key append {topics.State} '{key}' --expect {mark.Version} --value 0";
-        if (hasDeletedSnapshots || !await UsesSnapshotsAsync().WaitAsync(cancellation).ConfigureAwait(false))
+
+        // Release 0.4.0 gave a copy no log id. An upgrade must not stop actors that have run since such a fork.
+        var isOldFork = topics.StateLog.LogId == topics.StateLog.TopicId;
+        var keepsMark = isOldFork || hasDeletedSnapshots;
+        if (keepsMark || !await UsesSnapshotsAsync().WaitAsync(cancellation).ConfigureAwait(false))
         {
             options.Warnings.ReportOldDeletion(persistenceId, mark.SequenceNr, replayCommand);
             return;

@@ -41,10 +41,11 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options, bo
     /// <summary>The history of <see cref="Events"/> when the topics were opened.</summary>
     public LogHistory EventLog { get; private set; } = new(Guid.Empty, Guid.Empty, TopicForks.None);
 
-    public TopicForks StateForks { get; private set; } = TopicForks.None;
+    /// <summary>The history of <see cref="State"/> when the topics were opened.</summary>
+    public LogHistory StateLog { get; private set; } = new(Guid.Empty, Guid.Empty, TopicForks.None);
 
     /// <summary>Whether a restore or a forced cutover may have cut the partitions at different times.</summary>
-    public bool HasForked => !EventLog.Forks.All.IsEmpty || !StateForks.All.IsEmpty;
+    public bool HasForked => !EventLog.Forks.All.IsEmpty || !StateLog.Forks.All.IsEmpty;
 
     /// <summary>Whether a log has changed since it was opened. A mirrored log can fork unnoticed.</summary>
     public bool MayBeOutdated => Keys.Pins.IsOutdated || _wasMirrored;
@@ -102,9 +103,8 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options, bo
         var roles = await client.Admin.DescribeStandbyAsync([Events, State], brokerId: null, cancellation)
             .ConfigureAwait(false);
         EventLog = await ReadHistoryAsync(Events).ConfigureAwait(false);
-        var stateLog = await ReadHistoryAsync(State).ConfigureAwait(false);
-        StateForks = stateLog.Forks;
-        Keys = Keys.Pin(Events, EventLog.Version).Pin(State, stateLog.Version);
+        StateLog = await ReadHistoryAsync(State).ConfigureAwait(false);
+        Keys = Keys.Pin(Events, EventLog.Version).Pin(State, StateLog.Version);
         _wasMirrored = roles.Values.Any(standby => standby.Role == SiteRole.Mirrored);
         return partitionCounts[0];
 
