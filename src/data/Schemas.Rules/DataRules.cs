@@ -158,7 +158,7 @@ public sealed class DataRules
 
         if (_mode == RuleMode.Write
             && _rules.FirstWholeValueTransform is { } rule
-            && values.FindUnknown(data.Span) is { } lost)
+            && values.FindDropped(data.Span) is { } lost)
         {
             throw new RuleException(rule, _mode, $"{lost} is not in the schema, and would be lost.");
         }

@@ -65,6 +65,9 @@ internal abstract class DataValues(IJsonCodec? codec)
     /// </summary>
     public virtual string? FindUnknown(ReadOnlySpan<byte> data) => null;
 
+    /// <summary>As <see cref="FindUnknown"/>, and also looks into the message that a Protobuf Any holds.</summary>
+    public virtual string? FindDropped(ReadOnlySpan<byte> data) => null;
+
     /// <summary>
     /// Copies the unknown fields of the original data into rewritten data that differs only in scalars.
     /// </summary>

@@ -11,12 +11,23 @@ internal static class ProtobufUnknownFields
     /// <param name="countsAny">
     /// Whether to also report a <c>google.protobuf.Any</c>, which may hide unknown fields.
     /// </param>
+    /// <param name="packedTypes">The types that are searched inside an Any; null for none.</param>
     /// <returns>A description of the first unknown field; null if there is none.</returns>
-    public static string? Find(ProtoShape shape, ReadOnlySpan<byte> data, bool countsAny, int depth = 0)
+    public static string? Find(
+        ProtoShape shape, ReadOnlySpan<byte> data, bool countsAny, ProtoShapes? packedTypes = null, int depth = 0)
     {
         if (countsAny && shape.Name == "google.protobuf.Any")
         {
             return shape.Name;
+        }
+
+        if (packedTypes is not null && shape.Form == ProtoForm.Any)
+        {
+            var url = ProtoAny.Read(data, out var packed);
+            if (ProtoAny.FindShape(packedTypes, url) is { } type)
+            {
+                return Find(type, packed, countsAny, packedTypes, depth + 1);
+            }
         }
 
         var decoder = new ProtoDecoder(data);
@@ -32,7 +43,7 @@ internal static class ProtobufUnknownFields
                 decoder.TrySkip(number, wire, depth);
             }
             else if (decoder.TryReadContent(number, wire, depth, out var content)
-                && Find(field.Message, content, countsAny, depth + 1) is { } found)
+                && Find(field.Message, content, countsAny, packedTypes, depth + 1) is { } found)
             {
                 return found;
             }

@@ -46,6 +46,9 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
     public override string? FindUnknown(ReadOnlySpan<byte> data) =>
         ProtobufUnknownFields.Find(shape, data, countsAny: false);
 
+    public override string? FindDropped(ReadOnlySpan<byte> data) =>
+        ProtobufUnknownFields.Find(shape, data, countsAny: false, packedTypes: shapes);
+
     public override ReadOnlyMemory<byte> KeepUnknown(ReadOnlySpan<byte> before, ReadOnlyMemory<byte> after)
     {
         if (ProtobufUnknownFields.Find(shape, before, countsAny: true) is null)

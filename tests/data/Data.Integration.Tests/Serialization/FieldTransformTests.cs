@@ -77,12 +77,17 @@ public sealed class FieldTransformTests
     [InlineData("""{"name":"a","one":{"more":7}}""")]
     [InlineData("""{"list":[{"name":"a"},{},{"name":"a","one":{"name":"a","more":7}}]}""")]
     [InlineData("""{"named":{"z":{"name":"a"},"":{"name":"a","more":7}},"since":"1970-01-01T00:00:00Z"}""")]
+    [InlineData("""{"name":"a","packed":{"@type":"type.googleapis.com/R","more":7}}""")]
     public void Protobuf_fields_that_the_schema_lacks_are_kept_or_the_record_is_refused(string data)
     {
         const string older = """
             syntax = "proto3";
             import "google/protobuf/timestamp.proto";
-            message R { string name = 1; R one = 2; repeated R list = 3; map<string, R> named = 4; google.protobuf.Timestamp since = 5; }
+            import "google/protobuf/any.proto";
+            message R {
+              string name = 1; R one = 2; repeated R list = 3; map<string, R> named = 4;
+              google.protobuf.Timestamp since = 5; google.protobuf.Any packed = 7;
+            }
             """;
         var newer = ParsedSchema.Parse(
             SchemaFormat.Protobuf, older.Replace("= 5;", "= 5; int32 more = 6;", StringComparison.Ordinal));
