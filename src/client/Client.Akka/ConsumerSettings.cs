@@ -45,6 +45,9 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
         init => ExplicitRevokeTimeout = value;
     }
 
+    /// <summary>Whether the stream ends in a transactional sink, which every record must reach.</summary>
+    internal bool IsTransactional { get; init; }
+
     internal TimeSpan? ExplicitRevokeTimeout { get; private init; }
 
     internal TimeSpan? ExplicitStopTimeout { get; private init; }

@@ -70,7 +70,7 @@ public static class MilenaConsumer
         }
 
         return Source.FromGraph(new RecordSource<TKey, TValue, TransactionalMessage<TKey, TValue>>(
-            settings with { Options = settings.Options with { ReadCommitted = true } },
+            settings with { Options = settings.Options with { ReadCommitted = true }, IsTransactional = true },
             subscription,
             isCommittable: true,
             static (lease, record) => new(record, new PartitionOffset(lease, record.Offset, record.LeaderEpoch))));

@@ -348,7 +348,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
             return;
         }
 
-        if (_isDraining || _commitPattern.ExpectsOffsets(leases))
+        if (_isDraining || _settings.IsTransactional || _commitPattern.ExpectsOffsets(leases))
         {
             // The group would remove a member that takes the whole interval, and refuse its commit.
             var timeout = _settings.Options.MaxPollInterval / 2;
