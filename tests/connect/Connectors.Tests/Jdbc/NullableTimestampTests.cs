@@ -188,6 +188,22 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
         Assert.EndsWith("timestamp.delay.interval.ms, timestamp.initial.", source.Reported["mode of sales"]);
     }
 
+    [Fact]
+    public async Task A_restarted_counter_of_rows_without_a_time_is_reported()
+    {
+        var database = servers.Create("sqlite");
+        database.Run(
+            "CREATE TABLE sales (id INTEGER PRIMARY KEY, updated_at TIMESTAMP)", "INSERT INTO sales VALUES (9, NULL)");
+        await using var source = await new TestSource(database.Url, ("mode", "timestamp+incrementing")).StartAsync();
+        await source.ReadAsync(1);
+
+        database.Run("DELETE FROM sales", "INSERT INTO sales VALUES (1, NULL)");
+        await source.ReadNothingUntilAsync(() => source.Reported.ContainsKey("counter of sales"));
+        database.Run("INSERT INTO sales VALUES (2, NULL)");
+
+        await source.ReadNothingUntilAsync(() => source.Reported.ContainsKey("rows of sales"));
+    }
+
     private static IEnumerable<int> Versions(IEnumerable<SourceRecord> records) =>
         records.Select(record => (Struct)record.Value!)
             .Select(

@@ -171,6 +171,7 @@ internal sealed class TableReader(
         if (_position.NullTimeCounter is not null)
         {
             _position = _position with { NullTimeCounter = BeforeFirstCounter };
+            _counterWatch.ForgetCounter();
         }
 
         if (!_isMissing)
@@ -235,6 +236,11 @@ internal sealed class TableReader(
         if (_cursor is { ReadsNullTimes: true, Counter: { } nullTimeCounter })
         {
             await InitializeNullTimePositionAsync(connection, columns, nullTimeCounter, cancellation);
+            if (table is not null && _position.NullTimeCounter is { } offset && offset != BeforeFirstCounter)
+            {
+                var found = await FindRowAsync(connection, columns, nullTimeCounter, offset, cancellation);
+                _counterWatch.CheckCounter(offset, found?.Counter);
+            }
         }
         else if (_cursor.Mode == ReadMode.Incrementing)
         {
