@@ -149,7 +149,7 @@ internal sealed partial class ConsumerGroupMember(
                 }
                 else if (cluster.Options.Time.GetElapsedTime(lastPolledAt) > options.MaxWork)
                 {
-                    TooSlow(_logger, coordinator.Group, options.MaxWork);
+                    GroupMember.TooSlow(_logger, coordinator.Group, options.MaxWork);
                     // Drop the partitions before leaving: other members may get them before the response arrives.
                     DropAssignment();
                     await SendLeaveAsync(LeaveEpoch, stopping).ConfigureAwait(false);
@@ -374,8 +374,4 @@ internal sealed partial class ConsumerGroupMember(
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "Group {Group}: {Reason}")]
     private static partial void Retried(ILogger logger, string group, string reason);
-
-    [LoggerMessage(Level = LogLevel.Warning,
-        Message = "Group {Group}: no record was asked for within {MaxPollInterval}, so this member leaves until the next one is")]
-    private static partial void TooSlow(ILogger logger, string group, TimeSpan maxPollInterval);
 }

@@ -423,7 +423,11 @@ internal sealed partial class GroupMember(
     [LoggerMessage(Level = LogLevel.Debug, Message = "Group {Group}: {Reason}")]
     private static partial void Retried(ILogger logger, string group, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning,
-        Message = "Group {Group}: no record was asked for within {MaxPollInterval}, so this member leaves until the next one is")]
-    private static partial void TooSlow(ILogger logger, string group, TimeSpan maxPollInterval);
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Group {Group}: the application has not asked for a record within {MaxPollInterval}, so this member "
+            + "leaves, and its uncommitted records are delivered again. A record or batch that always takes this long "
+            + "is repeated for ever, and blocks its partition. Set MaxPollInterval (max.poll.interval.ms) above the "
+            + "time of the slowest one")]
+    internal static partial void TooSlow(ILogger logger, string group, TimeSpan maxPollInterval);
 }
