@@ -26,6 +26,26 @@ public sealed class DefaultSerdeTests
         Assert.Equal(3, copy.Prices["TEA"]);
     }
 
+    [Fact]
+    public void Members_that_JSON_cannot_create_keep_what_the_constructor_has_made()
+    {
+        var json = Serialize(new Invoice(7));
+
+        var copy = SerdeSource.Default.For<Invoice>().Read(Encoding.UTF8.GetBytes(json));
+
+        Assert.Equal(json, Serialize(copy));
+    }
+
+    [Fact]
+    public void Nested_members_without_a_public_setter_are_read_back()
+    {
+        var json = Serialize(new Shelf { Below = { new Shelf { Keys = { (3, new Key(7)) } } } });
+
+        var copy = SerdeSource.Default.For<Shelf>().Read(Encoding.UTF8.GetBytes(json));
+
+        Assert.Equal(json, Serialize(copy));
+    }
+
     private static string Serialize<T>(T value)
     {
         var ofStreams = new ArrayBufferWriter<byte>();
@@ -57,6 +77,32 @@ public sealed class DefaultSerdeTests
             _items.Add(item);
             Changes++;
         }
+    }
+
+    private sealed class Shelf
+    {
+        public List<Shelf> Below { get; } = [];
+
+        public List<(int? Count, Key Key)> Keys { get; } = [];
+    }
+
+    private sealed record Invoice(int Cents)
+    {
+        public Money Total { get; } = new(Cents);
+
+        public Lines Lines { get; } = new([Cents]);
+
+        public Tuple<IComparable> Rank { get; } = new(Cents);
+    }
+
+    private readonly struct Money(int cents)
+    {
+        public decimal Euros => cents / 100m;
+    }
+
+    private sealed class Lines(IEnumerable<int> amounts)
+    {
+        public List<int> Amounts { get; } = [.. amounts];
     }
 
     private sealed record Key(int Id)

@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Milena.Client;
 
 namespace Milena.Streams;
 
@@ -31,42 +32,56 @@ internal static class ReadOnlyMembers
         {
             if (member is { AttributeProvider: PropertyInfo property, ObjectCreationHandling: null }
                 && !member.IsExtensionData
-                && CanCreate(property.PropertyType))
+                && CanCreate(property.PropertyType, visited: []))
             {
                 member.Set = property.CanWrite ? property.SetValue : CreateFieldSetter(property);
             }
         }
     }
 
-    /// <summary>Whether JSON can describe a value of the type. Reading another type would fail the record.</summary>
-    private static bool CanCreate(Type type)
+    /// <summary>
+    /// Whether JSON can describe a value of the type. Reading another type would fail the record, or replace what the
+    /// owner's constructor has made with an empty value.
+    /// </summary>
+    private static bool CanCreate(Type type, HashSet<Type> visited)
     {
-        if (type.IsValueType || type == typeof(string) || type == typeof(Uri))
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        if (!visited.Add(type)
+            || type.IsDefined(typeof(JsonDerivedTypeAttribute))
+            || type.IsDefined(typeof(JsonConverterAttribute)))
         {
             return true;
         }
 
-        if (type.IsArray)
+        var contract = DefaultJson.Options.TypeInfoResolver!.GetTypeInfo(type, DefaultJson.Options)!;
+        return contract.Kind switch
         {
-            return CanCreate(type.GetElementType()!);
-        }
+            JsonTypeInfoKind.None => type != typeof(object),
+            JsonTypeInfoKind.Object => HasUsableConstructor(contract) && CanFillMembers(contract, visited),
+            _ => CanCreateCollection(type) && CanCreate(contract.ElementType!, visited),
+        };
+    }
 
-        if (type.IsAssignableTo(typeof(IEnumerable)))
-        {
-            return CanCreateCollection(type) && type.GenericTypeArguments.All(CanCreate);
-        }
+    private static bool CanFillMembers(JsonTypeInfo contract, HashSet<Type> visited)
+    {
+        var members = contract.Properties.Where(HoldsState).ToList();
+        return members.Count > 0 && members.TrueForAll(member => CanCreate(member.PropertyType, visited));
+    }
 
-        if (type.IsDefined(typeof(JsonDerivedTypeAttribute)) || type.IsDefined(typeof(JsonConverterAttribute)))
+    private static bool HoldsState(JsonPropertyInfo member)
+    {
+        if (member.Set is not null || member.AssociatedParameter is not null)
         {
             return true;
         }
 
-        return type != typeof(object) && !type.IsAbstract && HasUsableConstructor(type);
+        return member is { Get: not null, AttributeProvider: PropertyInfo property }
+            && (property.CanWrite || CreateFieldSetter(property) is not null);
     }
 
     private static bool CanCreateCollection(Type type)
     {
-        if (type.Namespace == "System.Collections.Immutable")
+        if (type.IsArray || type.Namespace == "System.Collections.Immutable")
         {
             return true;
         }
@@ -81,17 +96,15 @@ internal static class ReadOnlyMembers
         return type.Namespace == "System.Collections.Generic" && type.Name != typeof(IReadOnlySet<>).Name;
     }
 
-    private static bool HasUsableConstructor(Type type)
+    private static bool HasUsableConstructor(JsonTypeInfo contract)
     {
-        var constructors = type.GetConstructors();
-        if (constructors is not [var only])
+        if (contract.ConstructorAttributeProvider is not ConstructorInfo constructor)
         {
-            return constructors.Any(constructor =>
-                constructor.GetParameters().Length == 0 || constructor.IsDefined(typeof(JsonConstructorAttribute)));
+            return contract.CreateObject is not null;
         }
 
-        var names = type.GetProperties().Select(property => property.Name);
-        return only.GetParameters().All(parameter => names.Contains(parameter.Name, StringComparer.OrdinalIgnoreCase));
+        var boundCount = contract.Properties.Count(member => member.AssociatedParameter is not null);
+        return boundCount == constructor.GetParameters().Length;
     }
 
     /// <returns>Null for a computed property.</returns>
