@@ -27,6 +27,9 @@ internal sealed partial class TaskExecutor(
     private readonly Commits _commits = clients.Commits;
     private readonly Func<TopicPartition, long?> _getLag = clients.Consumer.Lag;
 
+    /// <summary>How many tasks have had their turn in a round that a slow task has interrupted.</summary>
+    private int _finishedTurns;
+
     public void Enqueue(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records)
     {
         setup.Options.Traffic?.CountReadRecords(records, setup.Options.OnRead);
@@ -55,9 +58,10 @@ internal sealed partial class TaskExecutor(
     /// <returns>Whether there is more to process at once.</returns>
     public async Task<bool> ProcessAsync(Task? read)
     {
-        var hasMoreWork = false;
-        foreach (var running in tasks.All)
+        var hasMoreWork = _finishedTurns > 0;
+        foreach (var running in tasks.All.Skip(_finishedTurns))
         {
+            _finishedTurns++;
             if (!await running.TryOpenAsync())
             {
                 continue;
@@ -83,11 +87,19 @@ internal sealed partial class TaskExecutor(
             }
 
             ResumeDrainedPartitions(running);
-            running.IsSlow |= isOutOfTime;
+            if (isOutOfTime)
+            {
+                // Read before the next turn, because the turns of many slow tasks would outlast the poll interval.
+                running.IsSlow = true;
+                clients.Output.CountTraffic();
+                return true;
+            }
+
             var isCommitUnblocked = running.AwaitsCalls && !running.Task.Context.Calls.HasUnrepeatableCalls;
-            hasMoreWork |= count == MaxRecordsPerTurn || isOutOfTime || isCommitUnblocked;
+            hasMoreWork |= count == MaxRecordsPerTurn || isCommitUnblocked;
         }
 
+        _finishedTurns = 0;
         clients.Output.CountTraffic();
         return hasMoreWork;
     }

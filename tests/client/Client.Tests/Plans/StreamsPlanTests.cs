@@ -45,11 +45,14 @@ public sealed class StreamsPlanTests(ITestOutputHelper output)
         return CheckExactlyOnceAsync(plan with { Jobs = jobs }, isAsync: false);
     }
 
-    [SkippableFact]
-    public async Task A_backlog_that_outlasts_the_poll_interval_is_processed_once()
+    [SkippableTheory]
+    [InlineData(100, 4, 1)]
+    [InlineData(12, 110, 8)]
+    public async Task A_backlog_that_outlasts_the_poll_interval_is_processed_once(int jobs, int seconds, int partitions)
     {
         SkipUnlessNightly();
-        await using var run = await PlanRun.StartAsync(Plan.Uniform(100, TimeSpan.FromSeconds(4), keys: 1));
+        var plan = Plan.Uniform(jobs, TimeSpan.FromSeconds(seconds)) with { Partitions = partitions };
+        await using var run = await PlanRun.StartAsync(plan);
 
         var ledger = await ExecuteAsync(run, new StreamsOptions());
 
