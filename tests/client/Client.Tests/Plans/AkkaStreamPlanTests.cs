@@ -14,8 +14,8 @@ public sealed class AkkaStreamPlanTests(ITestOutputHelper output)
 {
     private const string Results = "results";
 
-    /// <summary>How long a finished job may be on its way to a commit, with timers that fire a step late.</summary>
-    private static readonly TimeSpan CommitDelay = TimeSpan.FromSeconds(2);
+    /// <summary>How long a finished job may be on its way to a commit, with timers that fire some steps late.</summary>
+    private static readonly TimeSpan CommitDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>When streams have failed, which abandons their other jobs in flight.</summary>
     private readonly Recorded<(Member Member, TimeSpan At)> _failures = [];

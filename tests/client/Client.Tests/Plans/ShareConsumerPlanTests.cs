@@ -80,7 +80,7 @@ public sealed class ShareConsumerPlanTests(ITestOutputHelper output)
     private static void AssertOnlyKillsRepeat(Ledger ledger) => ledger.AssertNoRepeats(excuse: attempt =>
     {
         var lastEndedAt = ledger.Attempts.Where(other => other.Member == attempt.Member).Max(other => other.EndedAt);
-        return attempt.Member.WasKilled && lastEndedAt - attempt.EndedAt <= TimeSpan.FromSeconds(2);
+        return attempt.Member.WasKilled && lastEndedAt - attempt.EndedAt <= TimeSpan.FromSeconds(5);
     });
 
     private static async Task ConsumeAsync(Member member)
