@@ -48,8 +48,7 @@ public sealed class KafkaResultTests
                 topic => driver.ReadAll<byte[], byte[]>(topic).Select(record => FormatRecord(topic, record))).ToList();
             if (KafkaDefects.OmitsWindows(topology))
             {
-                var windows = expected.Select(record => ReadField(record, KeyField)).ToHashSet();
-                actual.RemoveAll(record => !windows.Contains(ReadField(record, KeyField)));
+                actual.RemoveAll(KafkaDefects.OmittedUpdates.Contains);
             }
 
             if (KafkaDefects.SubtractsInitialValues(topology))
