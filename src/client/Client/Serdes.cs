@@ -96,6 +96,9 @@ public static class Serdes
         return new JsonSource(options);
     }
 
+    /// <returns>Null if the source is not one of JSON.</returns>
+    internal static JsonSerializerOptions? FindJsonOptions(ISerdeSource source) => (source as JsonSource)?.Options;
+
     /// <summary>
     /// Returns the built-in serde for the type, or else the fallback's. Throws for the nullable form of a built-in
     /// type, such as <c>int?</c>, because the fallback would encode it differently from <c>int</c>.
@@ -161,6 +164,8 @@ public static class Serdes
 
     private sealed class JsonSource(JsonSerializerOptions options) : ISerdeSource
     {
+        public JsonSerializerOptions Options => options;
+
         public ISerde<T> For<T>() => new JsonSerde<T>((JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
     }
 

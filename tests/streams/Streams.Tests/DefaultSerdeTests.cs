@@ -13,14 +13,17 @@ public sealed class DefaultSerdeTests
     public void Key_serialization_ignores_public_fields_beside_properties_so_stored_keys_stay_valid() =>
         Assert.Equal("""{"id":7}""", Serialize(new Key(7) { Note = "seen" }));
 
-    [Fact]
-    public void Members_without_a_public_setter_are_read_back()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Members_without_a_public_setter_are_read_back(bool usesClientJson)
     {
+        var serdes = usesClientJson ? SerdeSource.Of(Serdes.Json()) : SerdeSource.Default;
         var basket = new Basket("ann") { Prices = { ["tea"] = 3 }, Tags = { "gift" } };
         basket.AddItem("tea");
         var json = Serialize(basket);
 
-        var copy = SerdeSource.Default.For<Basket>().Read(Encoding.UTF8.GetBytes(json));
+        var copy = serdes.For<Basket>().Read(Encoding.UTF8.GetBytes(json));
 
         Assert.Equal(json, Serialize(copy));
         Assert.Equal(3, copy.Prices["TEA"]);

@@ -7,18 +7,25 @@ namespace Milena.Streams;
 /// <summary>Provides the default serdes, which are used where a topology specifies none.</summary>
 public abstract class SerdeSource
 {
+    private static readonly JsonSerializerOptions DefaultOptions = ReadOnlyMembers.AddTo(DefaultJson.Options);
+
     /// <summary>
     /// Uses <see cref="Serdes"/> for strings, bytes and numbers, and JSON for other types. The JSON contains a type's
     /// properties, or else its fields. Properties with a private setter or a backing field are read back too.
     /// </summary>
-    public static SerdeSource Default { get; } = new JsonSource(ReadOnlyMembers.AddTo(DefaultJson.Options));
+    public static SerdeSource Default { get; } = new JsonSource(DefaultOptions);
 
     /// <summary>As <see cref="Default"/>, with JSON written and read as these options say.</summary>
     public static SerdeSource Json(JsonSerializerOptions options) => new JsonSource(options);
 
     /// <summary>Uses the same serdes as a client with these <see cref="ClientOptions.DefaultSerdes"/>.</summary>
     /// <remarks>Unsupported types, such as tuples in Avro, fall back to <see cref="Default"/>.</remarks>
-    public static SerdeSource Of(ISerdeSource source) => new ClientSource(source);
+    public static SerdeSource Of(ISerdeSource source)
+    {
+        // State would lose the members that the client's default JSON writes and does not read back.
+        var isDefaultJson = Serdes.FindJsonOptions(source) == DefaultJson.Options;
+        return new ClientSource(isDefaultJson ? Serdes.Json(DefaultOptions) : source);
+    }
 
     /// <summary>The format for keys and values of a type. Never null.</summary>
     public abstract ISerde<T> For<T>();
