@@ -120,6 +120,10 @@ public sealed class ReplicaRepairs : IDisposable
         ReplicationEvents.RecordsLost(_logger, replica.TopicPartition, range.From, range.To - 1, range.Reason);
     }
 
+    /// <summary>Reports a loss of unknown size, as an empty range at the offset where the log continues.</summary>
+    internal void OnTailLost(Replica replica, long offset, string reason) =>
+        _lostRanges.Enqueue((replica.Id, new DamagedRange(offset, offset, reason)));
+
     /// <summary>The range at its end that a log is known to have lost; null if there is none.</summary>
     internal static DamagedRange? FindLostEnd(Log log)
     {

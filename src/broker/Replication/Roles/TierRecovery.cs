@@ -64,6 +64,7 @@ internal sealed class TierRecovery(
         logger.Warning(
             "{0}: there are no records on this disk. The log continues at {1}, after those in tiered storage",
             replica.TopicPartition, endOffset);
+        host.Repairs.OnTailLost(replica, endOffset, "its disk was empty, and tiered storage ends there");
         role.RunDiskOperation("the log cannot continue after tiered storage", () =>
         {
             replica.Log.TruncateFullyAndStartAt(endOffset);

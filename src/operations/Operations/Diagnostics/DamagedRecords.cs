@@ -36,9 +36,20 @@ internal sealed class DamagedRecords : ICheck
         facts.Brokers.Where(broker => broker.Id != brokerId).SelectMany(broker => broker.Report?.Damage ?? [])
             .Any(other => other.Partition == damage.Partition && other.From < damage.To && damage.From < other.To);
 
-    private static string DescribeProblem(int brokerId, DamageFacts damage) =>
-        $"Broker {brokerId} {(damage.IsLost ? "has lost" : "cannot read")} the records of {damage.Partition} "
-        + $"at offsets {damage.From} to {damage.To - 1}: {damage.Reason}.";
+    private static string DescribeProblem(int brokerId, DamageFacts damage)
+    {
+        if (IsLostTail(damage))
+        {
+            return $"Broker {brokerId} has lost any records that {damage.Partition} had "
+                + $"from offset {damage.From} on: {damage.Reason}.";
+        }
+
+        return $"Broker {brokerId} {(damage.IsLost ? "has lost" : "cannot read")} the records of {damage.Partition} "
+            + $"at offsets {damage.From} to {damage.To - 1}: {damage.Reason}.";
+    }
+
+    /// <summary>A broker reports an empty range if it does not know where its log ended.</summary>
+    private static bool IsLostTail(DamageFacts damage) => damage.IsLost && damage.To == damage.From;
 
     private static string DescribeRemedy(DamageFacts damage, bool canBeCopied)
     {
@@ -47,6 +58,9 @@ internal sealed class DamagedRecords : ICheck
             $"start the broker with --set milena.repair.accept-loss={damage.Partition} to go on without them";
         var remedy = damage switch
         {
+            _ when IsLostTail(damage) =>
+                $"New records reuse these offsets, so reset the groups that had read further to offset {damage.From}, "
+                + "and write the lost records again. This alert ends when the broker restarts.",
             { IsLost: true } =>
                 $"Consumers skip these offsets. {putBack}, or write the records again; files named *.log.damaged in the partition's folder may "
                 + "hold some of them. This alert ends when the broker restarts.",
