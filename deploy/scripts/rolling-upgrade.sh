@@ -75,6 +75,12 @@ for process in /proc/[0-9]*; do
 done
 [ ${#nodes[@]} -gt 0 ] || fail "No node on this machine runs $old."
 
+# All releases up to 0.3.0 print this version.
+if [[ $("$new" --version 2>&1) =~ (^|\ )0\.1\.0 ]]; then
+  echo "rolling-upgrade: warning: $new is release 0.3.0 or earlier. On a topic that was ever mirrored," \
+    "0.2.0 and 0.1.0 may drop a producer's first records. See \"Downgrade\" in docs/operate/upgrade.md." >&2
+fi
+
 for pid in "${nodes[@]}"; do
   mapfile -d '' -t arguments <"/proc/$pid/cmdline"
   # Without the variable by which the old package's launcher has named its .NET.
