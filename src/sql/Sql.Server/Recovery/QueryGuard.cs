@@ -101,10 +101,12 @@ internal sealed partial class QueryGuard(
         return count == 0 ? null : WorkHealth.Unverified(RecoveryPlanner.DescribeLeftoverRows(query, count));
     }
 
-    /// <summary>Finds the inputs in which a gap stops the query; null if there are none.</summary>
+    /// <summary>Finds the inputs of which the query needs every record; null if there are none.</summary>
     public HashSet<string>? FindGaplessTopics()
     {
-        var topics = query.Sources.Select(source => source.Topic).Where(StopsAtGap).ToHashSet();
+        var topics = query.Sources.Select(source => source.Topic)
+            .Where(topic => StateCheck.NeedsAllRecords(query, topic))
+            .ToHashSet();
         return topics.Count > 0 ? topics : null;
     }
 

@@ -112,12 +112,24 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     /// </summary>
     private void OnSkipped(TopicPartition partition, long offset, long nextOffset)
     {
-        if (FindSource(partition.Topic) is not null
-            && DropCause.ForSkippedOffsets(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
+        if (FindSource(partition.Topic) is not null && FindSkipCause(partition, offset, nextOffset) is { } cause)
         {
             Counter.AddRead(nextOffset - offset);
             CountAndLog(cause, nextOffset - offset, error: null);
         }
+    }
+
+    private DropCause? FindSkipCause(TopicPartition partition, long offset, long nextOffset)
+    {
+        // Such a query commits past markers, so a single offset was a record, unless an earlier release committed.
+        var isPastMarkers = !IsPush && Recovery.StateCheck.NeedsAllRecords(plan, partition.Topic);
+        if (isPastMarkers && nextOffset == offset + 1)
+        {
+            var cause = $"{DropCause.Deleted}, unless the offset held only a transaction's marker";
+            return new DropCause(cause, Topic: partition.Topic, Partition: partition.Partition, Offset: offset);
+        }
+
+        return DropCause.ForSkippedOffsets(partition.Topic, partition.Partition, offset, nextOffset);
     }
 
     private void CountRecordOnce(DropCause cause, (TopicPartition Partition, long Offset)? position, Exception? error)

@@ -78,7 +78,7 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// <param name="startOffset">Stands in for <see cref="ProcessedEndOffset"/> before the first record.</param>
     public void SkipMarkers(long startOffset)
     {
-        if (Count == 0 && ReadEndOffset > (ProcessedEndOffset ?? startOffset) + 1)
+        if (Count == 0 && ReadEndOffset > (ProcessedEndOffset ?? startOffset))
         {
             ProcessedEndOffset = ReadEndOffset;
 

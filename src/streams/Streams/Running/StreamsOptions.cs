@@ -192,7 +192,7 @@ public sealed record StreamsOptions
 
     /// <summary>
     /// The topics whose committed offsets also pass trailing markers and aborted records. Once those are deleted,
-    /// nobody could tell them from unread records. A single marker is not worth a commit.
+    /// nobody could tell them from unread records.
     /// </summary>
     internal IReadOnlySet<string>? TopicsCommittedPastMarkers { get; init; }
 

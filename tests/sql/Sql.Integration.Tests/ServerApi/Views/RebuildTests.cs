@@ -276,6 +276,37 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
         await ExpectFailureAsync(sql, "were deleted before it read them");
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task A_view_reports_a_single_deleted_record_but_no_deleted_marker(int unread)
+    {
+        await using var sql = await CreateAsync(View);
+        await using var writer = broker.Client.CreateProducer(new ProducerOptions { TransactionalId = _service });
+        await using var transaction = await writer.BeginTransactionAsync();
+        await writer.SendAsync(Input, "a"u8.ToArray(), "{}"u8.ToArray());
+        await transaction.CommitAsync();
+        _counts["a"] = 1;
+        var node = await sql.NodeAsync();
+        var group = node.Options.GroupOf(node.Engine.Catalog.Queries.Single());
+        var partition = new TopicPartition(Input, 0);
+        await sql.WhenAsync(
+            () => Admin.ListGroupOffsetsAsync(group), offsets => offsets.GetValueOrDefault(partition).Offset == 2);
+        await PauseAsync(sql);
+        if (unread > 0)
+        {
+            await broker.Client.SendAsync(Input, "lost", "{}");
+        }
+
+        await Admin.DeleteRecordsAsync(partition, 2 + unread);
+        await sql.RunAsync("RESUME ALL;");
+
+        await SellAsync("a");
+        await AssertTotalsAsync(sql);
+        var status = await ShowQueriesAsync(sql);
+        Assert.Equal(unread > 0, status.Contains("deleted before it was read", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_view_whose_topic_has_grown_stops_until_the_topic_is_created_again()
     {
