@@ -35,6 +35,6 @@ internal static class FileQueryRecovery
                 + $"first {DescribeReset(query, options)}.");
     }
 
-    private static string DescribeReset(Plan query, SqlOptions options) =>
+    public static string DescribeReset(Plan query, SqlOptions options) =>
         $"delete the topic {query.Sink.Topic} and the group {options.GroupOf(query)} with its topics";
 }

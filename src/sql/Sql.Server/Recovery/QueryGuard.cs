@@ -30,6 +30,7 @@ internal sealed partial class QueryGuard(
 
     private readonly string _group = options.GroupOf(query);
     private readonly ChangeSignal _checkRequested = new();
+    private readonly FileQueryTopics? _fileTopics = catalog.CanRecover ? null : new(options, logger);
     private volatile bool _isChecking = true;
     private volatile WorkHealth? _hold;
 
@@ -174,9 +175,14 @@ internal sealed partial class QueryGuard(
             return false;
         }
 
-        if (FileQueryRecovery.FindForkError(check, options) is { } forkError)
+        if (FindFileQueryError(check) is { } error)
         {
-            throw forkError;
+            throw error;
+        }
+
+        if (_fileTopics is not null)
+        {
+            await _fileTopics.WarnOfUnusedTopicsAsync(check, cancellation);
         }
 
         if (catalog.CanRecover && check.FindUnreadLoss() is { } loss)
@@ -273,9 +279,11 @@ internal sealed partial class QueryGuard(
         }
 
         var check = await StateCheck.ReadAsync(client, query, _group, cancellation);
-        return FileQueryRecovery.FindForkError(check, options) is not null
-            || await check.FindMismatchAsync(cancellation) is not null;
+        return FindFileQueryError(check) is not null || await check.FindMismatchAsync(cancellation) is not null;
     }
+
+    private SqlException? FindFileQueryError(StateCheck check) =>
+        FileQueryRecovery.FindForkError(check, options) ?? _fileTopics?.FindRecreationError(check);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The query {Query} is rebuilt from its input: {Reason}")]
     private static partial void Rebuilding(ILogger log, string query, string reason);

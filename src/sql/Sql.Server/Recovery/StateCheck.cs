@@ -120,6 +120,10 @@ internal sealed class StateCheck(
     /// </summary>
     public bool ReflectsContentsOf(MarkedLog input) => query.View is not null || !NeedsAllRecords(query, input.Name);
 
+    /// <summary>Whether the query has offsets in an input, or its sink has records.</summary>
+    public async Task<bool> HasUsedAsync(MarkedLog log, CancellationToken cancellation) =>
+        query.Reads(log.Name) ? log.Partitions.Any(committed.ContainsKey) : await HasRecordsAsync([log], cancellation);
+
     private IEnumerable<MarkedLog> FindLogs(IEnumerable<string> topics) =>
         topics.Where(logs.ContainsKey).Select(topic => logs[topic]);
 

@@ -68,6 +68,25 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
     }
 
     [Fact]
+    public async Task A_query_stops_when_its_topic_is_created_again()
+    {
+        await File.WriteAllTextAsync(_file, Statements.Replace("file_", "recreated_", StringComparison.Ordinal));
+        var options = SqlInTest.Defaults with { QueriesFile = _file };
+        await using var sql = await SqlInTest.StartAsync(broker, "recreated_", options);
+        await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
+        await sql.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+        await sql.WhenCommittedAsync();
+
+        await broker.Client.Admin.DeleteTopicAsync("recreated_counts");
+        await broker.Client.Admin.EnsureTopicsAsync([new NewTopic("recreated_counts", 2)]);
+
+        var node = await sql.NodeAsync();
+        await sql.WhenAsync(
+            () => Task.FromResult(string.Concat(node.Failures.Values.Select(failure => failure.ErrorMessage))),
+            errors => errors.Contains("recreated_counts was created again", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task An_invalid_statement_is_reported_with_its_file_and_line()
     {
         await File.WriteAllTextAsync(
