@@ -174,6 +174,9 @@ internal static class MirrorCommands
                 var switched = await admin.SwitchMirrorAsync(
                     mirror, names, session.Get(forceNow), timeout, session.Stopped).ConfigureAwait(false);
                 PrintCutover(session, switched);
+                var warnings = await ProducerWarnings.FindAsync(admin, described, names, forcedTopics.Count > 0)
+                    .ConfigureAwait(false);
+                PrintWarnings(session, warnings);
                 if (forcedTopics.Count > 0)
                 {
                     PrintWarnings(session, MirrorDrill.NextStepsOf(described));
@@ -338,6 +341,7 @@ internal static class MirrorCommands
                 ' ',
                 [
                     $"The source has all records of {FormatTopics(topics)}. Write there; this cluster follows.",
+                    "A batch that a producer of this cluster resends there is stored twice.",
                     .. notes,
                 ]);
         }
@@ -467,7 +471,7 @@ internal static class MirrorCommands
     private static string[] ReadTopicNames(Session session, Argument<string[]> topics) =>
         [.. session.Get(topics).SelectMany(names => names.Split(',', StringSplitOptions.TrimEntries)).Distinct()];
 
-    private static void PrintWarnings(Session session, IEnumerable<string> warnings)
+    public static void PrintWarnings(Session session, IEnumerable<string> warnings)
     {
         foreach (var warning in warnings)
         {

@@ -46,6 +46,9 @@ internal static class MirrorFailoverCommand
             var (switched, notes) =
                 await MirrorFailover.RunAsync(session.Admin, name, topics, session.Stopped).ConfigureAwait(false);
             MirrorCommands.PrintCutover(session, switched);
+            var warnings =
+                await ProducerWarnings.FindAsync(session.Admin, mirror, topics, isForced: true).ConfigureAwait(false);
+            MirrorCommands.PrintWarnings(session, warnings);
             ReportNotes(session, notes);
         }
         catch (MirrorRejectedException e)

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Mirrors.Groups;
 
 namespace Milena.Operations.Mirrors.Back;
 
@@ -47,10 +48,28 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
         [
             DescribeUndeletedRecords(),
             round.Context.Settings.CopiesAccess ? AccessNote : null,
+            await DescribeStayingQueriesAsync(cancellation),
             await DescribeChangedSettingsAsync(cancellation),
         ];
         var text = string.Join(' ', notes.OfType<string>());
         return text.Length == 0 ? null : text;
+    }
+
+    private async Task<string?> DescribeStayingQueriesAsync(CancellationToken cancellation)
+    {
+        if (round.Context.Settings.SqlServiceId is not null)
+        {
+            return null;
+        }
+
+        var offsets = await ListLocalOffsetsAsync(GroupOutputs.SqlPrefix, cancellation);
+        if (!offsets.SelectMany(group => group.Value.Keys).Any(partition => partition.Topic == topic.Name))
+        {
+            return null;
+        }
+
+        return $"The state of the queries that read {topic.Name} here has not gone back, because the mirror lacks "
+            + "--sql. If the source has them too, run there: RESUME id REBUILD;";
     }
 
     private async Task<string?> DescribeChangedSettingsAsync(CancellationToken cancellation)
@@ -94,14 +113,20 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
             : $"The source still has records that were deleted here: {string.Join(", ", starts)}.";
     }
 
-    private async Task<List<string>> FindSinksBeyondAsync(TopicFork fork, CancellationToken cancellation)
+    private async Task<Dictionary<string, Dictionary<TopicPartition, CommittedOffset>>> ListLocalOffsetsAsync(
+        string groupPrefix, CancellationToken cancellation)
     {
         var groups = await round.Local.Admin.ListGroupsAsync(cancellation: cancellation);
-        var ids = groups.Select(group => group.Id)
-            .Where(id => id.StartsWith(SinkGroupPrefix, StringComparison.Ordinal));
+        var ids = groups.Select(group => group.Id).Where(id => id.StartsWith(groupPrefix, StringComparison.Ordinal));
         var offsets = await round.Local.Admin.ListGroupOffsetsAsync(ids, cancellation: cancellation);
         offsets.ThrowIfFailed();
-        var readers = offsets.Values.Where(group => group.Value.Any(IsBeyondFork));
+        return offsets.Values.ToDictionary(group => group.Key, group => group.Value.ToDictionary());
+    }
+
+    private async Task<List<string>> FindSinksBeyondAsync(TopicFork fork, CancellationToken cancellation)
+    {
+        var offsets = await ListLocalOffsetsAsync(SinkGroupPrefix, cancellation);
+        var readers = offsets.Where(group => group.Value.Any(IsBeyondFork));
         return [.. readers.Select(group => group.Key[SinkGroupPrefix.Length..])];
 
         bool IsBeyondFork(KeyValuePair<TopicPartition, CommittedOffset> position) =>

@@ -95,7 +95,8 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         var setAside = await RunAsync("mirror", "back", "old", "orders", "--set-aside", "--yes", "--wait", "3m");
         Assert.StartsWith("orders: The source had no extra records.", setAside.Output, StringComparison.Ordinal);
         Assert.Equal(
-            "The source has all records of orders. Write there; this cluster follows.\n",
+            "The source has all records of orders. Write there; this cluster follows. "
+                + "A batch that a producer of this cluster resends there is stored twice.\n",
             (await RunAsync("mirror", "back", "old", "orders", "--finish", "--wait", "3m")).Succeeded());
         (await RunAsync("mirror", "back", "old", "--all", "--finish")).Succeeded();
         (await RunAsync("mirror", "switch", "old", "orders", "--wait", "3m")).Succeeded();
@@ -116,5 +117,29 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
             kind,
             () => RunAsync("mirror", "status", "old"),
             run => run.Output.Contains(words, StringComparison.Ordinal));
+    }
+
+    [SkippableFact]
+    public async Task Cutovers_and_failbacks_warn_of_repeated_batches_and_of_state_that_stays()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It starts two more brokers.");
+        await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["a", "b"] });
+        await using var target = await MilenaTestBroker.StartAsync();
+        await source.Client.Admin.AlterConfigAsync(
+            ConfigResource.Topic("a"), "message.timestamp.type", "LogAppendTime");
+        await RunMirrorAsync(
+            "start", "--from", source.BootstrapServers, "--topics", "a,b", "--set", "switch.quiet.ms=1");
+        await Wait.UntilAsync(() => target.Client.Admin.DescribeMirrorsAsync(), found => found[0].Topics.Count == 2);
+
+        var cutover = await RunMirrorAsync("switch", "--all", "--wait", "3m");
+        var offsets = new Dictionary<TopicPartition, long> { [new("b", 0)] = 0 };
+        (await target.Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-query_1", offsets)).ThrowIfFailed();
+        var failback = await RunMirrorAsync("back", "b", "--finish", "--wait", "3m");
+
+        Assert.Contains("because of LogAppendTime in: a.", cutover.Errors, StringComparison.Ordinal);
+        Assert.Contains("RESUME id REBUILD;", failback.Output, StringComparison.Ordinal);
+
+        Task<Run> RunMirrorAsync(string command, params string[] arguments) =>
+            Run.OfAsync(["mirror", command, "old", .. arguments, "--server", target.BootstrapServers]);
     }
 }
