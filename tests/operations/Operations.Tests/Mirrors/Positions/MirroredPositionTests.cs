@@ -276,6 +276,23 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(4, await GetOffsetAsync(Target, isShare));
     }
 
+    [SkippableFact]
+    public async Task A_position_advances_while_its_input_keeps_growing()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It writes without a pause for several rounds.");
+        await StartAsync("p-steady");
+        var deadline = Wait.Token();
+        var positions = new List<long>();
+        while (positions.Distinct().Count(position => position > 10) < 3)
+        {
+            var delivery = await Source.SendAsync(_name, "key", "value", cancellation: deadline);
+            await CommitAsync(Source, delivery.Offset + 1);
+            positions.Add(await GetOffsetAsync(Target));
+        }
+
+        Assert.Equal(positions.Order(), positions);
+    }
+
     [Fact]
     public async Task A_querys_offsets_are_copied_once_its_output_is_mirrored_even_after_the_last_round()
     {
