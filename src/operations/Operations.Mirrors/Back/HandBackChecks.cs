@@ -57,19 +57,35 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
 
     private async Task<string?> DescribeStayingQueriesAsync(CancellationToken cancellation)
     {
-        if (round.Context.Settings.SqlServiceId is not null)
-        {
-            return null;
-        }
-
-        var offsets = await ListLocalOffsetsAsync(GroupOutputs.SqlPrefix, cancellation);
-        if (!offsets.SelectMany(group => group.Value.Keys).Any(partition => partition.Topic == topic.Name))
+        if (round.Context.Settings.SqlServiceId is not null || !await HasQueryRunHereAsync(cancellation))
         {
             return null;
         }
 
         return $"The state of the queries that read {topic.Name} here has not gone back, because the mirror lacks "
-            + "--sql. If the source has them too, run there: RESUME id REBUILD;";
+            + "--sql. If the source has them too, RESUME id REBUILD; there computes it from the records that remain.";
+    }
+
+    /// <remarks>Offsets that the mirror has copied do not count: their query has only run at the source.</remarks>
+    private async Task<bool> HasQueryRunHereAsync(CancellationToken cancellation)
+    {
+        var listed = await round.Local.Admin.ListGroupsAsync(cancellation: cancellation);
+        var ids = listed.Select(group => group.Id)
+            .Where(id => id.StartsWith(GroupOutputs.SqlPrefix, StringComparison.Ordinal));
+        var transfer = new OffsetTransfer(round.Context, [topic]);
+        var groups = new List<LocalGroup>();
+        foreach (var chunk in ids.Chunk(OffsetTransfer.MaxGroupsPerRequest))
+        {
+            groups.AddRange(await transfer.ReadLocalGroupsAsync(chunk, areShare: false, cancellation));
+        }
+
+        if (transfer.Errors.Values.FirstOrDefault() is { } error)
+        {
+            throw error;
+        }
+
+        return groups.SelectMany(group => group.Offsets)
+            .Any(offset => offset.Key.Topic == topic.Name && !offset.Value.IsCopied);
     }
 
     private async Task<string?> DescribeChangedSettingsAsync(CancellationToken cancellation)
@@ -113,20 +129,14 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
             : $"The source still has records that were deleted here: {string.Join(", ", starts)}.";
     }
 
-    private async Task<Dictionary<string, Dictionary<TopicPartition, CommittedOffset>>> ListLocalOffsetsAsync(
-        string groupPrefix, CancellationToken cancellation)
-    {
-        var groups = await round.Local.Admin.ListGroupsAsync(cancellation: cancellation);
-        var ids = groups.Select(group => group.Id).Where(id => id.StartsWith(groupPrefix, StringComparison.Ordinal));
-        var offsets = await round.Local.Admin.ListGroupOffsetsAsync(ids, cancellation: cancellation);
-        offsets.ThrowIfFailed();
-        return offsets.Values.ToDictionary(group => group.Key, group => group.Value.ToDictionary());
-    }
-
     private async Task<List<string>> FindSinksBeyondAsync(TopicFork fork, CancellationToken cancellation)
     {
-        var offsets = await ListLocalOffsetsAsync(SinkGroupPrefix, cancellation);
-        var readers = offsets.Where(group => group.Value.Any(IsBeyondFork));
+        var groups = await round.Local.Admin.ListGroupsAsync(cancellation: cancellation);
+        var ids = groups.Select(group => group.Id)
+            .Where(id => id.StartsWith(SinkGroupPrefix, StringComparison.Ordinal));
+        var offsets = await round.Local.Admin.ListGroupOffsetsAsync(ids, cancellation: cancellation);
+        offsets.ThrowIfFailed();
+        var readers = offsets.Values.Where(group => group.Value.Any(IsBeyondFork));
         return [.. readers.Select(group => group.Key[SinkGroupPrefix.Length..])];
 
         bool IsBeyondFork(KeyValuePair<TopicPartition, CommittedOffset> position) =>

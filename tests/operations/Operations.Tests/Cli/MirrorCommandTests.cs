@@ -123,21 +123,26 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
     public async Task Cutovers_and_failbacks_warn_of_repeated_batches_and_of_state_that_stays()
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts two more brokers.");
-        await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["a", "b"] });
+        await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["a", "b", "c"] });
         await using var target = await MilenaTestBroker.StartAsync();
         await source.Client.Admin.AlterConfigAsync(
             ConfigResource.Topic("a"), "message.timestamp.type", "LogAppendTime");
+        var copied = new Dictionary<TopicPartition, long> { [new("c", 0)] = 0 };
+        (await source.Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-query_0", copied)).ThrowIfFailed();
         await RunMirrorAsync(
-            "start", "--from", source.BootstrapServers, "--topics", "a,b", "--set", "switch.quiet.ms=1");
-        await Wait.UntilAsync(() => target.Client.Admin.DescribeMirrorsAsync(), found => found[0].Topics.Count == 2);
+            "start", "--from", source.BootstrapServers, "--topics", "*", "--groups", "*",
+            "--set", "switch.quiet.ms=1");
+        await Wait.UntilAsync(() => target.Client.Admin.DescribeMirrorsAsync(), found => found[0].Topics.Count == 3);
 
         var cutover = await RunMirrorAsync("switch", "--all", "--wait", "3m");
         var offsets = new Dictionary<TopicPartition, long> { [new("b", 0)] = 0 };
         (await target.Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-query_1", offsets)).ThrowIfFailed();
-        var failback = await RunMirrorAsync("back", "b", "--finish", "--wait", "3m");
+        var failback = await RunMirrorAsync("back", "b", "c", "--finish", "--wait", "3m");
 
         Assert.Contains("because of LogAppendTime in: a.", cutover.Errors, StringComparison.Ordinal);
-        Assert.Contains("RESUME id REBUILD;", failback.Output, StringComparison.Ordinal);
+        Assert.Matches("queries that read b here.*RESUME id REBUILD;", failback.Output);
+        Assert.NotEmpty(await target.Client.Admin.ListGroupOffsetsAsync("_confluent-ksql-query_0"));
+        Assert.DoesNotContain("queries that read c here", failback.Output, StringComparison.Ordinal);
 
         Task<Run> RunMirrorAsync(string command, params string[] arguments) =>
             Run.OfAsync(["mirror", command, "old", .. arguments, "--server", target.BootstrapServers]);
