@@ -14,8 +14,8 @@ namespace Milena.Schemas.Serdes;
 /// A <see cref="Target"/> caches what is needed to write one schema to one topic. A <see cref="Source"/> caches what is
 /// needed to read one schema id. The frame is the bytes that identify the schema.
 /// </remarks>
-internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> format, SchemaSerdeOptions options)
-    : IRecordSerde<T>, IComparableSerde<T>
+internal sealed partial class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> format, SchemaSerdeOptions options)
+    : IRecordSerde<T>
 {
     private const byte IdMagicByte = 0;
 
@@ -145,15 +145,6 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         FindTarget(part, format.SchemaOf(value))
         ?? throw new InvalidOperationException(
             $"{nameof(PrepareToWriteAsync)} has to complete before the value is written.");
-
-    public byte[] SerializeForComparison(T value, RecordPart part)
-    {
-        var target = GetPreparedTarget(value, part);
-        var data = new ArrayBufferWriter<byte>();
-        data.Write(target.Frame);
-        target.Write(value, data);
-        return data.WrittenSpan.ToArray();
-    }
 
     public void Write(T value, IBufferWriter<byte> destination, ref RecordPart part)
     {
@@ -641,6 +632,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return new Source(key, GetDataReader(schemaAfterRules))
         {
             Rules = rules,
+            MigratedSchema = schemaAfterRules.Schema,
             Newest = followsNewest ? readerVersion : null,
         };
     }
@@ -774,6 +766,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
         /// <summary>Null if there is neither a migration nor a rule to run.</summary>
         public ReadingRules? Rules { get; init; }
+
+        /// <summary>The schema of the data after <see cref="Rules"/>; null if this serde migrates nothing.</summary>
+        public ParsedSchema? MigratedSchema { get; init; }
 
         /// <summary>The reader's schema version, if the reader follows the newest version; otherwise null.</summary>
         public RegisteredSchema? Newest { get; init; }

@@ -9,6 +9,11 @@ internal interface IComparableSerde<in T>
 {
     /// <summary>Call it once the value is prepared for writing. The bytes must never leave the process.</summary>
     byte[] SerializeForComparison(T value, RecordPart part);
+
+    /// <summary>Finds the differences that reading as <typeparamref name="T"/> would hide.</summary>
+    /// <returns>Whether the stored value has another type, or data that the sent one lacks.</returns>
+    Task<bool> HasOtherDataAsync(
+        byte[] stored, RecordPart storedPart, byte[] sent, RecordPart sentPart, CancellationToken cancellation);
 }
 
 /// <summary>
@@ -76,8 +81,21 @@ internal sealed class StoredValueCheck<T>(KeyClient keys, string topic, ISerde<T
             return hasValue != stored.HasValue;
         }
 
-        // The sent value is read back too, because writing may round or transform it.
         var (sentBytes, sentHeaders) = SerializeValue(sent);
+        if (serde is IComparableSerde<T> comparable)
+        {
+            var storedPart = new RecordPart(topic, isKey: false, stored.Headers);
+            var sentPart = new RecordPart(topic, isKey: false, sentHeaders);
+            var hasOtherData = await comparable
+                .HasOtherDataAsync(stored.Value!, storedPart, sentBytes, sentPart, cancellation)
+                .ConfigureAwait(false);
+            if (hasOtherData)
+            {
+                return true;
+            }
+        }
+
+        // The sent value is read back too, because writing may round or transform it.
         var sentValue = await DeserializeValueAsync(sentBytes, sentHeaders).ConfigureAwait(false);
         var storedValue = await DeserializeValueAsync(stored.Value!, stored.Headers).ConfigureAwait(false);
         var sentForm = await NormalizeValueAsync(sent with { Value = sentValue }).ConfigureAwait(false);

@@ -93,6 +93,42 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
             Topic, "a", KeyVersion.Any, [new KeyRecord<Person>(person)], _registry.Avro<Person>(Latest), appendId: "1");
     }
 
+    [Fact]
+    public async Task An_append_of_a_narrower_or_other_type_is_no_retry()
+    {
+        const string Topic = "typed-events";
+        var client = milena.Broker.Client;
+        await client.Admin.CreateTopicAsync(
+            Topic, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        var rated = new RatedPerson(Alice.Id, Alice.Mail, Stars: 5);
+        var json = new SchemaSerdeOptions { Subject = SubjectNames.Record };
+        var avro = new SchemaSerdeOptions { Subject = SubjectNames.TopicRecord };
+
+        await AppendAsync("plain", rated, Milena.Client.Serdes.Json<RatedPerson>());
+        await AssertConflictAsync("plain", Alice, Milena.Client.Serdes.Json<Person>());
+        await AppendAsync("json", rated, _registry.Json<RatedPerson>(json));
+        await AssertConflictAsync("json", Alice, _registry.Json<Person>(json));
+        await AppendAsync("avro", rated, _registry.Avro<RatedPerson>(avro));
+        await AssertConflictAsync("avro", Alice, _registry.Avro<Person>(avro));
+        await AppendAsync("same fields", Alice, _registry.Json<Person>(json));
+        await AssertConflictAsync("same fields", new Leaver(Alice.Id, Alice.Mail), _registry.Json<Leaver>(json));
+
+        await RegisterAsync(Topic, PersonSchema, CreateRule());
+        var version = await AppendAsync("upgraded", Alice, _registry.Avro<Person>(Latest));
+        var withStars = PersonSchema[..^2] + """,{"name":"Stars","type":"int","default":3}]}""";
+        await RegisterAsync(Topic, withStars, CreateRule());
+        using var upgraded = Connect(Secret);
+        Assert.Equal(version, await AppendAsync("upgraded", Alice, upgraded.Avro<Person>(Latest)));
+        await AppendAsync("encrypted", rated, upgraded.Avro<RatedPerson>(Latest));
+        await AssertConflictAsync("encrypted", Alice, upgraded.Avro<Person>(Latest));
+
+        Task<long> AppendAsync<T>(string id, T value, ISerde<T> serde) =>
+            client.Keys.AppendRecordsAsync(Topic, "a", KeyVersion.Any, [new KeyRecord<T>(value)], serde, appendId: id);
+
+        Task AssertConflictAsync<T>(string id, T value, ISerde<T> serde) =>
+            Assert.ThrowsAsync<AppendIdConflictException>(() => AppendAsync(id, value, serde));
+    }
+
     /// <summary>
     /// The stored keys and the data are what Confluent's .NET serializer wrote for <see cref="Alice"/>.
     /// </summary>
@@ -514,6 +550,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
 
     [AvroName("Visit")]
     public sealed record Visit(Person Guest);
+
+    public sealed record Leaver(long Id, string? Mail);
 
     public sealed record Note(string Text, string Mail);
 
