@@ -273,14 +273,16 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         Assert.Contains(UniqueName("w-totals-changelog"), all);
     }
 
-    [Fact]
-    public async Task Joining_topics_with_different_partitioners_fails_and_names_them()
+    [Theory]
+    [InlineData("true")]
+    [InlineData("false")]
+    public async Task Joining_topics_with_different_partitioners_fails_and_names_them(string isOtherIndexed)
     {
         foreach (var hash in new[] { "crc32", "murmur2" })
         {
             Dictionary<string, string> settings = new()
             {
-                ["milena.key.index"] = "true",
+                ["milena.key.index"] = hash == "crc32" ? "true" : isOtherIndexed,
                 ["milena.key.partitioner"] = hash,
             };
             await Client.Admin.CreateTopicAsync(UniqueName(hash), partitions: 2, configs: settings);

@@ -3,7 +3,8 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Refuses a join whose topics are known to keep the same key in different partitions.</summary>
+/// <summary>Refuses a join whose topics may keep the same key in different partitions.</summary>
+/// <remarks>Milena and Java write an ordinary topic by murmur2, so it does not fit a crc32 topic.</remarks>
 internal static class JoinedPartitioners
 {
     /// <param name="topics">The joined topics, which have several partitions.</param>
@@ -24,12 +25,13 @@ internal static class JoinedPartitioners
             topicByPartitioning[partitioning] = topic;
         }
 
-        if (topicByPartitioning.TryGetValue(KeyPartitioning.Crc32, out var crc32Topic)
-            && topicByPartitioning.TryGetValue(KeyPartitioning.Murmur2, out var murmur2Topic))
+        if (topicByPartitioning.Remove(KeyPartitioning.Crc32, out var crc32Topic) && topicByPartitioning.Count > 0)
         {
+            var otherTopic = topicByPartitioning.Values.First();
             throw new StreamsException(
-                $"Topics that are joined need the same partitioner, but {crc32Topic} has crc32 and {murmur2Topic} "
-                    + $"murmur2. Repartition {crc32Topic}, or copy it to another topic, before the join.");
+                $"Topics that are joined need the same partitioner, but {crc32Topic} has crc32 and {otherTopic} does "
+                    + $"not. Repartition {crc32Topic}, or copy it to another topic, before the join. Do the same with "
+                    + $"{otherTopic} if librdkafka's default partitioner writes it.");
         }
     }
 }
