@@ -20,30 +20,32 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
     private readonly RecordForwarder _forwarder = new(client, client.Options.Producer);
 
     /// <summary>
-    /// Checks that the topic exists, if one of its rows has a delivery time. Sending would create an ordinary topic,
-    /// which never delivers them.
+    /// Checks that the topic exists, if its rows may be meant for a schedule topic. Sending would create an ordinary
+    /// topic, which never delivers schedules.
     /// </summary>
     /// <returns>Null if the rows may be sent.</returns>
-    public async Task<ClientException?> CheckScheduleTopicAsync(string topic, IEnumerable<OutboxRecord> rows)
+    public async Task<Exception?> CheckScheduleTopicAsync(string topic, IEnumerable<OutboxRecord> rows)
     {
-        var headers = rows.SelectMany(row => OutboxHeaders.Unpack(row.Headers));
-        if (!headers.Any(header => header.Key is Schedules.AtHeader or Schedules.AfterHeader))
-        {
-            return null;
-        }
-
         try
         {
-            await client.Admin.DescribeTopicAsync(topic).ConfigureAwait(false);
+            if (rows.Any(HasDeliveryTime) || rows.All(MayCancelSchedule))
+            {
+                await client.Admin.DescribeTopicAsync(topic).ConfigureAwait(false);
+            }
+
             return null;
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
             return new ClientException(
-                e.Code, $"The schedule topic '{topic}' is missing. Create it with {Schedules.TargetSetting}.", e);
+                e.Code,
+                $"The topic '{topic}' is missing, and neither schedules nor tombstones create it. Create it, with "
+                    + $"{Schedules.TargetSetting} if it is a schedule topic.",
+                e);
         }
-        catch (ClientException e)
+        catch (Exception e)
         {
+            // A round that throws deletes no rows, so it would send those of other topics again and again.
             return e;
         }
     }
@@ -85,6 +87,11 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
         await _runProducer.DisposeAsync().ConfigureAwait(false);
         await _forwarder.DisposeAsync().ConfigureAwait(false);
     }
+
+    private static bool HasDeliveryTime(OutboxRecord row) =>
+        OutboxHeaders.Unpack(row.Headers).Exists(header => header.Key is Schedules.AtHeader or Schedules.AfterHeader);
+
+    private static bool MayCancelSchedule(OutboxRecord row) => row is { Key: not null, Value: null };
 
     private static List<OutboxRecord> TakeRun(List<OutboxRecord> lane, int start, int maxRows)
     {
