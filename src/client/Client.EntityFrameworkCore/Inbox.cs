@@ -83,6 +83,7 @@ public static class Inbox
     /// The record. It is identified by its header <c>outbox.id</c>, or else by topic, partition, offset and timestamp.
     /// If key and value are byte arrays, they are compared too. Read it with
     /// <see cref="ConsumerOptions.ReadCommitted"/>, because the inbox cannot tell that a record was aborted.
+    /// Otherwise the context's logger gets a warning at the first record of a transaction.
     /// </param>
     /// <param name="group">Each group handles a record once.</param>
     /// <param name="handle">
@@ -101,8 +102,15 @@ public static class Inbox
         ConsumedRecord<TKey, TValue> record,
         string group,
         Func<Task> handle,
-        CancellationToken cancellation = default) =>
-        InboxTransaction.RunAsync(context, [record], group, handle, cancellation);
+        CancellationToken cancellation = default)
+    {
+        if (record.MayBeAborted)
+        {
+            UncommittedReadWarning.LogOnce(context, group, record.Topic);
+        }
+
+        return InboxTransaction.RunAsync(context, [record], group, handle, cancellation);
+    }
 
     /// <summary>
     /// Detects a misspelled group name. The intended group's handlers would otherwise run without the inbox, and their

@@ -13,6 +13,8 @@ public sealed record ConsumedRecord<TKey, TValue>(
     private readonly bool? _hasKey;
     private readonly bool? _hasValue;
 
+    private readonly UncomparedFlag _mayBeAborted;
+
     /// <summary>The key, or the type's default value if <see cref="HasKey"/> is false.</summary>
     public TKey? Key
     {
@@ -62,7 +64,22 @@ public sealed record ConsumedRecord<TKey, TValue>(
     /// <summary>How often a share group has delivered it, this time included; 0 outside of share groups.</summary>
     public int DeliveryCount { get; init; }
 
+    /// <summary>Whether it is part of a transaction, and its consumer also reads those that are aborted.</summary>
+    internal bool MayBeAborted
+    {
+        get => _mayBeAborted.IsSet;
+        init => _mayBeAborted = new UncomparedFlag(value);
+    }
+
     private static bool? GetOverride(bool value, bool implied) => value == implied ? null : value;
+
+    /// <summary>Keeps a record equal to itself as another consumer has read it.</summary>
+    private readonly record struct UncomparedFlag(bool IsSet)
+    {
+        public bool Equals(UncomparedFlag other) => true;
+
+        public override int GetHashCode() => 0;
+    }
 }
 
 internal static class RecordHeaders

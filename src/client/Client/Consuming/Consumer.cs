@@ -42,7 +42,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     {
         _cluster = cluster;
         _options = options;
-        _decoder = new FetchedRecordReader<TKey, TValue>(keys, values);
+        _decoder = new FetchedRecordReader<TKey, TValue>(keys, values) { ReadsUncommitted = !options.ReadCommitted };
         _core = new ConsumerCore(cluster, group, options);
         _decodeRecord = DecodeRecord;
     }

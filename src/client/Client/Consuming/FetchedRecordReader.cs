@@ -10,6 +10,8 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
     private readonly IRecordSerde<TKey>? _keyRecordSerde = keys as IRecordSerde<TKey>;
     private readonly IRecordSerde<TValue>? _valueRecordSerde = values as IRecordSerde<TValue>;
 
+    public bool ReadsUncommitted { get; init; }
+
     /// <param name="preparing">
     /// A task to await before this record can be read, because a serde must fetch something first. The result is valid
     /// only if this is null.
@@ -40,6 +42,7 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
                 HasKey = record.HasKey,
                 HasValue = record.HasValue,
                 LeaderEpoch = header.LeaderEpoch,
+                MayBeAborted = ReadsUncommitted && header.IsTransactional,
             };
         }
         catch (Exception e) when (!Causes.IsOutOfMemory(e))

@@ -33,6 +33,53 @@ public abstract partial class OutboxAndInboxTests
     }
 
     [SkippableFact]
+    public async Task The_inbox_warns_once_of_transactions_that_are_read_uncommitted()
+    {
+        await Observer.Admin.CreateTopicAsync(Name, partitions: 1);
+        await Observer.SendAsync(Name, "alice", "plain");
+        await using var producer = Observer.CreateProducer(new ProducerOptions { TransactionalId = Name });
+        await using var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync(Name, key: null, "first"u8.ToArray());
+        await producer.SendAsync(Name, key: null, "second"u8.ToArray());
+        await transaction.CommitAsync();
+        var logs = new CapturedLogs();
+        var options = new DbContextOptionsBuilder<SalesDb>().UseLoggerFactory(logs);
+        Connect(options);
+        await using var database = new SalesDb(options.Options);
+        await database.Database.EnsureCreatedAsync();
+        List<int> warningCounts = [];
+
+        foreach (var reading in new ConsumerOptions[] { new() { ReadCommitted = true }, new() })
+        {
+            await using var consumer = Observer.CreateConsumer<string, string>([Name], group: null, options: reading);
+            foreach (var record in await consumer.Take(3).ToListAsync(Deadline))
+            {
+                await database.HandleOnceAsync(record, Name, () => Task.CompletedTask);
+                warningCounts.Add(logs.Messages.Count(text => text.Contains("aborted", StringComparison.Ordinal)));
+            }
+        }
+
+        Assert.Equal([0, 0, 0, 0, 1, 1], warningCounts);
+    }
+
+    [SkippableFact]
+    public async Task A_tombstone_waits_in_the_outbox_until_another_record_creates_its_topic()
+    {
+        await using var database = Open();
+        await database.AddToOutboxAsync<string, string>(Name, "cancelled", null);
+        await database.SaveChangesAsync();
+
+        using var host = await StartInstanceAsync();
+        await WhenAsync(
+            stored => stored.Set<OutboxRecord>().AnyAsync(row => row.Error!.Contains("is missing")), "sending fails");
+        await StoreInOutboxAsync(("cancelled", "apples"));
+
+        await WaitForOutboxCountAsync(0);
+        Assert.Equal([null, "apples"], await ReadValuesAsync());
+        await host.StopAsync();
+    }
+
+    [SkippableFact]
     public async Task A_schedule_waits_in_the_outbox_until_its_topic_exists()
     {
         var later = $"{Name}-later";
