@@ -128,9 +128,10 @@ internal sealed partial class FailedRecords(
     /// <returns>Null if the record stays where it is.</returns>
     private string? ChooseTopic(PendingRecord record, bool isPermanent)
     {
-        // A rejection may pass, so the retry topic is tried again for as long as attempts remain.
+        // A rejection may pass, so the retry topic is tried again until the record can become a dead letter.
         var isExhausted = record.Faults >= options.MaxAttempts;
-        if (isPermanent || (record.IsRejectedByRetryTopic && isExhausted))
+        var skipsRetryTopics = record.IsRejectedByRetryTopic && isExhausted && options.DeadLetterTopic is not null;
+        if (isPermanent || skipsRetryTopics)
         {
             return options.DeadLetterTopic;
         }
