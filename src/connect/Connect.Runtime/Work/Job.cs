@@ -9,8 +9,9 @@ internal readonly record struct JobId(string Connector, int? Task)
 
 /// <summary>How a job is to be run.</summary>
 /// <param name="Version">A job that runs with another version is restarted.</param>
+/// <param name="SettingsVersion">The version of the settings that the user has given the connector.</param>
 /// <param name="Create">Creates the job for one run.</param>
-internal sealed record JobSpec(JobId Id, long Version, bool IsPaused, Func<IJob> Create);
+internal sealed record JobSpec(JobId Id, long Version, long SettingsVersion, bool IsPaused, Func<IJob> Create);
 
 /// <summary>One run of a job.</summary>
 internal interface IJob : IAsyncDisposable

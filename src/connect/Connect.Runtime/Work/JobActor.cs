@@ -23,6 +23,7 @@ internal sealed partial class JobActor : ReceiveActor
     private readonly ILogger _logger;
     private JobSpec? _spec;
     private Run? _run;
+    private long? _startedSettingsVersion;
     private int _failureCount;
     private bool _isEnding;
     private ICancelable? _retryTimer;
@@ -75,14 +76,16 @@ internal sealed partial class JobActor : ReceiveActor
     private void OnJobSpec(JobSpec spec)
     {
         var isNewVersion = _spec?.Version != spec.Version;
-        if (isNewVersion && _spec is not null)
-        {
-            _publisher.ClearDataLosses(_id);
-        }
-
         _spec = spec;
         if (isNewVersion)
         {
+            // A connector also divides its work again by itself, and that must not end an alert that no user has seen.
+            if (_startedSettingsVersion is { } started && started != spec.SettingsVersion)
+            {
+                _publisher.ClearDataLosses(_id);
+            }
+
+            _startedSettingsVersion = spec.SettingsVersion;
             ResetAndRestart();
         }
         else if (_run is { Job: { } job } run)

@@ -143,7 +143,11 @@ internal sealed partial class WorkerActor : ReceiveActor
             if (IsAssignedHere(id))
             {
                 yield return new JobSpec(
-                    id, connector.Version, isPaused, () => new ConnectorJob(connector, _dependencies, _store));
+                    id,
+                    connector.Version,
+                    SettingsVersion: connector.Version,
+                    isPaused,
+                    () => new ConnectorJob(connector, _dependencies, _store));
             }
 
             for (var index = 0; index < connector.Tasks.Length; index++)
@@ -153,7 +157,11 @@ internal sealed partial class WorkerActor : ReceiveActor
                 if (IsAssignedHere(task))
                 {
                     yield return new JobSpec(
-                        task, connector.TasksVersion, isPaused, () => CreateTask(task, connector, settings));
+                        task,
+                        connector.TasksVersion,
+                        SettingsVersion: connector.Version,
+                        isPaused,
+                        () => CreateTask(task, connector, settings));
                 }
             }
         }

@@ -237,7 +237,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     {
         if (_topicsWithTombstones.Add(topic))
         {
-            Context.ReportDataLoss($"tombstones of {topic}", $"Tombstones of {topic} are left out, and delete no rows.");
+            Context.ReportDataLoss(
+                $"tombstones of {topic}", $"Tombstones of {topic} are left out, and delete no rows.");
         }
     }
 
