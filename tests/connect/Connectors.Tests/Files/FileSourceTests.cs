@@ -140,6 +140,23 @@ public sealed class FileSourceTests : IDisposable
     }
 
     [Theory]
+    [InlineData("", false)]
+    [InlineData("late\n", true)]
+    public async Task A_rotated_file_that_grows_after_it_was_left_is_reported(string appended, bool isReported)
+    {
+        await using var source = await StartAndReadTwoLinesAsync();
+        System.IO.File.Move(File, File + ".1");
+        await System.IO.File.WriteAllTextAsync(File, "first\n");
+        Assert.Equal(["first"], Rows.Of(await source.PollAsync()));
+
+        await System.IO.File.AppendAllTextAsync(File + ".1", appended);
+        await System.IO.File.AppendAllTextAsync(File, "second\n");
+
+        Assert.Equal(["second"], Rows.Of(await source.PollAsync()));
+        Assert.Equal(isReported, source.Reported.ContainsKey("rotation"));
+    }
+
+    [Theory]
     [InlineData(false, "does not begin with the 4 bytes")]
     [InlineData(true, "lines.1 has not been read")]
     public async Task A_rotation_that_could_lose_lines_fails_the_task(bool keepsReadFile, string problem)

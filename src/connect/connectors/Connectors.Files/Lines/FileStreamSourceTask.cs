@@ -16,6 +16,7 @@ internal sealed class FileStreamSourceTask : SourceTask
     private int _batchSize;
     private FileStream? _file;
     private LineReader? _reader;
+    private FinishedFile? _finishedFile;
     private bool _hasReportedEncoding;
 
     /// <summary>
@@ -39,6 +40,7 @@ internal sealed class FileStreamSourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
+        CheckFinishedFile();
         var records = ReadBatch();
         if (records.Count == 0)
         {
@@ -56,6 +58,7 @@ internal sealed class FileStreamSourceTask : SourceTask
     public override ValueTask DisposeAsync()
     {
         _reader?.Dispose();
+        _finishedFile?.Dispose();
         return base.DisposeAsync();
     }
 
@@ -157,9 +160,41 @@ internal sealed class FileStreamSourceTask : SourceTask
             throw CreateReplacedFileError($"was rotated again, and {generations[^1].Name} has not been read");
         }
 
+        WatchFinishedFile();
         _progress = (0, null);
         SwitchToFile(newFile);
         return ReadBatch();
+    }
+
+    private void WatchFinishedFile()
+    {
+        _finishedFile?.Dispose();
+        _finishedFile = _reader is null ? null : new FinishedFile(_reader, _file!, _progress.Print);
+        _reader = null;
+    }
+
+    /// <summary>Reports late lines. They are not read, because the offset can describe only one file.</summary>
+    private void CheckFinishedFile()
+    {
+        if (_finishedFile is not { } finished)
+        {
+            return;
+        }
+
+        var hasGrown = finished.HasGrown();
+        if (hasGrown)
+        {
+            _context.ReportDataLoss(
+                "rotation",
+                $"The rotated file of {_path} has grown after the new one was begun. Its lines from byte "
+                    + $"{finished.EndPosition} on are not read. Give each writer its own file.");
+        }
+
+        if (hasGrown || finished.IsExpired)
+        {
+            finished.Dispose();
+            _finishedFile = null;
+        }
     }
 
     private bool TrySwitchToRotatedFile(List<FileInfo> generations)
