@@ -153,7 +153,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     public ValueTask DisposeAsync() => _reader.DisposeAsync();
 
     private static InvalidOperationException CreateAlreadyAcknowledgedError(ConsumedRecord<TKey, TValue> record) =>
-        new($"The record at offset {record.Offset} of {record.TopicPartition} is not in hand: it was acknowledged already.");
+        new($"The record at offset {record.Offset} of {record.TopicPartition} was already acknowledged. "
+            + "Reading again or committing accepts a record, unless ShareConsumerOptions.AcceptsByItself is off.");
 
     private static void ThrowIfRejected(ErrorCode error)
     {
