@@ -37,7 +37,7 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
     /// </summary>
     /// <remarks>
     /// The default is 0.5 s. Unless it is set, a stream that drains or commits the offset of each record gets half of
-    /// <see cref="ConsumerOptions.MaxPollInterval"/> in addition.
+    /// <see cref="ConsumerOptions.MaxPollInterval"/> in addition, as long as it shows that it works on those records.
     /// </remarks>
     public TimeSpan RevokeTimeout
     {

@@ -23,6 +23,9 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
     /// </summary>
     private static readonly TimeSpan MaxCapacityWait = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>How long a rebalance waits for a stream that shows no sign of work on its revoked records.</summary>
+    private static readonly TimeSpan MaxIdleWait = TimeSpan.FromSeconds(5);
+
     private readonly ConsumerSettings<TKey, TValue> _settings;
     private readonly Subscription _subscription;
     private readonly bool _isCommittable;
@@ -311,7 +314,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
             inbox.Close(lease);
             if (_sharedInbox is null)
             {
-                inbox.End(null);
+                // A completed source would no longer see whether its stream is busy.
+                inbox.EndAtNextDemand();
             }
         }
 
@@ -324,6 +328,11 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
             }
 
             await CommitQuietlyAsync(leases).ConfigureAwait(false);
+        }
+
+        if (_sharedInbox is null)
+        {
+            revokedLeases.ForEach(holder => holder.Inbox.End(null));
         }
 
         // Wait for any commit in progress, even if the partitions were lost. Otherwise the consumer could rejoin
@@ -356,7 +365,22 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
                 "Group {0}: a rebalance waits up to {1} for records in flight. RevokeTimeout sets another limit.",
                 _settings.Group,
                 timeout);
-            await WaitAtMostAsync(finished, timeout).ConfigureAwait(false);
+            await WaitWhileStreamWorksAsync(leases, WaitAtMostAsync(finished, timeout)).ConfigureAwait(false);
+        }
+    }
+
+    private async Task WaitWhileStreamWorksAsync(List<PartitionLease> leases, Task finished)
+    {
+        while (!finished.IsCompleted)
+        {
+            var wasBusy = leases.Exists(lease => lease.IsStreamBusy);
+            var offsetsBefore = leases.ConvertAll(lease => lease.ProcessedEndOffset);
+            await WaitAtMostAsync(finished, MaxIdleWait).ConfigureAwait(false);
+            var hasAdvanced = !leases.Select(lease => lease.ProcessedEndOffset).SequenceEqual(offsetsBefore);
+            if (!wasBusy && !hasAdvanced && !_isDraining)
+            {
+                return;
+            }
         }
     }
 

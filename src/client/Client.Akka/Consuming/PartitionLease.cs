@@ -37,6 +37,7 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
     private CommittedOffset _processed;
     private long _committed;
     private bool _isEnding;
+    private volatile bool _awaitsDemand;
     private TaskCompletionSource? _allProcessed;
 
     public TopicPartition Partition => partition;
@@ -73,6 +74,33 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
         }
     }
 
+    /// <summary>The offset after the last record that was processed under this lease; 0 for none.</summary>
+    public long ProcessedEndOffset
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _processed.Offset;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Whether the stream has neither processed the last emitted record nor asked for another. A stage that drops or
+    /// collects a record asks at once.
+    /// </summary>
+    public bool IsStreamBusy
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _awaitsDemand && _processed.Offset < _emittedEndOffset;
+            }
+        }
+    }
+
     /// <summary>The offset to commit next; null if all processed records are committed.</summary>
     public CommittedOffset? Uncommitted
     {
@@ -97,9 +125,13 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
 
             PreviousEndOffset = _emittedEndOffset;
             _emittedEndOffset = offset + 1;
+            _awaitsDemand = true;
             return true;
         }
     }
+
+    /// <summary>Notes that the stream has asked for another record, of any partition.</summary>
+    public void NoteDemand() => _awaitsDemand = false;
 
     /// <param name="previousEndOffset">The offset after the last record that was emitted before these.</param>
     public void MarkProcessed(CommittedOffset offset, long previousEndOffset)

@@ -121,9 +121,21 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
         _onChanged?.Invoke();
     }
 
+    /// <summary>Accepts no more records, and completes the source when its stream asks for one in vain.</summary>
+    public void EndAtNextDemand()
+    {
+        lock (_lock)
+        {
+            _isEnded = true;
+        }
+
+        _onChanged?.Invoke();
+    }
+
     /// <summary>Takes the next record to emit. Skips the records of revoked partitions.</summary>
     public bool TryTake(out PartitionLease lease, out ConsumedRecord<TKey, TValue> record)
     {
+        _lease?.NoteDemand();
         while (!_isDropped)
         {
             if (_nextIndex < _currentRun.Count)

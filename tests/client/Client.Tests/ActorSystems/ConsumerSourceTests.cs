@@ -139,6 +139,36 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await stream.DrainAndShutdownAsync().WaitAsync(Deadline);
     }
 
+    [Theory]
+    [Trait("Set", "Full")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_rebalance_does_not_wait_for_a_group_of_records_to_fill(bool isPartitioned)
+    {
+        var name = $"crates-{isPartitioned}";
+        await FillAsync(name, 2, 3);
+        var settings = CreateConsumerSettings(name);
+        settings = settings with { Options = settings.Options with { MaxPollInterval = TimeSpan.FromHours(1) } };
+        var topics = Subscriptions.Topics(name);
+        var source = isPartitioned
+            ? MilenaConsumer.CommittablePartitionedSource(settings, topics).MergeMany(2, partition => partition.Records)
+            : MilenaConsumer.CommittableSource(settings, topics);
+        var pairs = (Source<IEnumerable<CommittableMessage<string, int>>, IConsumerControl>)source
+            .GroupBy(2, message => message.Record.Partition)
+            .Grouped(2)
+            .MergeSubstreams();
+        var stream = pairs
+            .SelectMany(pair => pair.Select(message => message.CommittableOffset))
+            .ToMaterialized(Committer.Sink(new CommitterSettings { MaxBatch = 1 }), DrainingControl.Create)
+            .Run(Materializer);
+        await WhenCommittedAsync(name, atLeast: 4);
+
+        await using var other = Client.CreateConsumer<string, int>([name], name, settings.Options);
+
+        Assert.Equal(2, (await other.NextAsync(Deadline)).Value);
+        await stream.DrainAndShutdownAsync().WaitAsync(Deadline);
+    }
+
     [Fact]
     public async Task A_backpressured_stream_takes_part_in_rebalances_and_loses_no_record()
     {
