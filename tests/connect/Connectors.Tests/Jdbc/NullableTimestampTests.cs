@@ -175,6 +175,28 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
         Assert.Equal([3], Versions(await source.ReadAsync(1)));
     }
 
+    [SkippableTheory]
+    [InlineData("sqlite", "1700000000000", "NULL", "NULL")]
+    [InlineData("postgresql", "-1", "NULL", "NULL")]
+    [InlineData("postgresql", "-1", "NOT NULL", "CURRENT_TIMESTAMP AT TIME ZONE 'UTC'")]
+    [InlineData("mariadb", "-1", "NOT NULL", "CURRENT_TIMESTAMP(6)")]
+    public async Task A_restart_before_the_first_record_keeps_the_initial_position(
+        string kind, string initial, string constraint, string time)
+    {
+        var database = servers.Create(kind);
+        database.Run(
+            $"CREATE TABLE sales (id INTEGER PRIMARY KEY, n INT, updated_at TIMESTAMP(6) {constraint})",
+            "INSERT INTO sales VALUES (1, 1, '2020-01-01')");
+        await using var source = await new TestSource(
+            database.Url, ("mode", "timestamp"), ("timestamp.initial", initial)).StartAsync();
+        await source.ReadNothingUntilAsync(() => source.Offsets.Count > 0);
+
+        database.Run($"INSERT INTO sales VALUES (2, 2, {time})");
+        await source.RestartAsync();
+
+        Assert.Equal([2], Versions(await source.ReadAsync(1)));
+    }
+
     [Fact]
     public async Task The_status_names_time_settings_that_the_mode_ignores()
     {

@@ -110,7 +110,7 @@ internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsync
             }
         }
 
-        return records;
+        return records.FindAll(record => !record.IsOffsetAlone);
     }
 
     public async ValueTask DisposeAsync()

@@ -24,6 +24,9 @@ internal sealed class TableReader(
 
     private const long BeforeFirstCounter = -1;
 
+    /// <summary>The initial timestamp that stands for the database's current time.</summary>
+    private const long InitialTimeNow = -1;
+
     private readonly Dialect _dialect = database.Dialect;
     private readonly ValueNotices _notices = new(context, FormatName(table));
     private readonly CounterWatch _counterWatch = new(context, FormatName(table));
@@ -45,6 +48,9 @@ internal sealed class TableReader(
     private int _rowsInPage;
     private RowFingerprint _emptyFingerprint;
     private bool _isMissing;
+
+    /// <summary>Whether the position comes from the database's present state, which a restart cannot find.</summary>
+    private bool _mustStoreStart;
 
     /// <summary>
     /// Whether the running query is a catch-up query, which reads rows that the timestamp query would miss. See
@@ -85,6 +91,12 @@ internal sealed class TableReader(
             {
                 ScheduleRetry();
                 return records;
+            }
+
+            if (_mustStoreStart)
+            {
+                _mustStoreStart = false;
+                records.Add(CreateStartOffset());
             }
 
             while (records.Count < settings.BatchRows)
@@ -290,6 +302,7 @@ internal sealed class TableReader(
         if (_position.Time is null && settings.Config.Find(SourceConfig.InitialTimestamp) is not null)
         {
             _position = _position with { Time = await GetInitialTimeAsync(connection, cursor, cancellation) };
+            _mustStoreStart |= settings.Config.GetLong(SourceConfig.InitialTimestamp) == InitialTimeNow;
         }
     }
 
@@ -301,7 +314,16 @@ internal sealed class TableReader(
         {
             var last = await FindRowAsync(connection, columns, counter, upTo: null, cancellation);
             _position = _position with { NullTimeCounter = last?.Counter ?? BeforeFirstCounter };
+            _mustStoreStart = true;
         }
+    }
+
+    /// <summary>A fixed initial time is left out, so that the user can still correct the setting.</summary>
+    private SourceRecord CreateStartOffset()
+    {
+        var fixedTime = WideTime.OfMilliseconds(settings.Config.GetLong(SourceConfig.InitialTimestamp));
+        var position = _position.Time == fixedTime ? _position with { Time = null } : _position;
+        return SourceRecord.OfOffset(partition, position.ToOffset());
     }
 
     private void WarnIfLogicalTypesMayBeLost()
@@ -554,9 +576,7 @@ internal sealed class TableReader(
         DbConnection connection, Cursor cursor, CancellationToken cancellation)
     {
         var initial = settings.Config.GetLong(SourceConfig.InitialTimestamp);
-
-        // The value -1 means the database's current time.
-        if (initial != -1)
+        if (initial != InitialTimeNow)
         {
             return WideTime.OfMilliseconds(initial);
         }
