@@ -21,6 +21,7 @@ internal static class CaptureConfig
     public const string SchemaExclude = "schema.exclude.list";
     public const string Intervals = "interval.handling.mode";
     public const string UnavailablePlaceholder = "unavailable.value.placeholder";
+    public const string DefaultPlaceholder = "__debezium_unavailable_value";
     public const string StatusIntervalMs = "status.update.interval.ms";
 
     private const string Replication = "Replication";
@@ -131,7 +132,7 @@ internal static class CaptureConfig
         },
         new(UnavailablePlaceholder, ConfigType.String, "Stands for a large value that an update has not changed, because the server does not send it.")
         {
-            Default = "__debezium_unavailable_value", Group = ChangeConfig.RecordsGroup
+            Default = DefaultPlaceholder, Group = ChangeConfig.RecordsGroup
         },
     ];
 

@@ -23,6 +23,14 @@ internal sealed partial class PostgresTask : ChangeTask
     {
         _settings = new CaptureSettings(config);
         _context = context;
+        if (_settings.UnavailablePlaceholder != CaptureConfig.DefaultPlaceholder)
+        {
+            context.ReportStatus(
+                "placeholder",
+                $"Give each JDBC sink of these topics the same {CaptureConfig.UnavailablePlaceholder}. "
+                + "Otherwise it writes the placeholder over large values.");
+        }
+
         var server = new Server(config, _settings.StatusInterval);
         await StartAsync(context, _settings, CreateSource, cancellation);
 

@@ -177,7 +177,7 @@ public sealed class DatabasePackageTests : IDisposable
         var column = new Column("C", type, IsNullable: true);
 
         new ColumnWriter(
-            ParseDatabaseUrl(Url).Dialect, table, column, Schema.String, SinkSettings.From(Config(Url)).Clock, status)
+            ParseDatabaseUrl(Url).Dialect, table, column, Schema.String, SinkSettings.From(Config(Url)), status)
             .Set(parameter, value);
 
         Assert.Matches(expected ?? "^$", string.Concat(status.Reported.Values));

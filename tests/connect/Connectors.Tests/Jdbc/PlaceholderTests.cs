@@ -56,8 +56,26 @@ public sealed class PlaceholderTests(DatabaseServers servers)
     }
 
     [Fact]
+    public async Task A_custom_placeholder_counts_in_addition_to_the_default()
+    {
+        var database = servers.Create("sqlite");
+        database.Run("CREATE TABLE sales (id INT PRIMARY KEY, body TEXT, note TEXT)");
+        await using var sink = await TestSink.StartAsync(
+            database,
+            ("insert.mode", "upsert"),
+            ("pk.mode", "record_value"),
+            ("pk.fields", "id"),
+            ("unavailable.value.placeholder", "(omitted)"));
+
+        await sink.PutAsync(CreateRecord(1, "a", "b"), CreateRecord(1, "(omitted)", Placeholder));
+
+        Assert.Equal(["ab"], database.Query("SELECT body || note FROM sales"));
+    }
+
+    [Fact]
     public void Placeholders_of_bytes_and_arrays_are_recognized()
     {
+        var placeholders = new Placeholders(customText: null);
         var bytes = Encoding.UTF8.GetBytes(Placeholder);
         object[][] arrays =
         [
@@ -67,9 +85,9 @@ public sealed class PlaceholderTests(DatabaseServers servers)
             [.. bytes.Select(code => (object)(float)code)],
         ];
 
-        Assert.True(Placeholders.IsPlaceholder(bytes));
-        Assert.All(arrays, array => Assert.True(Placeholders.IsPlaceholder(JsonText.Serialize(array))));
-        Assert.False(Placeholders.IsPlaceholder($"What is {Placeholder}?"));
+        Assert.True(placeholders.IsPlaceholder(bytes));
+        Assert.All(arrays, array => Assert.True(placeholders.IsPlaceholder(JsonText.Serialize(array))));
+        Assert.False(placeholders.IsPlaceholder($"What is {Placeholder}?"));
     }
 
     private static Task<TestSink> StartSinkAsync(TestDatabase database, string mode) =>

@@ -10,7 +10,7 @@ namespace Milena.Connectors.Jdbc;
 /// such a value or reports the change.
 /// </summary>
 internal sealed class ColumnWriter(
-    Dialect dialect, TableName table, Column column, Schema schema, WallClock clock, IPluginContext context)
+    Dialect dialect, TableName table, Column column, Schema schema, SinkSettings settings, IPluginContext context)
 {
     public const string TypeMismatchAdvice =
         $"Change the column's type with ALTER TABLE, or leave the field out with {SinkSettings.FieldsKey}.";
@@ -53,10 +53,10 @@ internal sealed class ColumnWriter(
         }
 
         CheckTimePrecision(columnValue);
-        if (Placeholders.IsPlaceholder(value))
+        if (settings.Placeholders.IsPlaceholder(value))
         {
             ReportChangeOnce(
-                $"gets {Placeholders.Text} in place of a large value. Set REPLICA IDENTITY FULL on the source table");
+                "gets a placeholder in place of a large value. Set REPLICA IDENTITY FULL on the source table");
         }
         else if (columnValue is string text)
         {
@@ -134,7 +134,7 @@ internal sealed class ColumnWriter(
     private object ConvertInstant(WideTime moment, object value)
     {
         var needsUtc = _type.Kind == ColumnKind.Moment && !dialect.ReadsOffsets;
-        var offset = needsUtc ? TimeSpan.Zero : clock.OffsetAt(moment);
+        var offset = needsUtc ? TimeSpan.Zero : settings.Clock.OffsetAt(moment);
         var local = moment + offset;
         if (moment.FitsDateTime && local.FitsDateTime)
         {
@@ -225,7 +225,7 @@ internal sealed class ColumnWriter(
             return text;
         }
 
-        var utc = offset is { } utcOffset ? time - utcOffset : clock.ToUtc(time);
+        var utc = offset is { } utcOffset ? time - utcOffset : settings.Clock.ToUtc(time);
         return ConvertInstant(utc, text);
     }
 

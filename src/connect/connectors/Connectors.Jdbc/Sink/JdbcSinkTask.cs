@@ -77,7 +77,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         _settings = SinkSettings.From(config);
         _factory = new RowFactory(_settings, _database.Dialect, Context);
         _tables = new TableManager(_settings, _database.Dialect, Context);
-        _writer = new RowWriter(_database.Dialect, _tables);
+        _writer = new RowWriter(_database.Dialect, _tables, _settings.Placeholders);
         if (config.GetBoolean(SinkSettings.ExactlyOnceKey))
         {
             _offsetTable = new OffsetTable(

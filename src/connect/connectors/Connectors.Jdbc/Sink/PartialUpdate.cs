@@ -6,7 +6,8 @@ namespace Milena.Connectors.Jdbc;
 /// Updates a row except for the columns that have <see cref="Placeholders"/>. An upsert cannot leave them out, because
 /// databases check NOT NULL before they look for the existing row.
 /// </summary>
-internal sealed class PartialUpdate(Dialect dialect, TableName table, IReadOnlyList<ColumnWriter> columns)
+internal sealed class PartialUpdate(
+    Dialect dialect, TableName table, IReadOnlyList<ColumnWriter> columns, Placeholders placeholders)
 {
     /// <returns>False if the table has no row with this key.</returns>
     public async Task<bool> TryUpdateRowAsync(
@@ -14,7 +15,7 @@ internal sealed class PartialUpdate(Dialect dialect, TableName table, IReadOnlyL
     {
         var keys = Enumerable.Range(0, row.Shape.Keys.Count).ToList();
         var known = Enumerable.Range(keys.Count, row.Shape.Others.Count)
-            .Where(index => !Placeholders.IsPlaceholder(row.Values[index]))
+            .Where(index => !placeholders.IsPlaceholder(row.Values[index]))
             .ToList();
         if (known.Count > 0)
         {

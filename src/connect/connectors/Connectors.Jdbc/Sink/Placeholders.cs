@@ -4,30 +4,41 @@ using System.Text;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>Recognizes what a CDC source sends in place of a large value that an update has left unchanged.</summary>
-internal static class Placeholders
+internal sealed class Placeholders
 {
-    public const string Text = "__debezium_unavailable_value";
+    private const string DefaultText = "__debezium_unavailable_value";
 
-    private static readonly byte[] Bytes = Encoding.UTF8.GetBytes(Text);
-    private static readonly FrozenSet<string> Spellings = ListSpellings().ToFrozenSet();
+    private readonly List<byte[]> _bytes;
+    private readonly FrozenSet<string> _spellings;
+
+    /// <param name="customText">Counts in addition to the default, which older records may still have.</param>
+    public Placeholders(string? customText)
+    {
+        List<string> texts = string.IsNullOrEmpty(customText) ? [DefaultText] : [DefaultText, customText];
+        _bytes = texts.ConvertAll(Encoding.UTF8.GetBytes);
+        _spellings = texts.SelectMany(ListSpellings).ToFrozenSet();
+    }
 
     /// <param name="value">A value of a <see cref="Row"/>, in which arrays are JSON.</param>
-    public static bool IsPlaceholder(object? value) => value switch
+    public bool IsPlaceholder(object? value) => value switch
     {
-        string text => Spellings.Contains(text),
-        byte[] bytes => bytes.AsSpan().SequenceEqual(Bytes),
+        string text => _spellings.Contains(text),
+        byte[] bytes => MatchesBytes(bytes),
         _ => false,
     };
 
-    private static IEnumerable<string> ListSpellings()
+    private static IEnumerable<string> ListSpellings(string placeholder)
     {
-        foreach (var text in new[] { Text, Convert.ToBase64String(Bytes), Convert.ToHexStringLower(Bytes) })
+        var bytes = Encoding.UTF8.GetBytes(placeholder);
+        foreach (var text in new[] { placeholder, Convert.ToBase64String(bytes), Convert.ToHexStringLower(bytes) })
         {
             yield return text;
             yield return JsonText.Serialize(new object[] { text });
         }
 
-        yield return JsonText.Serialize(Text.Select(letter => (object)(int)letter).ToList());
-        yield return JsonText.Serialize(Text.Select(letter => (object)(double)letter).ToList());
+        yield return JsonText.Serialize(placeholder.Select(letter => (object)(int)letter).ToList());
+        yield return JsonText.Serialize(placeholder.Select(letter => (object)(double)letter).ToList());
     }
+
+    private bool MatchesBytes(byte[] bytes) => _bytes.Exists(placeholder => bytes.AsSpan().SequenceEqual(placeholder));
 }

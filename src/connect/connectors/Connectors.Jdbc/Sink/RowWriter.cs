@@ -7,7 +7,7 @@ namespace Milena.Connectors.Jdbc;
 /// <summary>
 /// Sends rows in the order of their records, because the same key may be written and deleted several times.
 /// </summary>
-internal sealed class RowWriter(Dialect dialect, TableManager tables)
+internal sealed class RowWriter(Dialect dialect, TableManager tables, Placeholders placeholders)
 {
     /// <summary>
     /// The maximum number of statements in one message to the server. Larger batches are barely faster.
@@ -51,7 +51,7 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
     private async ValueTask<PartialUpdate?> FindPartialUpdateAsync(
         DbConnection connection, Row row, CancellationToken cancellation)
     {
-        if (row.IsDelete || !row.Values.Any(Placeholders.IsPlaceholder))
+        if (row.IsDelete || !row.Values.Any(placeholders.IsPlaceholder))
         {
             return null;
         }

@@ -35,7 +35,8 @@ internal sealed record SinkSettings(
     bool Evolves,
     bool UsesDefaults,
     int BatchSize,
-    WallClock Clock)
+    WallClock Clock,
+    Placeholders Placeholders)
 {
     public const string InsertModeKey = "insert.mode";
     public const string KeyModeKey = "pk.mode";
@@ -47,6 +48,7 @@ internal sealed record SinkSettings(
     public const string AutoCreateKey = "auto.create";
     public const string AutoEvolveKey = "auto.evolve";
     public const string DefaultsKey = "replace.null.with.default";
+    public const string PlaceholderKey = "unavailable.value.placeholder";
     public const string BatchSizeKey = "batch.size";
     public const string RetriesKey = "max.retries";
     public const string ExactlyOnceKey = "milena.exactly.once";
@@ -96,6 +98,11 @@ internal sealed record SinkSettings(
         {
             Default = "true", Group = "Data Mapping", Importance = ConfigImportance.Low
         },
+        new(PlaceholderKey, ConfigType.String,
+            "The CDC source's setting of this name. A field with this value leaves its column unchanged.")
+        {
+            Group = "Data Mapping", Importance = ConfigImportance.Low
+        },
         new(AutoCreateKey, ConfigType.Boolean, "Create tables that are missing.")
         {
             Default = "false",
@@ -133,5 +140,6 @@ internal sealed record SinkSettings(
         config.GetBoolean(AutoEvolveKey),
         config.GetBoolean(DefaultsKey),
         config.GetInt(BatchSizeKey),
-        WallClock.FromZoneId(config.Find(Database.Zone)));
+        WallClock.FromZoneId(config.Find(Database.Zone)),
+        new Placeholders(config.Find(PlaceholderKey)));
 }

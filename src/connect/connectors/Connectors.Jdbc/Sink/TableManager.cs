@@ -168,13 +168,13 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         };
         var writers = shape.All.Select(
             field => new ColumnWriter(
-                dialect, table, FindColumn(columns, field.Name)!, field.Schema, settings.Clock, context)).ToList();
+                dialect, table, FindColumn(columns, field.Name)!, field.Schema, settings, context)).ToList();
         var delete = keys.Count == 0 ? null : $"DELETE FROM {name} WHERE {where}";
         var firstWritten = settings.Insert == InsertMode.Update ? keys.Count : 0;
         var updatesRows = settings.Insert != InsertMode.Insert && keys.Count > 0;
         return new TableStatements(write, delete, writers, firstWritten)
         {
-            PartialUpdate = updatesRows ? new PartialUpdate(dialect, table, writers) : null,
+            PartialUpdate = updatesRows ? new PartialUpdate(dialect, table, writers, settings.Placeholders) : null,
         };
     }
 
