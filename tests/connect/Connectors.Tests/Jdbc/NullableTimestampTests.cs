@@ -226,6 +226,40 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
         await source.ReadNothingUntilAsync(() => source.Reported.ContainsKey("rows of sales"));
     }
 
+    [SkippableFact]
+    public async Task Rows_without_a_time_are_read_after_a_truncation_but_not_again_after_a_rewrite()
+    {
+        var database = servers.Create("postgresql");
+        database.Run(
+            "CREATE TABLE sales (id SERIAL PRIMARY KEY, n INT, updated_at TIMESTAMP)",
+            "INSERT INTO sales (n, updated_at) VALUES (1, NULL), (2, '2020-01-01')");
+        await using var source = await new TestSource(database.Url, ("mode", "timestamp+incrementing")).StartAsync();
+        await source.ReadAsync(2);
+
+        database.Run("TRUNCATE sales RESTART IDENTITY", "INSERT INTO sales (n) VALUES (3), (4)");
+        await source.RestartAsync();
+        Assert.Equal([3, 4], Versions(await source.ReadAsync(1)));
+
+        database.Run("CLUSTER sales USING sales_pkey", "INSERT INTO sales (n) VALUES (5)");
+        Assert.Equal([5], Versions(await source.ReadAsync(1)));
+    }
+
+    [Fact]
+    public async Task The_timestamp_delay_catches_a_late_row_without_a_time()
+    {
+        var database = servers.Create("sqlite");
+        database.Run(
+            "CREATE TABLE sales (id INTEGER PRIMARY KEY, n INT, updated_at TIMESTAMP)",
+            "INSERT INTO sales VALUES (2, 2, NULL)");
+        await using var source = await new TestSource(
+            database.Url, ("mode", "timestamp+incrementing"), ("timestamp.delay.interval.ms", "50")).StartAsync();
+        Assert.Empty(await source.PollAsync());
+
+        database.Run("INSERT INTO sales VALUES (1, 1, NULL)");
+
+        Assert.Equal([1, 2], Versions(await source.ReadAsync(2)));
+    }
+
     private static IEnumerable<int> Versions(IEnumerable<SourceRecord> records) =>
         records.Select(record => (Struct)record.Value!)
             .Select(

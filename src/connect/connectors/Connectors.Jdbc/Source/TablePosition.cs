@@ -49,7 +49,7 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
 
     /// <summary>
     /// The <see cref="RowFingerprint"/> of the row with this counter value, or of the nearest row before it. Null if
-    /// unknown.
+    /// unknown. If there is a <see cref="NullTimeCounter"/>, that is the counter.
     /// </summary>
     public long? Row { get; init; }
 

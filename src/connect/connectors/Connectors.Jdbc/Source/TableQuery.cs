@@ -8,6 +8,7 @@ internal static class TableQuery
 {
     /// <param name="from">The table or subquery for the FROM clause.</param>
     /// <param name="isCatchUp">Whether to build the query of the cursor's <see cref="Cursor.CatchUp"/>.</param>
+    /// <param name="settledCounter">See <see cref="SettledCounter.Value"/>.</param>
     /// <param name="limit">Null for all rows.</param>
     public static async Task<DbCommand> CreateAsync(
         DbConnection connection,
@@ -18,6 +19,7 @@ internal static class TableQuery
         Cursor cursor,
         bool isCatchUp,
         TablePosition position,
+        long? settledCounter,
         int? limit,
         CancellationToken cancellation)
     {
@@ -28,6 +30,11 @@ internal static class TableQuery
         if (isCatchUp && cursor.CatchUp!.ReadsNullTimes)
         {
             text.Append(" WHERE " + BuildNullTimeCondition(dialect, cursor));
+            if (settings.Delay > TimeSpan.Zero)
+            {
+                AppendCounterBound(settledCounter);
+            }
+
             text.Append(" AND " + BuildIncrementingClauses(position.NullTimeCounter));
         }
         else if (isCatchUp)
@@ -125,10 +132,12 @@ internal static class TableQuery
             // would see new rows with timestamps before the position, and read them a second time.
             if (cursor.CountsApart)
             {
-                var bound = position.Counter is { } end ? $" AND {counter} <= {parameters.Add(end)}" : " AND 1 = 0";
-                text.Append(bound);
+                AppendCounterBound(position.Counter);
             }
         }
+
+        void AppendCounterBound(long? highest) =>
+            text.Append(highest is { } end ? $" AND {counter} <= {parameters.Add(end)}" : " AND 1 = 0");
 
         string BuildIncrementingClauses(long? after)
         {

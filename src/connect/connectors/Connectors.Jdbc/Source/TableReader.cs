@@ -31,6 +31,7 @@ internal sealed class TableReader(
     private readonly ValueNotices _notices = new(context, FormatName(table));
     private readonly CounterWatch _counterWatch = new(context, FormatName(table));
     private readonly NullTimeWatch _nullTimeWatch = new(context, database.Dialect, FormatName(table));
+    private SettledCounter _settledCounter = new(settings.Delay);
     private TablePosition _position = start;
     private Cursor? _cursor;
     private string? _modeStatus;
@@ -177,13 +178,30 @@ internal sealed class TableReader(
         DueAt = Environment.TickCount64 + (long)pause.TotalMilliseconds;
     }
 
+    private void RewindNullTimes()
+    {
+        _position = _position with { NullTimeCounter = BeforeFirstCounter, Row = null };
+        _settledCounter = new SettledCounter(settings.Delay);
+        _counterWatch.ForgetCounter();
+    }
+
+    /// <summary>Returns the counter value behind which the running query reads; null for all rows.</summary>
+    private long? GetLastCounter()
+    {
+        if (!_cursor!.ReadsNullTimes)
+        {
+            return _position.Counter;
+        }
+
+        return _position.NullTimeCounter == BeforeFirstCounter ? null : _position.NullTimeCounter;
+    }
+
     private void OnTableMissing()
     {
         _position = _position with { Incarnation = MissingTableIncarnation };
         if (_position.NullTimeCounter is not null)
         {
-            _position = _position with { NullTimeCounter = BeforeFirstCounter };
-            _counterWatch.ForgetCounter();
+            RewindNullTimes();
         }
 
         if (!_isMissing)
@@ -248,10 +266,15 @@ internal sealed class TableReader(
         if (_cursor is { ReadsNullTimes: true, Counter: { } nullTimeCounter })
         {
             await InitializeNullTimePositionAsync(connection, columns, nullTimeCounter, cancellation);
-            if (table is not null && _position.NullTimeCounter is { } offset && offset != BeforeFirstCounter)
+            if (!await TryHandleRecreatedTableAsync(connection, columns, nullTimeCounter, cancellation))
             {
-                var found = await FindRowAsync(connection, columns, nullTimeCounter, offset, cancellation);
-                _counterWatch.CheckCounter(offset, found?.Counter);
+                return null;
+            }
+
+            if (_settledCounter.IsDue)
+            {
+                var last = await FindRowAsync(connection, columns, nullTimeCounter, upTo: null, cancellation);
+                _settledCounter.NoteHighestValue(last?.Counter);
             }
         }
         else if (_cursor.Mode == ReadMode.Incrementing)
@@ -266,7 +289,7 @@ internal sealed class TableReader(
                 _catchUpEnd = await FindRowAsync(connection, columns, cursor.Counter!, upTo: null, cancellation);
             }
         }
-        else if (!cursor.CountsApart)
+        else if (cursor.CatchUp is not { IsExact: true })
         {
             // Timestamps keep increasing when a table is recreated, so there is no need to detect that.
             _position = _position with { Incarnation = null, Row = null };
@@ -275,8 +298,8 @@ internal sealed class TableReader(
         var limit = _dialect.ReadsInPages && _cursor.IsExact ? settings.BatchRows : (int?)null;
         _selectedColumns = [.. columns, .. cursor.Times.Where(time => time.Formula is not null)];
         _command = await TableQuery.CreateAsync(
-            connection, _dialect, settings, FromClause, _selectedColumns, cursor, _isCatchUp, _position, limit,
-            cancellation);
+            connection, _dialect, settings, FromClause, _selectedColumns, cursor, _isCatchUp, _position,
+            _settledCounter.Value, limit, cancellation);
         var schema = Schema.OfStruct(table?.Name, [.. _columns.Select(column => column.Field)]);
         if (!schema.Equals(_schema))
         {
@@ -313,7 +336,7 @@ internal sealed class TableReader(
         if (_position.NullTimeCounter is null && settings.Config.Find(SourceConfig.InitialTimestamp) is not null)
         {
             var last = await FindRowAsync(connection, columns, counter, upTo: null, cancellation);
-            _position = _position with { NullTimeCounter = last?.Counter ?? BeforeFirstCounter };
+            _position = _position with { NullTimeCounter = last?.Counter ?? BeforeFirstCounter, Incarnation = null };
             _mustStoreStart = true;
         }
     }
@@ -354,11 +377,13 @@ internal sealed class TableReader(
         var checksLastRow = table is not null && !isBetweenPages;
         var current = checksLastRow ? await FindLastRowAsync(connection, columns, counter, cancellation) : null;
         var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
-        if (_position is not { Counter: { } lastCounter, Incarnation: { } previousIncarnation }
+        if (GetLastCounter() is not { } lastCounter
+            || _position.Incarnation is not { } previousIncarnation
             || previousIncarnation == incarnation)
         {
             _position = _position with { Row = current?.Print ?? _position.Row };
-            if (checksLastRow && !_isCatchUp && _position.Counter is { } offset)
+            var watchesCounter = !_isCatchUp || _cursor!.ReadsNullTimes;
+            if (checksLastRow && watchesCounter && GetLastCounter() is { } offset)
             {
                 _counterWatch.CheckCounter(offset, current?.Counter);
             }
@@ -375,7 +400,12 @@ internal sealed class TableReader(
                 && RowFingerprint.HaveSameColumns(storedFingerprint, fingerprint);
             var lastRowText = string.Create(CultureInfo.InvariantCulture, $"{counter.Name} = {lastCounter}");
             var isLastRowMissing = isComparable ? fingerprint != _position.Row : foundCounter != lastCounter;
-            if (isLastRowMissing)
+            if (isLastRowMissing && _cursor!.ReadsNullTimes)
+            {
+                context.ReportStatus($"table {Name}", $"{Name} was made again, so all rows without a time are read.");
+                RewindNullTimes();
+            }
+            else if (isLastRowMissing)
             {
                 context.ReportStatus(
                     $"table {Name}",
@@ -400,9 +430,7 @@ internal sealed class TableReader(
     /// <returns>Null where the table is empty, or no row was read yet.</returns>
     private async Task<(long Counter, long Print)?> FindLastRowAsync(
         DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation) =>
-        _position.Counter is null
-            ? null
-            : await FindRowAsync(connection, columns, counter, _position.Counter, cancellation);
+        GetLastCounter() is { } last ? await FindRowAsync(connection, columns, counter, last, cancellation) : null;
 
     private async Task<(long Counter, long Print)?> FindRowAsync(
         DbConnection connection,
@@ -485,7 +513,7 @@ internal sealed class TableReader(
 
         if (_cursor.ReadsNullTimes)
         {
-            return _position with { NullTimeCounter = counter };
+            return _position with { NullTimeCounter = counter, Row = fingerprint };
         }
 
         if (_isCatchUp)
@@ -493,7 +521,7 @@ internal sealed class TableReader(
             return _position with { Counter = counter, Row = fingerprint };
         }
 
-        long? row = _cursor.Mode == ReadMode.Incrementing ? fingerprint : null;
+        var row = _cursor.Mode == ReadMode.Incrementing ? fingerprint : _position.Row;
         return _position with { Time = time, Counter = counter, Row = row, Invalid = null };
     }
 
