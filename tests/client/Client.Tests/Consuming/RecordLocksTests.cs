@@ -74,16 +74,38 @@ public sealed class RecordLocksTests
     }
 
     [Fact]
-    public void Both_handlers_may_acknowledge_a_record_that_came_again_after_a_lost_connection()
+    public void A_concurrent_job_keeps_its_lock_for_five_minutes()
+    {
+        var held = HandOut(0);
+        _locks.ShortenRenewals(held);
+        RunRenewals(seconds: 300);
+        Assert.True(held.IsValidAt(_locks.Now));
+        RunRenewals(seconds: 30);
+        Assert.False(held.IsValidAt(_locks.Now));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Both_handlers_may_acknowledge_a_record_that_came_again(bool hasExpired)
     {
         var inHand = new RecordsInHand();
         inHand.Add(HandOut(0));
-        _locks.LoseSession(sent: null, ErrorCode.NetworkException);
+        if (hasExpired)
+        {
+            RunRenewals(seconds: 180);
+        }
+        else
+        {
+            _locks.LoseSession(sent: null, ErrorCode.NetworkException);
+        }
+
         inHand.Add(HandOut(0));
-        Assert.Equal(
-            [true, true, false],
-            Enumerable.Range(0, 3).Select(_ => inHand.TryAcknowledge(Jobs.Partition, 0, ShareAckType.Accept)).ToList());
+        Assert.True(inHand.TryAcknowledge(Jobs.Partition, 0, ShareAckType.Accept));
+        Assert.True(inHand.TryAcknowledge(Jobs.Partition, 0, ShareAckType.Accept));
+        Assert.False(inHand.TryAcknowledge(Jobs.Partition, 1, ShareAckType.Accept));
         Assert.Single(_locks.TakeOutcomes().Locks);
+        Assert.Equal(ErrorCode.None, _locks.TakeError());
     }
 
     private RecordLock Acquire(long offset, short deliveryCount = 1) => _locks.AddLocks(

@@ -158,7 +158,7 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
     }
 
     [SkippableFact]
-    public async Task A_record_that_is_left_unacknowledged_returns_after_the_lock_of_the_group()
+    public async Task Without_renewals_an_unacknowledged_record_returns_after_the_lock_of_the_group()
     {
         Skip.IfNot(TestProfile.IsNightly, "Outlasts a lock in real time: nightly.");
         const string Name = "left-behind";
@@ -166,9 +166,12 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
             ConfigResource.Group(Name), "share.record.lock.duration.ms", "15000", Deadline);
         await PrepareAsync(Name, 1);
         await SendAsync(Name, 0, 0, 1);
-        await using var consumer = Client.CreateShareConsumer<string, int>([Name], Name, ManualAcknowledgement);
+        await using var consumer = Client.CreateShareConsumer<string, int>(
+            [Name], Name, ManualAcknowledgement with { MaxProcessingTime = TimeSpan.Zero });
 
-        Assert.Equal([1, 2], (await ReadAsync(consumer, 2)).Select(record => record.DeliveryCount));
+        var deliveries = await ReadAsync(consumer, 2);
+        Assert.Equal([1, 2], deliveries.Select(record => record.DeliveryCount));
+        deliveries.ForEach(record => consumer.Acknowledge(record));
     }
 
     [SkippableFact]

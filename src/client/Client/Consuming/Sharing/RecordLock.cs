@@ -34,7 +34,7 @@ internal sealed class RecordLock(RecordLocks owner, SharePartitionKey partition,
 
     public bool IsHandedOut { get; set; }
 
-    /// <summary>Whether the application has left the record to its lock, by reading on.</summary>
+    /// <summary>Whether the application has read on, and so may never acknowledge the record.</summary>
     public bool IsLeftBehind { get; set; }
 
     /// <summary>Whether the broker may have given the record to another member.</summary>

@@ -24,6 +24,7 @@ internal sealed partial class RecordLocks(
     /// <summary>How long an acknowledgement waits for others, or for a fetch to travel with.</summary>
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MinFetchWait = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan MaxTimeLeftBehind = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan Never = TimeSpan.MaxValue;
 
     private readonly Lock _gate = new();
@@ -175,7 +176,7 @@ internal sealed partial class RecordLocks(
         }
     }
 
-    public void StopRenewals(RecordLock held)
+    public void ShortenRenewals(RecordLock held)
     {
         lock (_gate)
         {
@@ -372,8 +373,8 @@ internal sealed partial class RecordLocks(
 
     private void RenewOrRelease(RecordLock held, TimeSpan now)
     {
-        var isOverdue = maxProcessingTime != Timeout.InfiniteTimeSpan && now - held.HeldSince >= maxProcessingTime;
-        if (isOverdue || held.IsLeftBehind)
+        var limit = held.IsLeftBehind ? MaxTimeLeftBehind : maxProcessingTime;
+        if (limit != Timeout.InfiniteTimeSpan && now - held.HeldSince >= limit)
         {
             held.IsRenewable = false;
         }

@@ -6,22 +6,33 @@ namespace Milena.Client;
 internal sealed class RecordsInHand
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<(TopicPartition Partition, long Offset), Delivery> _deliveries = [];
+    private readonly Dictionary<(TopicPartition Partition, long Offset), RecordLock> _deliveries = [];
 
-    /// <param name="Earlier">
-    /// After a lost connection, a record can arrive again while its handler runs. Both handlers will acknowledge it.
-    /// </param>
-    private sealed record Delivery(RecordLock Held, Delivery? Earlier);
+    /// <summary>
+    /// The highest offset of each partition that arrived again while it was in hand. A list of such records would grow
+    /// without bound, because an application need not acknowledge the earlier deliveries.
+    /// </summary>
+    private readonly Dictionary<TopicPartition, long> _lastRepeatedOffsets = [];
 
     public void Add(RecordLock held)
     {
         lock (_gate)
         {
-            var key = (held.Partition.Partition, held.Offset);
-            var earlier = _deliveries.GetValueOrDefault(key);
+            var partition = held.Partition.Partition;
+            if (_deliveries.ContainsKey((partition, held.Offset)) && !MayHaveSeveralHandlers(partition, held.Offset))
+            {
+                _lastRepeatedOffsets[partition] = held.Offset;
+            }
 
-            // An application that lets a lock run out may never acknowledge that delivery.
-            _deliveries[key] = new Delivery(held, earlier is { Held.IsRenewable: true } ? earlier : null);
+            _deliveries[(partition, held.Offset)] = held;
+        }
+    }
+
+    public bool MayHaveSeveralHandlers(TopicPartition partition, long offset)
+    {
+        lock (_gate)
+        {
+            return _lastRepeatedOffsets.TryGetValue(partition, out var last) && offset <= last;
         }
     }
 
@@ -29,26 +40,21 @@ internal sealed class RecordsInHand
     {
         lock (_gate)
         {
-            return _deliveries.GetValueOrDefault((partition, offset))?.Held;
+            return _deliveries.GetValueOrDefault((partition, offset));
         }
     }
 
-    /// <returns>False if the record is not in hand.</returns>
+    /// <returns>False if the record is not in hand, and no other handler can have acknowledged it.</returns>
     public bool TryAcknowledge(TopicPartition partition, long offset, ShareAckType outcome)
     {
         lock (_gate)
         {
-            if (!_deliveries.Remove((partition, offset), out var delivery))
+            if (!_deliveries.Remove((partition, offset), out var held))
             {
-                return false;
+                return MayHaveSeveralHandlers(partition, offset);
             }
 
-            if (delivery.Earlier is { } earlier)
-            {
-                _deliveries.Add((partition, offset), earlier);
-            }
-
-            delivery.Held.Owner.Acknowledge(delivery.Held, outcome);
+            held.Owner.Acknowledge(held, outcome);
             return true;
         }
     }
@@ -57,7 +63,7 @@ internal sealed class RecordsInHand
     {
         lock (_gate)
         {
-            foreach (var (held, _) in _deliveries.Values)
+            foreach (var held in _deliveries.Values)
             {
                 held.Owner.Acknowledge(held, ShareAckType.Accept);
             }

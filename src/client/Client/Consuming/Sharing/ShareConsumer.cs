@@ -20,7 +20,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     private readonly FetchedRecordReader<TKey, TValue> _decoder;
     private readonly RecordFunc<ConsumedRecord<TKey, TValue>?> _decodeRecord;
     private readonly RecordsInHand _inHand = new();
-    private readonly List<RecordLock> _renewedUntilNextRead = [];
+    private readonly List<RecordLock> _locksOfLastRead = [];
     private AcquiredRecords? _currentFetch;
     private Task? _serdePreparation;
 
@@ -104,6 +104,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// <summary>
     /// Acknowledges a record. The acknowledgement is sent in the background; <see cref="CommitAsync"/> waits for it.
     /// </summary>
+    /// <remarks>If a record arrives again while its handler runs, the first handler to acknowledge decides.</remarks>
     /// <exception cref="InvalidOperationException">The record was already acknowledged.</exception>
     public void Acknowledge(ConsumedRecord<TKey, TValue> record, Acknowledgement how = Acknowledgement.Accept)
     {
@@ -125,6 +126,11 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     {
         if (_inHand.Find(record.TopicPartition, record.Offset) is not { } held)
         {
+            if (_inHand.MayHaveSeveralHandlers(record.TopicPartition, record.Offset))
+            {
+                ThrowIfRejected(ErrorCode.InvalidRecordState);
+            }
+
             throw CreateAlreadyAcknowledgedError(record);
         }
 
@@ -169,8 +175,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     private async ValueTask<ConsumedRecord<TKey, TValue>> ReadRecordAsync(CancellationToken cancellation)
     {
         AcceptDeliveredRecords();
-        _renewedUntilNextRead.ForEach(held => held.Owner.StopRenewals(held));
-        _renewedUntilNextRead.Clear();
+        _locksOfLastRead.ForEach(held => held.Owner.ShortenRenewals(held));
+        _locksOfLastRead.Clear();
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
@@ -279,9 +285,9 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         }
 
         _inHand.Add(held);
-        if (_options is { AcceptsByItself: false, RenewsAfterNextRead: false })
+        if (_options is { AcceptsByItself: false, HasMaxProcessingTime: false })
         {
-            _renewedUntilNextRead.Add(held);
+            _locksOfLastRead.Add(held);
         }
 
         return true;

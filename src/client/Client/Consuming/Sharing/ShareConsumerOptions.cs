@@ -39,8 +39,8 @@ public sealed record ShareConsumerOptions
     /// <see cref="Timeout.InfiniteTimeSpan"/> sets no limit.
     /// </summary>
     /// <remarks>
-    /// The default is one hour. Unless this option is set, renewals also end when the application reads again, because
-    /// it may have left the record to be redelivered. So set it for concurrent jobs that can outlast the lock.
+    /// The default is one hour. Unless this option is set, the limit is five minutes once the application has read
+    /// again, because a forgotten record then looks like a concurrent job.
     /// </remarks>
     public TimeSpan MaxProcessingTime
     {
@@ -68,5 +68,5 @@ public sealed record ShareConsumerOptions
     /// <summary>Whether to verify the CRC of each fetched batch (<c>check.crcs</c>).</summary>
     public bool CheckCrcs { get; init; } = true;
 
-    internal bool RenewsAfterNextRead => _maxProcessingTime is not null;
+    internal bool HasMaxProcessingTime => _maxProcessingTime is not null;
 }
