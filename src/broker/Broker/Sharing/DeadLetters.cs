@@ -71,6 +71,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             + FramingBytes;
     }
 
+    internal DiscardLog Discards { get; } = new(broker.Logs.CreateLogger<DiscardLog>(), broker.Time);
+
     /// <param name="letters">The dead letters, in order of offset.</param>
     /// <returns>
     /// The offset below which all records are handled. A record is handled if it was written, if it is no longer in the
@@ -83,6 +85,11 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         var groupConfig = broker.Image.ConfigOf(new ConfigResource(ConfigResourceType.Group, id.Group));
         if (groupConfig.GetValueOrDefault(TopicSetting) is not { Length: > 0 } topicName)
         {
+            foreach (var letter in letters)
+            {
+                Discards.ReportRecords(id.Group, source.TopicPartition, letter);
+            }
+
             return endOffset;
         }
 

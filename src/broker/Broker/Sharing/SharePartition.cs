@@ -119,6 +119,9 @@ public sealed class SharePartition
     /// <summary>The group's limits. An administrator may change them at any time.</summary>
     public ShareLimits Limits { get; set; }
 
+    /// <summary>Called with the records that are given up while the group has no dead-letter topic.</summary>
+    internal Action<DeadLetter>? ReportDiscarded { get; init; }
+
     /// <summary>All records below this offset are complete.</summary>
     public long StartOffset { get; private set; }
 
@@ -435,12 +438,14 @@ public sealed class SharePartition
 
     private InFlight ArchiveOrDeadLetter(InFlight range, bool isRejected)
     {
+        var letter = new DeadLetter(range.First, range.Last, range.Deliveries, isRejected);
         if (!Limits.KeepsDeadLetters)
         {
+            ReportDiscarded?.Invoke(letter);
             return UnlockWithState(range, DeliveryState.Archived);
         }
 
-        _deadLetters.Add(new(range.First, range.Last, range.Deliveries, isRejected));
+        _deadLetters.Add(letter);
         return UnlockWithState(range, DeliveryState.Archiving);
     }
 

@@ -417,7 +417,11 @@ internal sealed partial class SharedPartition : IDisposable
 
             lock (_gate)
             {
-                _partition = new SharePartition(_settings.LimitsOf(_broker.Image, Id.Group), start, batches);
+                _partition = new SharePartition(_settings.LimitsOf(_broker.Image, Id.Group), start, batches)
+                {
+                    ReportDiscarded =
+                        records => _deadLetters.Discards.ReportRecords(Id.Group, Replica.TopicPartition, records),
+                };
             }
 
             Waiters.Wake();

@@ -185,6 +185,29 @@ public sealed class DeadLetterTests : IAsyncLifetime
             message => message.Contains("jobs-0 that it gave up from offset 0 on", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task Without_a_dead_letter_topic_a_discarded_record_is_logged()
+    {
+        await SetAsync(ConfigResource.Group("plain"), "share.auto.offset.reset", "earliest");
+
+        await ExhaustRecordAndLeaveAsync("plain");
+
+        Assert.Single(
+            _logs.Messages,
+            message => message.Contains("discards the offsets 0 to 0 of jobs-0", StringComparison.Ordinal));
+    }
+
+    private async Task ExhaustRecordAndLeaveAsync(string group)
+    {
+        await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
+        await using var consumer = _client.CreateShareConsumer<string, string>([Jobs], group);
+        await foreach (var record in consumer.Take(5).WithCancellation(Cancellation))
+        {
+            consumer.Acknowledge(record, Acknowledgement.Release);
+            await consumer.CommitAsync(Cancellation);
+        }
+    }
+
     private Task SetAsync(ConfigResource resource, string name, string value) =>
         _client.Admin.AlterConfigAsync(resource, name, value, Cancellation);
 
