@@ -131,6 +131,9 @@ public sealed class SharePartition
     /// <summary>True if there are changes for the share coordinator to persist.</summary>
     public bool HasChanges => _hasChanges;
 
+    /// <summary>Whether records have no delivery left, and still wait to be given up.</summary>
+    internal bool HasExhaustedRecords => InFlightRanges.Any(IsExhausted);
+
     /// <summary>The number of ranges in flight. It bounds the cost of an operation.</summary>
     public int RangeCount => _inFlight.Count;
 
@@ -371,6 +374,14 @@ public sealed class SharePartition
         TrimWindow();
     }
 
+    /// <summary>Gives up the records that have no delivery left, as the next acquisition would.</summary>
+    internal void GiveUpExhaustedRecords()
+    {
+        _hasChanges |= HasExhaustedRecords;
+        _inFlight.ChangeAll(range => IsExhausted(range) ? ArchiveOrDeadLetter(range, isRejected: false) : range);
+        TrimWindow();
+    }
+
     /// <summary>What has changed since the last call; null where nothing has.</summary>
     public ShareChange? TakeChanges()
     {
@@ -407,6 +418,9 @@ public sealed class SharePartition
 
     private static InFlight UnlockWithState(InFlight range, DeliveryState state) =>
         range with { State = state, Member = null, UntilMs = 0, IsUnwritten = true };
+
+    private bool IsExhausted(InFlight range) =>
+        range.State == DeliveryState.Available && range.Deliveries >= Limits.MaxDeliveries;
 
     private InFlight ApplyAcknowledgement(InFlight range, AcknowledgeType type, long nowMs)
     {

@@ -22,6 +22,8 @@ internal readonly record struct ShareRead(Records Records, IReadOnlyList<Acquire
 /// </remarks>
 internal sealed partial class SharedPartition : IDisposable
 {
+    private static readonly TimeSpan IdleRetryInterval = TimeSpan.FromSeconds(5);
+
     private readonly Lock _gate = new();
     private readonly BrokerContext _broker;
     private readonly ShareGroupSettings _settings;
@@ -61,6 +63,9 @@ internal sealed partial class SharedPartition : IDisposable
 
     /// <summary>The error that ended this instance; None while it serves.</summary>
     public ErrorCode Error { get; private set; }
+
+    /// <summary>Whether the group has left. Its offsets may be reset since, so a fetch needs a new instance.</summary>
+    public bool IsRetired { get; private set; }
 
     public bool IsLeading => Replica.Leadership is { IsLeader: true } leadership && leadership.Epoch == LeaderEpoch;
 
@@ -171,6 +176,20 @@ internal sealed partial class SharedPartition : IDisposable
         }
     }
 
+    /// <summary>
+    /// Stops serving fetches, and completes when no dead letter is left to retry. Each retry writes the state, so a
+    /// reset or deletion of the group ends the retries.
+    /// </summary>
+    public async Task RetireAsync()
+    {
+        IsRetired = true;
+        while (NeedsRetry())
+        {
+            await Task.Delay(IdleRetryInterval, _broker.Time);
+            await RetryDeadLettersAsync();
+        }
+    }
+
     public void End(ErrorCode error)
     {
         lock (_gate)
@@ -195,6 +214,29 @@ internal sealed partial class SharedPartition : IDisposable
     }
 
     public void Dispose() => _timer.Dispose();
+
+    private bool NeedsRetry()
+    {
+        lock (_gate)
+        {
+            return Error == ErrorCode.None && IsLeading && _partition is { HasExhaustedRecords: true };
+        }
+    }
+
+    private Task RetryDeadLettersAsync()
+    {
+        lock (_gate)
+        {
+            if (!NeedsRetry())
+            {
+                return Task.CompletedTask;
+            }
+
+            _partition!.Limits = _settings.LimitsOf(_broker.Image, Id.Group);
+            _partition.GiveUpExhaustedRecords();
+            return PersistAndUpdateTimer();
+        }
+    }
 
     private ShareRead? AcquireFromLog(
         SharePartition partition,

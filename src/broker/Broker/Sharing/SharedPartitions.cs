@@ -42,7 +42,7 @@ public sealed class SharedPartitions
         {
             if (_partitions.TryGetValue(id, out partition))
             {
-                if (partition.Error == ErrorCode.None
+                if (partition is { Error: ErrorCode.None, IsRetired: false }
                     && ReferenceEquals(partition.Replica, replica)
                     && partition.LeaderEpoch == leadership.Epoch)
                 {
@@ -75,12 +75,22 @@ public sealed class SharedPartitions
     /// group's offsets at the share coordinator, which would make the loaded state stale.
     /// </summary>
     /// <param name="isIdle">Checked again after all changes are persisted.</param>
-    internal async Task RemoveIdleGroupAsync(string group, Func<bool> isIdle)
+    internal Task RemoveIdleGroupAsync(string group, Func<bool> isIdle)
     {
-        foreach (var partition in _partitions.Values.Where(partition => partition.Id.Group == group).ToList())
+        return Task.WhenAll(_partitions.Values.Where(partition => partition.Id.Group == group).Select(RemoveIdleAsync));
+
+        async Task RemoveIdleAsync(SharedPartition partition)
         {
             await partition.WhenWrittenAsync();
-            if (isIdle())
+            if (!isIdle() || partition.IsRetired)
+            {
+                return;
+            }
+
+            await partition.RetireAsync();
+
+            // A fetch may have replaced it, and ending it again would clear the alert of its successor.
+            if (FindExisting(partition.Id) == partition)
             {
                 RemoveAndEnd(partition, ErrorCode.NotLeaderOrFollower);
             }

@@ -197,6 +197,17 @@ public sealed class DeadLetterTests : IAsyncLifetime
             message => message.Contains("discards the offsets 0 to 0 of jobs-0", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_dead_letter_is_retried_after_the_last_member_has_left()
+    {
+        await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.topic.name", "dlq.missing");
+        await ExhaustRecordAndLeaveAsync(Jobs);
+
+        await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.topic.name", DeadLetterTopic);
+
+        Assert.Equal(["bad"], await ReadDeadLettersAsync(1));
+    }
+
     private async Task ExhaustRecordAndLeaveAsync(string group)
     {
         await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
