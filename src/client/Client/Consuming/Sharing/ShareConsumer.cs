@@ -177,6 +177,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         AcceptDeliveredRecords();
         _locksOfLastRead.ForEach(held => held.Owner.ShortenRenewals(held));
         _locksOfLastRead.Clear();
+        await _reader.PrepareFirstRecordsAsync(cancellation).ConfigureAwait(false);
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();

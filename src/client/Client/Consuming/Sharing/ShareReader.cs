@@ -11,6 +11,9 @@ internal sealed class ShareReader : IAsyncDisposable
 {
     private const int NoLeader = -1;
 
+    /// <summary>How long the first records wait for those of the other brokers.</summary>
+    private static readonly TimeSpan FirstRecordsWait = TimeSpan.FromMilliseconds(200);
+
     private readonly ClusterLink _cluster;
     private readonly ShareConsumerOptions _options;
     private readonly string _group;
@@ -19,6 +22,7 @@ internal sealed class ShareReader : IAsyncDisposable
     private readonly ShareMember _member;
     private readonly CancellationTokenSource _closing;
     private readonly ConcurrentQueue<AcquiredRecords> _ready = new();
+    private readonly ConcurrentQueue<AcquiredRecords> _firstReady = new();
     private readonly SemaphoreSlim _readerSignal = new(0);
     private readonly Lock _gate = new();
     private readonly Dictionary<int, ShareLane> _lanes = [];
@@ -26,6 +30,7 @@ internal sealed class ShareReader : IAsyncDisposable
     private Task _leaderRefresh = Task.CompletedTask;
     private volatile Exception? _failure;
     private ClientException? _partitionFailure;
+    private bool _hasFirstRecords;
     private volatile bool _isDisposed;
 
     public ShareReader(ClusterLink cluster, string group, ShareConsumerOptions options)
@@ -70,7 +75,7 @@ internal sealed class ShareReader : IAsyncDisposable
     /// <summary>Takes the next fetched records; null if there are none.</summary>
     public AcquiredRecords? Take()
     {
-        if (!_ready.TryDequeue(out var records))
+        if (!_firstReady.TryDequeue(out var records) && !_ready.TryDequeue(out records))
         {
             return null;
         }
@@ -78,6 +83,37 @@ internal sealed class ShareReader : IAsyncDisposable
         // Every broker gets its turn, even if one alone keeps the application busy.
         WakeLanes();
         return records;
+    }
+
+    /// <summary>Waits for the consumer's first records, and puts those with the most deliveries in front.</summary>
+    /// <remarks>
+    /// Kafka counts the deliveries of unread records. Consumers that each read one record, always the quickest
+    /// broker's, would use up the deliveries of the other brokers' records.
+    /// </remarks>
+    public async ValueTask PrepareFirstRecordsAsync(CancellationToken cancellation)
+    {
+        if (_hasFirstRecords)
+        {
+            return;
+        }
+
+        while (_ready.IsEmpty)
+        {
+            await WaitAsync(cancellation).ConfigureAwait(false);
+        }
+
+        _hasFirstRecords = true;
+        await WaitForOtherBrokersAsync(cancellation).ConfigureAwait(false);
+        var fetched = new List<AcquiredRecords>();
+        while (_ready.TryDequeue(out var records))
+        {
+            fetched.Add(records);
+        }
+
+        foreach (var records in fetched.OrderByDescending(records => records.Current.DeliveryCount))
+        {
+            _firstReady.Enqueue(records);
+        }
     }
 
     /// <summary>Has the lanes fetch, and waits until there may be records.</summary>
@@ -130,13 +166,30 @@ internal sealed class ShareReader : IAsyncDisposable
         using var timeout = new CancellationTokenSource(_cluster.Options.RequestTimeout, _cluster.Options.Time);
         await Task.WhenAll(SnapshotLanes().Select(lane => lane.CloseAsync(timeout.Token))).ConfigureAwait(false);
         await _member.LeaveAsync(timeout.Token).ConfigureAwait(false);
-        while (_ready.TryDequeue(out var records))
+        while (Take() is { } records)
         {
             records.Drop();
         }
 
         await _cluster.CloseLaneAsync(_lane).ConfigureAwait(false);
         _readerSignal.Release();
+    }
+
+    private async Task WaitForOtherBrokersAsync(CancellationToken cancellation)
+    {
+        using var timeout = new CancellationTokenSource(FirstRecordsWait, _cluster.Options.Time);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        try
+        {
+            while (_ready.Count < SnapshotLanes().Count)
+            {
+                await WaitAsync(waiting.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (waiting.IsCancellationRequested)
+        {
+            cancellation.ThrowIfCancellationRequested();
+        }
     }
 
     private void WakeLanes() => SnapshotLanes().ForEach(lane => lane.Wake());
