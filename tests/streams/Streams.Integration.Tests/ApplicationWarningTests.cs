@@ -58,6 +58,19 @@ public sealed class ApplicationWarningTests(BrokerFixture milena) : IClassFixtur
         await app.WhenAsync(() => app.Warnings.Count == 0);
     }
 
+    [Fact]
+    public async Task State_that_JSON_does_not_restore_is_a_warning_and_processing_goes_on()
+    {
+        var orders = await CreateTableAsync("orders", Partitioners.Murmur2Random);
+        orders.ToStream().GroupByKey().Aggregate(
+            () => new Tally(0), (_, order, tally) => new Tally(tally.Count + 1) { Last = order }, store: "tallies");
+        await using var app = _builder.Start(Client, _id);
+
+        await app.WhenAsync(() => app.KeyValueStore<string, Tally>("tallies").All().Count() == KeyCount);
+
+        Assert.Contains("does not restore Tally.Last", Assert.Single(app.Warnings), StringComparison.Ordinal);
+    }
+
     private async Task CountWithPolicyAsync(string policy, int[] daysAgo)
     {
         await Client.Admin.AlterConfigAsync(ConfigResource.Topic($"{_id}-counts-changelog"), "cleanup.policy", policy);
@@ -80,5 +93,10 @@ public sealed class ApplicationWarningTests(BrokerFixture milena) : IClassFixtur
 
         await producer.FlushAsync();
         return _builder.Table<string, string>(topic);
+    }
+
+    private sealed record Tally(int Count)
+    {
+        public string Last = "";
     }
 }

@@ -1,5 +1,8 @@
 using System.Buffers;
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json.Serialization;
 using Milena.Client;
 
 namespace Milena.Streams.Tests;
@@ -49,6 +52,50 @@ public sealed class DefaultSerdeTests
         Assert.Equal(json, Serialize(copy));
     }
 
+    [Fact]
+    public void Returned_fields_and_stacks_are_read_back_from_unchanged_JSON()
+    {
+        const string Stored = """{"count":2,"doubled":4,"undo":[2,1],"redo":[4,3]}""";
+
+        var copy = SerdeSource.Default.For<History<int>>().Read(Encoding.UTF8.GetBytes(Stored));
+
+        Assert.Equal(Stored, Serialize(copy));
+    }
+
+    [Fact]
+    public void The_round_trip_check_names_what_JSON_loses()
+    {
+        AssertLoss("Key.Note", new Key(7) { Note = "seen" });
+        AssertLoss("Shelf.Keys[].Item2.Note", new Shelf { Keys = { (3, new Key(7) { Note = "seen" }) } });
+        AssertLoss("cents", new Money(5));
+        AssertLoss("ImmutableStack", ImmutableStack.Create(1, 2));
+        AssertLoss("ConcurrentStack", new ConcurrentStack<int>([1, 2]));
+        AssertLoss("PriorityQueue", new PriorityQueue<int, int>([(1, 1)]));
+        AssertLoss("cannot be restored", new Lines([1]));
+
+        static void AssertLoss<T>(string expected, T value) =>
+            Assert.Contains(expected, DescribeLoss(value), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_round_trip_check_accepts_what_JSON_restores()
+    {
+        var history = new History<string> { Cache = "ignored" };
+        history.AddStep("first");
+        history.AddStep("second");
+        IReadOnlyList<int> list = [1, 2];
+
+        Assert.Null(DescribeLoss(history));
+        Assert.Null(DescribeLoss(new Basket("ann") { Prices = { ["tea"] = 3 } }));
+        Assert.Null(DescribeLoss(new Invoice(7)));
+        Assert.Null(DescribeLoss((DateTimeOffset.UnixEpoch, 1.50m, Guid.Empty, new Uri("urn:a"), DayOfWeek.Friday)));
+        Assert.Null(DescribeLoss((list, list.Select(item => -item), list.ToHashSet(), list.ToImmutableArray())));
+        Assert.Null(DescribeLoss(ImmutableQueue.Create(1, 2, 3)));
+    }
+
+    private static string? DescribeLoss<T>(T value) =>
+        new RoundTripCheck<T>(SerdeSource.Default.For<T>()).DescribeLoss(value);
+
     private static string Serialize<T>(T value)
     {
         var ofStreams = new ArrayBufferWriter<byte>();
@@ -79,6 +126,28 @@ public sealed class DefaultSerdeTests
         {
             _items.Add(item);
             Changes++;
+        }
+    }
+
+    private sealed class History<T>
+    {
+        private int _steps;
+
+        public int Count => _steps;
+
+        public int Doubled => _steps * 2;
+
+        public Stack<T> Undo { get; } = new();
+
+        public Stack<T> Redo { get; set; } = new();
+
+        [JsonIgnore]
+        public string? Cache { get; set; }
+
+        public void AddStep(T step)
+        {
+            Undo.Push(step);
+            _steps++;
         }
     }
 

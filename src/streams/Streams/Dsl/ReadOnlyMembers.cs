@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Collections;
 using System.Reflection;
 using System.Text.Json;
@@ -7,7 +8,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Reads back the properties that have no public setter.</summary>
+/// <summary>Reads back the properties that have no public setter, and stacks in their order.</summary>
 /// <remarks>
 /// System.Text.Json writes such properties, and skips them when it reads. Stores keep their values as bytes, so an
 /// aggregate would lose them with every record.
@@ -18,8 +19,26 @@ internal static class ReadOnlyMembers
 
     public static JsonSerializerOptions AddTo(JsonSerializerOptions options) => new(options)
     {
-        TypeInfoResolver = options.TypeInfoResolver!.WithAddedModifier(AddSetters),
+        TypeInfoResolver = options.TypeInfoResolver!.WithAddedModifier(AddSetters).WithAddedModifier(KeepStackOrder),
     };
+
+    /// <summary>A stack is written from its top, and its items are pushed in that order when it is read.</summary>
+    private static void KeepStackOrder(JsonTypeInfo type)
+    {
+        if (type.Type.IsGenericType && type.Type.GetGenericTypeDefinition() == typeof(Stack<>))
+        {
+            var reverse = new Action<object>(ReverseStack<object>).Method.GetGenericMethodDefinition();
+            type.OnDeserialized = reverse.MakeGenericMethod(type.ElementType!).CreateDelegate<Action<object>>();
+        }
+    }
+
+    private static void ReverseStack<T>(object value)
+    {
+        var stack = (Stack<T>)value;
+        var items = stack.ToArray();
+        stack.Clear();
+        Array.ForEach(items, stack.Push);
+    }
 
     private static void AddSetters(JsonTypeInfo type)
     {
@@ -89,7 +108,8 @@ internal static class ReadOnlyMembers
         if (!type.IsInterface)
         {
             var isFillable = type.GetInterface(typeof(ICollection<>).Name) is not null
-                || type.Name == typeof(Queue<>).Name;
+                || type.Name == typeof(Queue<>).Name
+                || type.Name == typeof(Stack<>).Name;
             return isFillable && type.GetConstructor(Type.EmptyTypes) is not null;
         }
 
@@ -120,7 +140,32 @@ internal static class ReadOnlyMembers
 
         var field = names.Select(name => property.DeclaringType!.GetField(name, PrivateFields))
             .FirstOrDefault(field => property.PropertyType.IsAssignableFrom(field?.FieldType));
+        field ??= FindReturnedField(property);
         return field is null ? null : (owner, value) => SetField(field, owner, value);
+    }
+
+    /// <summary>Finds the field that a getter returns unchanged. Only its code proves that; a name does not.</summary>
+    private static FieldInfo? FindReturnedField(PropertyInfo property)
+    {
+        const byte Nop = 0x00, LoadThis = 0x02, LoadField = 0x7B, Return = 0x2A;
+        const byte StoreLocal = 0x0A, Jump = 0x2B, LoadLocal = 0x06;
+        var token = property.GetMethod?.GetMethodBody()?.GetILAsByteArray() switch
+        {
+            [LoadThis, LoadField, .. var operand, Return] => operand,
+            // A getter with braces in a debug build.
+            [Nop, LoadThis, LoadField, .. var operand, StoreLocal, Jump, 0, LoadLocal, Return] => operand,
+            _ => [],
+        };
+        if (token.Length != sizeof(int))
+        {
+            return null;
+        }
+
+        var field = property.Module.ResolveField(
+            BinaryPrimitives.ReadInt32LittleEndian(token),
+            property.DeclaringType!.GenericTypeArguments,
+            genericMethodArguments: null);
+        return field?.FieldType == property.PropertyType ? field : null;
     }
 
     private static void SetField(FieldInfo field, object owner, object? value)

@@ -24,7 +24,7 @@ public abstract class SerdeSource
     {
         // State would lose the members that the client's default JSON writes and does not read back.
         var isDefaultJson = Serdes.FindJsonOptions(source) == DefaultJson.Options;
-        return new ClientSource(isDefaultJson ? Serdes.Json(DefaultOptions) : source);
+        return isDefaultJson ? Default : new ClientSource(source);
     }
 
     /// <summary>The format for keys and values of a type. Never null.</summary>
@@ -96,8 +96,10 @@ public abstract class SerdeSource
         public T? Read(ReadOnlySpan<byte> bytes) => _serde.Read(bytes);
     }
 
-    private sealed class JsonSerde<T>(JsonSerializerOptions options) : ISerde<T>
+    private sealed class JsonSerde<T>(JsonSerializerOptions options) : ILossySerde<T>
     {
+        public RoundTripCheck<T> RoundTripCheck => field ??= new(this);
+
         public void Write(T value, IBufferWriter<byte> destination)
         {
             using var writer = new Utf8JsonWriter(destination);

@@ -44,6 +44,9 @@ internal sealed class TaskContext(
     /// <summary>The number of dropped records, by reason.</summary>
     public IReadOnlyDictionary<string, long> DroppedCounts => dropped.Counts;
 
+    /// <summary>Null for global tables, and outside a running application.</summary>
+    public ApplicationWarnings? Warnings { get; init; }
+
     /// <summary>Provides the storage for the entries of the task's stores.</summary>
     public StateMemory Memory { get; init; } = new(disk: null, maxBytes: 0);
 

@@ -11,6 +11,7 @@ internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<st
         var context = new TaskContext(setup.ApplicationId, id, output, setup.Options.Time, globalStores, setup.Dropped)
         {
             Memory = setup.Memory,
+            Warnings = setup.Warnings,
             Watermarks = new Watermarks(setup.TimedTopics),
             MaxWaitingBytes = setup.Options.CacheBytes,
             HoldsUpdates = !setup.Options.EmitsEagerly && setup.Options.CacheBytes > 0,

@@ -10,6 +10,7 @@ namespace Milena.Streams;
 internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
 {
     private readonly IRecordSerde<T>? _recordSerde = serde as IRecordSerde<T>;
+    private readonly RoundTripCheck<T>? _roundTripCheck = isKey ? null : (serde as ILossySerde<T>)?.RoundTripCheck;
     private ArrayBufferWriter<byte>? _writer;
 
     /// <summary>Serializes a value into a reusable buffer. The bytes are valid until the result is disposed.</summary>
@@ -28,6 +29,7 @@ internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
         if (_recordSerde is null)
         {
             serde.Write(value, writer);
+            _roundTripCheck?.SampleValue(value);
             return;
         }
 
