@@ -97,10 +97,22 @@ internal sealed class Delivery(
     private List<KeyValuePair<string, byte[]?>> SelectHeaders(Schedule schedule) =>
         ForwardedHeaders.SelectForDelivery(schedule.Headers, partition.Source.Topic, partition.Target);
 
+    /// <summary>
+    /// Places keys as the schedule topic's producers do, so that their delivered and direct records meet. The
+    /// partitioner that a target requires takes precedence in every producer.
+    /// </summary>
+    private async Task<Producer> CreateProducerAsync(CancellationToken cancellation)
+    {
+        var source = await client.Keys.GetTopicAsync(partition.Source.Topic, cancellation);
+        var usesCrc32 = source.KeyPartitioning == KeyPartitioning.Crc32;
+        var partitioner = usesCrc32 ? Partitioners.ConsistentRandom : Partitioners.Murmur2Random;
+        return client.CreateProducer(_options with { Partitioner = partitioner });
+    }
+
     private async Task<DeliveryResult> RunInTransactionAsync(
         Func<Producer, Task<DeliveryResult>> write, CancellationToken cancellation)
     {
-        _producer ??= client.CreateProducer(_options);
+        _producer ??= await CreateProducerAsync(cancellation);
         var producer = _producer;
         try
         {

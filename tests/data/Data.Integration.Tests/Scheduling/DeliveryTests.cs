@@ -363,6 +363,28 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await host.StopAsync();
     }
 
+    [Theory]
+    [InlineData("crc32", "false", true)]
+    [InlineData("crc32", "true", false)]
+    [InlineData("murmur2", "false", false)]
+    public async Task Deliveries_follow_the_schedule_topics_partitioner_unless_the_target_has_one(
+        string partitioner, string isTargetIndexed, bool expectsCrc32)
+    {
+        var target = $"orders-{Guid.NewGuid():N}";
+        var topic = new ScheduledTopic(Client, $"{target}-later", target);
+        Dictionary<string, string> targetSettings = new() { ["milena.key.index"] = isTargetIndexed };
+        await Client.Admin.CreateTopicAsync(target, partitions: 3, configs: targetSettings);
+        await Client.Admin.CreateTopicAsync(
+            topic.Name, partitions: 1, configs: SettingsFor(target, $"milena.key.partitioner={partitioner}"));
+        var byCrc32 = Partitioners.Consistent(target, "kept"u8, true, 3);
+        var byMurmur2 = Partitioners.Murmur2(target, "kept"u8, true, 3);
+
+        await Client.ScheduleAsync(topic.Name, "kept", "yes", deliverAt: Now);
+
+        Assert.NotEqual(byCrc32, byMurmur2);
+        Assert.Equal(expectsCrc32 ? byCrc32 : byMurmur2, (await topic.ReceiveAsync(1))[0].Partition);
+    }
+
     [Fact]
     public async Task Schedules_and_cancels_follow_the_partitioner_of_their_topic()
     {
