@@ -20,15 +20,15 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
     private readonly RecordForwarder _forwarder = new(client, client.Options.Producer);
 
     /// <summary>
-    /// Checks that the topic exists, if its rows may be meant for a schedule topic. Sending would create an ordinary
-    /// topic, which never delivers schedules.
+    /// Checks that the topic exists, if one of its rows has a delivery time. Sending would create an ordinary topic,
+    /// which never delivers them. A cancellation alone cannot be told from an ordinary tombstone, which must not wait.
     /// </summary>
     /// <returns>Null if the rows may be sent.</returns>
     public async Task<Exception?> CheckScheduleTopicAsync(string topic, IEnumerable<OutboxRecord> rows)
     {
         try
         {
-            if (rows.Any(HasDeliveryTime) || rows.All(MayCancelSchedule))
+            if (rows.Any(HasDeliveryTime))
             {
                 await client.Admin.DescribeTopicAsync(topic).ConfigureAwait(false);
             }
@@ -38,10 +38,7 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
             return new ClientException(
-                e.Code,
-                $"The topic '{topic}' is missing, and neither schedules nor tombstones create it. Create it, with "
-                    + $"{Schedules.TargetSetting} if it is a schedule topic.",
-                e);
+                e.Code, $"The schedule topic '{topic}' is missing. Create it with {Schedules.TargetSetting}.", e);
         }
         catch (Exception e)
         {
@@ -90,8 +87,6 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
 
     private static bool HasDeliveryTime(OutboxRecord row) =>
         OutboxHeaders.Unpack(row.Headers).Exists(header => header.Key is Schedules.AtHeader or Schedules.AfterHeader);
-
-    private static bool MayCancelSchedule(OutboxRecord row) => row is { Key: not null, Value: null };
 
     private static List<OutboxRecord> TakeRun(List<OutboxRecord> lane, int start, int maxRows)
     {

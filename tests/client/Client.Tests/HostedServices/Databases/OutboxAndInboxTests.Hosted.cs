@@ -63,19 +63,16 @@ public abstract partial class OutboxAndInboxTests
     }
 
     [SkippableFact]
-    public async Task A_tombstone_waits_in_the_outbox_until_another_record_creates_its_topic()
+    public async Task A_tombstone_in_the_outbox_creates_its_topic()
     {
         await using var database = Open();
         await database.AddToOutboxAsync<string, string>(Name, "cancelled", null);
         await database.SaveChangesAsync();
 
         using var host = await StartInstanceAsync();
-        await WhenAsync(
-            stored => stored.Set<OutboxRecord>().AnyAsync(row => row.Error!.Contains("is missing")), "sending fails");
-        await StoreInOutboxAsync(("cancelled", "apples"));
 
         await WaitForOutboxCountAsync(0);
-        Assert.Equal([null, "apples"], await ReadValuesAsync());
+        Assert.Null(Assert.Single(await ReadValuesAsync()));
         await host.StopAsync();
     }
 
