@@ -165,7 +165,14 @@ public sealed class DefaultSerdeTests
         public Lines Lines { get; } = new([Cents]);
 
         public Tuple<IComparable> Rank { get; } = new(Cents);
+
+        public Payment Payment { get; } = new Cash(Cents);
     }
+
+    [JsonDerivedType(typeof(Cash))]
+    private abstract record Payment;
+
+    private sealed record Cash(int Cents) : Payment;
 
     private readonly struct Money(int cents)
     {

@@ -66,7 +66,7 @@ internal static class ReadOnlyMembers
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
         if (!visited.Add(type)
-            || type.IsDefined(typeof(JsonDerivedTypeAttribute))
+            || HasTypeDiscriminators(type)
             || type.IsDefined(typeof(JsonConverterAttribute)))
         {
             return true;
@@ -79,6 +79,13 @@ internal static class ReadOnlyMembers
             JsonTypeInfoKind.Object => HasUsableConstructor(contract) && CanFillMembers(contract, visited),
             _ => CanCreateCollection(type) && CanCreate(contract.ElementType!, visited),
         };
+    }
+
+    /// <summary>A derived type without a discriminator is written, but its JSON does not name it.</summary>
+    private static bool HasTypeDiscriminators(Type type)
+    {
+        var derivedTypes = type.GetCustomAttributes<JsonDerivedTypeAttribute>().ToList();
+        return derivedTypes.Count > 0 && derivedTypes.TrueForAll(derived => derived.TypeDiscriminator is not null);
     }
 
     private static bool CanFillMembers(JsonTypeInfo contract, HashSet<Type> visited)
