@@ -21,7 +21,8 @@ internal static partial class UncommittedReadWarning
 
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "The inbox of the group {Group} also handles aborted records, because the topic {Topic} has "
-            + "transactions. Set ReadCommitted = true in the consumer's options")]
+        Message = "The inbox of the group {Group} may handle aborted records, because the topic {Topic} has "
+            + "transactions. Set ReadCommitted = true in the consumer's options. For a share group, check that "
+            + "share.isolation.level is read_committed")]
     private static partial void ReadsUncommitted(ILogger logger, string group, string topic);
 }

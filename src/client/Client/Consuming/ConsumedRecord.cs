@@ -64,7 +64,7 @@ public sealed record ConsumedRecord<TKey, TValue>(
     /// <summary>How often a share group has delivered it, this time included; 0 outside of share groups.</summary>
     public int DeliveryCount { get; init; }
 
-    /// <summary>Whether it is part of a transaction, and its consumer also reads those that are aborted.</summary>
+    /// <summary>Whether it is part of a transaction, and its consumer may read those that are aborted.</summary>
     internal bool MayBeAborted
     {
         get => _mayBeAborted.IsSet;

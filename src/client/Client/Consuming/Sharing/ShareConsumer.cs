@@ -32,7 +32,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     {
         _reader = new ShareReader(cluster, group, options);
         _options = options;
-        _decoder = new FetchedRecordReader<TKey, TValue>(keys, values);
+        // The isolation level is a setting of the group, which its members do not learn.
+        _decoder = new FetchedRecordReader<TKey, TValue>(keys, values) { ReadsUncommitted = true };
         _decodeRecord = DecodeIfAcquired;
     }
 
