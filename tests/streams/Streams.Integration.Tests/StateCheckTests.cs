@@ -36,7 +36,9 @@ public sealed class StateCheckTests(BrokerFixture milena) : IClassFixture<Broker
     [Fact]
     public async Task It_counts_on_in_a_recreated_input()
     {
-        await CountAsync(added: 3, expected: 3);
+        // Two runs leave a transaction marker between the changes.
+        await CountAsync(added: 2, expected: 2);
+        await CountAsync(added: 1, expected: 3);
         await Admin.DeleteTopicAsync(_id);
         await CountAsync(added: 2, expected: 5);
     }

@@ -58,6 +58,19 @@ internal sealed record ApplicationLogs(
         return found;
     }
 
+    /// <summary>Whether any range has a committed record that matches.</summary>
+    public async Task<bool> ContainsRecordAsync(
+        IEnumerable<TopicPartition> partitions,
+        Func<TopicPartition, (long From, long End)> getRange,
+        Func<ConsumedRecord<byte[], byte[]>, bool> matches,
+        CancellationToken cancellation)
+    {
+        var isFound = false;
+        await ReadRangesAsync(
+            partitions, getRange, record => isFound |= matches(record), isDone: _ => isFound, cancellation);
+        return isFound;
+    }
+
     /// <summary>Counts the committed records of all ranges.</summary>
     public async Task<long> CountRecordsAsync(
         IEnumerable<TopicPartition> partitions,

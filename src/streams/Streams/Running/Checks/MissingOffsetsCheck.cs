@@ -28,13 +28,19 @@ internal sealed class MissingOffsetsCheck(ApplicationSetup setup, ApplicationLog
             return null;
         }
 
+        var firstInputTime = firstInputs.Values.Min();
         var hasOtherTimes = sources.Exists(source => source.ExtractsTimes);
-        var since = hasOtherTimes ? OffsetSpec.Earliest : OffsetSpec.At(firstInputs.Values.Min());
+        var since = hasOtherTimes ? OffsetSpec.Earliest : OffsetSpec.At(firstInputTime);
         var starts = await setup.Client.Admin.ListOffsetsAsync(
             changelogs.ToDictionary(partition => partition, _ => since), cancellation: cancellation);
-        var changes = await logs.FindFirstRecordsAsync(
-            changelogs, partition => (starts[partition].Offset ?? long.MaxValue, long.MaxValue), cancellation);
-        if (changes.Count == 0)
+
+        // The search by time also finds transaction markers, which have the broker's time and precede older changes.
+        var hasLaterChange = await logs.ContainsRecordAsync(
+            changelogs,
+            partition => (starts[partition].Offset ?? long.MaxValue, long.MaxValue),
+            change => hasOtherTimes || change.Timestamp >= firstInputTime,
+            cancellation);
+        if (!hasLaterChange)
         {
             return null;
         }
