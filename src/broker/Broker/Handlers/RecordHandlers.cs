@@ -18,6 +18,8 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
 {
     private const long UnknownOffset = -1;
 
+    private readonly LogSettingsSource _settings = new(broker.Metadata, broker.Configs);
+
     /// <summary>The deadlines for the three phases of a deletion.</summary>
     /// <param name="Local">
     /// Limits the deletion on the leader. As in Kafka, a short request timeout does not cut this phase short.
@@ -114,7 +116,10 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         // A node without the tiered storage cannot delete there, and the records would reappear under the next leader.
         var settings = replica!.Log.Settings;
         var lacksStore = settings.RemoteStorageEnable && broker.Replicas.Tiers is null;
-        if (settings.CleanupPolicy == CleanupPolicies.Compact || lacksStore)
+
+        // The replica learns a changed policy only after the change is confirmed to the client.
+        var policy = _settings.Of(partition.Topic).CleanupPolicy;
+        if (policy == CleanupPolicies.Compact || lacksStore)
         {
             return (ErrorCode.PolicyViolation, UnknownOffset);
         }
