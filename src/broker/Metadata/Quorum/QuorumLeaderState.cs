@@ -10,7 +10,10 @@ public sealed record ReplicaStatus(
 /// <summary>A leader's state for each replica: how much it has flushed, and when it last fetched.</summary>
 internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs)
 {
+    private const int ObserverCheckIntervalMs = 1000;
+
     private readonly Dictionary<ReplicaKey, Replica> _replicas = [];
+    private long _nextObserverCheckMs = long.MinValue;
 
     public sealed class Replica
     {
@@ -104,8 +107,15 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
     public long MajorityFetchMs(VoterSet voters, ReplicaKey self, long nowMs) => FindValueReachedByMajority(
         voters, voter => voter == self ? nowMs : Find(voter)?.LastFetchMs ?? sinceMs);
 
+    /// <remarks>Looks only now and then: a look after every fetch would cost the square of the number of nodes.</remarks>
     public void RemoveSilentObservers(VoterSet voters, long beforeMs)
     {
+        if (beforeMs < _nextObserverCheckMs)
+        {
+            return;
+        }
+
+        _nextObserverCheckMs = beforeMs + ObserverCheckIntervalMs;
         foreach (var key in _replicas.Where(
             replica => replica.Value.LastFetchMs < beforeMs && !voters.Contains(replica.Key))
             .Select(replica => replica.Key).ToList())

@@ -150,6 +150,8 @@ public sealed partial class QuorumMachine
             }
             else
             {
+                // A majority granted the pre-vote a moment ago, so the voters or their disks are probably slow.
+                _extension.RecordTimeout(_now);
                 EnterProspective();
             }
         }
@@ -237,7 +239,7 @@ public sealed partial class QuorumMachine
         if (partitionRequest.PreVote)
         {
             // A replica that leads, or whose leader serves it, refuses pre-votes: no election is needed.
-            return Role != QuorumRole.Leader && !(Role == QuorumRole.Follower && _hasFetchedFromLeader);
+            return Role != QuorumRole.Leader && !HasLeaderContactAt(_now);
         }
 
         if (Role is not (QuorumRole.Unattached or QuorumRole.Prospective)

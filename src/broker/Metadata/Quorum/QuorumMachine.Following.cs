@@ -12,6 +12,7 @@ public sealed partial class QuorumMachine
     private RequestSlot _updateVoterSlot = new();
     private bool _hasFetchedFromLeader;
     private long _lastContactMs;
+    private long _contactEndsMs;
     private long _fetchSentMs;
     private long? _caughtUpMs;
 
@@ -21,7 +22,7 @@ public sealed partial class QuorumMachine
     /// </summary>
     public long? CaughtUpMs(long nowMs) =>
         Role == QuorumRole.Leader && HasCommittedInEpoch
-            ? _leadership!.MajorityFetchMs(_log.Voters, _self.Key, nowMs)
+            ? GetMajorityFetchMs(nowMs)
             : _caughtUpMs;
 
     /// <summary>
@@ -39,15 +40,20 @@ public sealed partial class QuorumMachine
         _fetchSnapshotSlot = new RequestSlot();
         _isOffered = false;
         _hasFetchedFromLeader = false;
-        _lastContactMs = _now;
-        _roleEndsMs = _now + NextFetchTimeoutMs();
+        RestartFetchTimeout();
     }
 
     private void OnLeaderContact()
     {
         _hasFetchedFromLeader = true;
+        RestartFetchTimeout();
+    }
+
+    private void RestartFetchTimeout()
+    {
         _lastContactMs = _now;
-        _roleEndsMs = _now + NextFetchTimeoutMs();
+        _contactEndsMs = _now + NextFetchTimeoutMs();
+        _roleEndsMs = _contactEndsMs + _extension.Ms;
     }
 
     /// <summary>
@@ -116,6 +122,13 @@ public sealed partial class QuorumMachine
     {
         if (_now >= _roleEndsMs)
         {
+            // The role ends earlier when the leader has resigned or its process has ended, which is no slowness.
+            var hasTimedOut = _now >= _contactEndsMs;
+            if (hasTimedOut)
+            {
+                _extension.RecordTimeout(_now);
+            }
+
             if (MayBeCandidate)
             {
                 EnterProspective();
@@ -153,6 +166,13 @@ public sealed partial class QuorumMachine
         // A discovery fetch only finds the leader. Its records are ignored; the next fetch returns them again.
         var isDiscovery = _discovery.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
         var isCurrent = !isDiscovery && _fetchSlot.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
+        // A refused or broken connection fails a request much sooner.
+        var hasTimedOut = isCurrent && response is null && _now - _fetchSentMs > _settings.RequestTimeoutMs / 2;
+        if (hasTimedOut)
+        {
+            _extension.RecordTimeout(_now);
+        }
+
         if (response is null
             || response.ErrorCode != ErrorCode.None
             || QuorumMessages.Partition(response) is not { } result)
@@ -173,6 +193,7 @@ public sealed partial class QuorumMachine
             return;
         }
 
+        _extension.RecordDelay(_now - _fetchSentMs - _settings.FetchMaxWaitMs, _now);
         var fetchOffset = QuorumMessages.Partition((FetchRequest)sent.Request)!.FetchOffset;
         if (fetchOffset < _log.EndOffset)
         {

@@ -19,6 +19,12 @@ public sealed partial class QuorumMachine
     private QuorumLeaderState? _leadership;
 
     /// <summary>
+    /// A response renews its receiver's contact and leases. A leader that waits longer than usual for a majority may
+    /// have been replaced, so it holds the fetches back meanwhile.
+    /// </summary>
+    private bool MayServeFetches => Role == QuorumRole.Leader && HasLeaderContactAt(_now);
+
+    /// <summary>
     /// The status of the voters, ordered by id, followed by the observers. Empty unless this replica leads.
     /// </summary>
     public IReadOnlyList<ReplicaStatus> Replicas(long nowMs)
@@ -95,9 +101,9 @@ public sealed partial class QuorumMachine
     private long GetLeaderDeadline()
     {
         var deadline = GetCheckQuorumDeadline();
-        foreach (var fetch in _parkedFetches)
+        if (MayServeFetches)
         {
-            deadline = Math.Min(deadline, fetch.DeadlineMs);
+            deadline = _parkedFetches.Aggregate(deadline, (earliest, fetch) => Math.Min(earliest, fetch.DeadlineMs));
         }
 
         foreach (var voter in OtherVoters)
@@ -118,14 +124,17 @@ public sealed partial class QuorumMachine
         return replica.Begin.DueMs is { } due ? Math.Max(due, quietUntil) : long.MaxValue;
     }
 
+    private long GetMajorityFetchMs(long nowMs) => _leadership!.MajorityFetchMs(_log.Voters, _self.Key, nowMs);
+
     private long GetCheckQuorumDeadline() =>
-        _leadership!.MajorityFetchMs(_log.Voters, _self.Key, _now) + _settings.CheckQuorumTimeoutMs;
+        Math.Max(GetMajorityFetchMs(_now) + _settings.CheckQuorumTimeoutMs + _extension.Ms, _stallGrace.EndsMs);
 
     private void ProceedLeader()
     {
         if (GetCheckQuorumDeadline() <= _now)
         {
             // A majority may follow another leader by now, so this leader could never commit another record.
+            _extension.RecordTimeout(_now);
             Resign();
             return;
         }
@@ -197,6 +206,11 @@ public sealed partial class QuorumMachine
         var diverges = needsSnapshot
             || epochEnd.Epoch != partitionRequest.LastFetchedEpoch
             || epochEnd.EndOffset < partitionRequest.FetchOffset;
+        if (_log.Voters.Contains(replica))
+        {
+            _extension.RecordDelay(_now - GetMajorityFetchMs(_now) - _settings.FetchMaxWaitMs, _now);
+        }
+
         var isTracked = false;
         if (replica.Id >= 0)
         {
@@ -214,6 +228,12 @@ public sealed partial class QuorumMachine
         }
 
         AdvanceHighWatermark();
+        if (!isTracked && !MayServeFetches)
+        {
+            RespondWhenDurable(requestId, CreateFetchResponse(ErrorCode.NotLeaderOrFollower));
+            return;
+        }
+
         var maxWaitMs = isTracked ? Math.Min(request.MaxWaitMs, _settings.FetchTimeoutMs) : 0;
         ServeOrParkFetch(
             new ParkedFetch(
@@ -273,7 +293,7 @@ public sealed partial class QuorumMachine
             ServeFetch(earlier);
         }
 
-        if (Role != QuorumRole.Leader || CanCompleteFetch(fetch))
+        if (Role != QuorumRole.Leader || (MayServeFetches && CanCompleteFetch(fetch)))
         {
             ServeFetch(fetch);
         }
@@ -290,7 +310,7 @@ public sealed partial class QuorumMachine
 
     private void CompleteParkedFetches()
     {
-        if (_parkedFetches.Exists(CanCompleteFetch))
+        if (_parkedFetches.Exists(CanCompleteFetch) && MayServeFetches)
         {
             var ready = _parkedFetches.FindAll(CanCompleteFetch);
             _parkedFetches.RemoveAll(ready.Contains);
@@ -300,7 +320,7 @@ public sealed partial class QuorumMachine
 
     private void ServeFetch(ParkedFetch fetch)
     {
-        if (Role != QuorumRole.Leader)
+        if (!MayServeFetches)
         {
             RespondWhenDurable(fetch.RequestId, CreateFetchResponse(ErrorCode.NotLeaderOrFollower));
             return;

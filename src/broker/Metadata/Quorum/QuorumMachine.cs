@@ -44,6 +44,7 @@ public sealed partial class QuorumMachine
     private readonly LogOutline _log;
     private readonly ImmutableArray<QuorumPeer> _bootstrap;
     private readonly Random _random;
+    private readonly TimeoutExtension _extension;
     private readonly List<QuorumOutput> _outputs = [];
     private readonly Queue<QuorumOutput.Respond> _parkedResponses = new();
 
@@ -59,6 +60,9 @@ public sealed partial class QuorumMachine
     /// When the current role times out: the election has failed, or the leader has been silent for too long.
     /// </summary>
     private long _roleEndsMs;
+
+    /// <summary>The last contact before a stall of this replica, and how long it then waits for the next one.</summary>
+    private (long ContactMs, long EndsMs) _stallGrace;
 
     /// <param name="stored">The election state on disk; <see cref="ElectionState.Initial"/> if there is none.</param>
     /// <param name="bootstrap">Addresses to ask for a leader while the log names no voters.</param>
@@ -76,6 +80,7 @@ public sealed partial class QuorumMachine
         _log = log;
         _random = random;
         _now = nowMs;
+        _extension = new TimeoutExtension(settings, nowMs);
         _bootstrap = [.. bootstrap];
         // A log written without an election state file still contains its epochs.
         _election = stored.Epoch >= log.LastEpoch
@@ -99,10 +104,24 @@ public sealed partial class QuorumMachine
     public long HighWatermark { get; private set; }
 
     /// <summary>
-    /// True if this replica leads, or its leader has responded to it. False while it knows the leader only from other
-    /// replicas.
+    /// True if this replica leads and hears a majority, or if it hears its leader. False while it knows the leader only
+    /// from other replicas.
     /// </summary>
-    public bool HasLeaderContact => Role == QuorumRole.Leader || (Role == QuorumRole.Follower && _hasFetchedFromLeader);
+    /// <remarks>
+    /// It ignores <see cref="TimeoutExtensionMs"/>: an isolated broker must stop in time, however slow the cluster was.
+    /// </remarks>
+    public bool HasLeaderContactAt(long nowMs) => Role switch
+    {
+        QuorumRole.Leader => nowMs < GetMajorityFetchMs(nowMs) + _settings.CheckQuorumTimeoutMs,
+        QuorumRole.Follower => _hasFetchedFromLeader && nowMs < _contactEndsMs,
+        _ => false,
+    };
+
+    /// <inheritdoc cref="TimeoutExtension"/>
+    public int TimeoutExtensionMs => _extension.Ms;
+
+    /// <summary>How long the transport waits for the response to a request that is sent now.</summary>
+    public int RequestTimeoutMs => _settings.RequestTimeoutMs + _extension.Ms;
 
     public bool IsVoter => _log.Voters.Contains(_self.Key);
 
@@ -148,6 +167,36 @@ public sealed partial class QuorumMachine
     {
         _now = Math.Max(_now, nowMs);
         RunDueSteps();
+    }
+
+    /// <summary>
+    /// Reports that this process is late: <see cref="NextDeadlineMs"/> has passed without a <see cref="Tick"/>. Call it
+    /// before the next input.
+    /// </summary>
+    /// <remarks>
+    /// Silence during a stall says nothing about the peers, whose messages may wait unread. The grace is given once
+    /// for each contact, so that a replica that is always late still notices a failure.
+    /// </remarks>
+    public void RecordLateness(long lateMs, long nowMs)
+    {
+        _now = Math.Max(_now, nowMs);
+        _extension.RecordDelay(lateMs, _now);
+        if (lateMs <= _extension.NormalDelayMs || Role is not (QuorumRole.Leader or QuorumRole.Follower))
+        {
+            return;
+        }
+
+        var contactMs = Role == QuorumRole.Leader ? GetMajorityFetchMs(_now) : _lastContactMs;
+        if (contactMs == _stallGrace.ContactMs)
+        {
+            return;
+        }
+
+        _stallGrace = (contactMs, _now + (_settings.FetchTimeoutMs / 2));
+        if (Role == QuorumRole.Follower && _hasFetchedFromLeader)
+        {
+            _roleEndsMs = Math.Max(_roleEndsMs, _stallGrace.EndsMs);
+        }
     }
 
     /// <summary>
@@ -423,7 +472,11 @@ public sealed partial class QuorumMachine
         _outputs.Add(new QuorumOutput.Append(batches));
     }
 
-    private long NextElectionTimeoutMs() => _settings.ElectionTimeoutMs + _random.Next(_settings.ElectionTimeoutMs);
+    private long NextElectionTimeoutMs()
+    {
+        var timeoutMs = _settings.ElectionTimeoutMs + (_extension.Ms / 2);
+        return timeoutMs + _random.Next(timeoutMs);
+    }
 
     private IEnumerable<Voter> OtherVoters => _log.Voters.All.Where(voter => voter.Key != _self.Key);
 }

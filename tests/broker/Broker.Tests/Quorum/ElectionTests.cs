@@ -123,13 +123,13 @@ public sealed class ElectionTests
     {
         var replica = new MachineFixture().Follow();
         replica.Respond(replica.TakeSends<FetchRequest>()[^1], CreateFetchResponse(2, 1, 0));
-        Assert.True(replica.Machine.HasLeaderContact);
+        Assert.True(replica.HasLeaderContact);
         replica.AdvanceMs(replica.Settings.FetchTimeoutMs * 5 / 4);
-        Assert.False(replica.Machine.HasLeaderContact);
+        Assert.False(replica.HasLeaderContact);
         replica.Respond(replica.TakeSends<VoteRequest>()[0], CreateVoteResponse(1, granted: false, leader: 2));
         Assert.Equal(
             (QuorumRole.Follower, 2, false),
-            (replica.Machine.Role, replica.Machine.LeaderId, replica.Machine.HasLeaderContact));
+            (replica.Machine.Role, replica.Machine.LeaderId, replica.HasLeaderContact));
     }
 
     [Fact]

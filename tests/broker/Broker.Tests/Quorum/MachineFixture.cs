@@ -36,6 +36,8 @@ internal sealed class MachineFixture
 
     public long NowMs { get; private set; } = 1_000_000;
 
+    public bool HasLeaderContact => Machine.HasLeaderContactAt(NowMs);
+
     public List<QuorumOutput> Outputs { get; } = [];
 
     public static ReplicaKey KeyOf(int id) => new(id, new Guid(id, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7));
@@ -74,6 +76,15 @@ internal sealed class MachineFixture
     {
         NowMs += ms;
         ApplyInput(machine => machine.Tick(NowMs));
+    }
+
+    /// <summary>Advances the time while the process stands still, and so misses its deadline.</summary>
+    public void StallMs(long ms)
+    {
+        var deadlineMs = Machine.NextDeadlineMs;
+        NowMs += ms;
+        Machine.RecordLateness(NowMs - deadlineMs, NowMs);
+        AdvanceMs(0);
     }
 
     /// <summary>Tells the machine that its latest election state has been persisted, and returns that state.</summary>

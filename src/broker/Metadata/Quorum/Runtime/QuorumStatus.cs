@@ -34,6 +34,9 @@ public sealed record QuorumStatus(
     /// <inheritdoc cref="QuorumMachine.CaughtUpMs"/>
     public long? CaughtUpMs { get; init; }
 
+    /// <inheritdoc cref="QuorumMachine.TimeoutExtensionMs"/>
+    public int TimeoutExtensionMs { get; init; }
+
     /// <summary>
     /// The voters among a leader's replicas that have not fetched since an observer of the same node id did.
     /// </summary>

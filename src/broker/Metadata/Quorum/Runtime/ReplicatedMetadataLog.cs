@@ -52,6 +52,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     private QuorumRole _loggedRole = QuorumRole.Unattached;
     private int _loggedEpoch = -1;
     private long _lastRequestId;
+    private long _tickDueMs = long.MaxValue;
     private SnapshotPart? _incomingSnapshot;
     private Snapshot? _frozenSnapshot;
     private Task _freezing = Task.CompletedTask;
@@ -122,7 +123,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                     machine.Epoch,
                     machine.LeaderId,
                     machine.Leader,
-                    machine.HasLeaderContact,
+                    machine.HasLeaderContactAt(now),
                     machine.IsVoter,
                     machine.HasVoted,
                     machine.Log.Voters,
@@ -133,6 +134,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                     replicas)
                 {
                     CaughtUpMs = machine.CaughtUpMs(now),
+                    TimeoutExtensionMs = machine.TimeoutExtensionMs,
                     Replaced = machine.Role == QuorumRole.Leader
                         ? QuorumStatus.ReplacedAmong(replicas)
                         : [.. _reportedReplaced.Where(machine.Log.Voters.Contains)],
@@ -409,6 +411,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             var before = Membership;
             try
             {
+                ReportLateness();
                 input(_machine);
                 foreach (var output in _machine.Drain())
                 {
@@ -442,11 +445,23 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    private void ScheduleTick(long deadlineMs) => _timer.Change(
-        deadlineMs == long.MaxValue
+    private void ReportLateness()
+    {
+        var now = NowMs;
+        if (now > _tickDueMs)
+        {
+            _machine.RecordLateness(now - _tickDueMs, now);
+        }
+    }
+
+    private void ScheduleTick(long deadlineMs)
+    {
+        _tickDueMs = deadlineMs;
+        var delay = deadlineMs == long.MaxValue
             ? Timeout.InfiniteTimeSpan
-            : TimeSpan.FromMilliseconds(Math.Max(0, deadlineMs - NowMs)),
-        Timeout.InfiniteTimeSpan);
+            : TimeSpan.FromMilliseconds(Math.Max(0, deadlineMs - NowMs));
+        _timer.Change(delay, Timeout.InfiniteTimeSpan);
+    }
 
     private void LogRoleChange()
     {
@@ -587,11 +602,11 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
     private void SendInBackground(QuorumOutput.Send send)
     {
+        var timeout = TimeSpan.FromMilliseconds(_machine.RequestTimeoutMs);
         // Send on a separate task, so that the response cannot re-enter the machine while its outputs are processed.
         var sending = Task.Run(async () =>
         {
-            var response = await _transport.SendAsync(
-                send.To, send.Request, TimeSpan.FromMilliseconds(_configuration.Settings.RequestTimeoutMs));
+            var response = await _transport.SendAsync(send.To, send.Request, timeout);
             DriveMachine(machine => machine.OnResponse(send, response, NowMs));
         });
         if (send.Request is EndQuorumEpochRequest)

@@ -1,0 +1,128 @@
+using Milena.Metadata.Quorum;
+using Milena.Protocol;
+using static Milena.Broker.Tests.Quorum.MachineFixture;
+
+namespace Milena.Broker.Tests.Quorum;
+
+/// <summary>How a replica's timeouts adapt to stalls and to slow peers.</summary>
+public sealed class SlowQuorumTests
+{
+    [Fact]
+    public void A_follower_of_a_slow_leader_waits_longer_but_reports_the_lost_contact_in_time()
+    {
+        var replica = FollowSlowLeader();
+        replica.AdvanceMs(2000);
+        Assert.Equal(QuorumRole.Follower, replica.Machine.Role);
+        Assert.False(replica.HasLeaderContact);
+        Assert.True(replica.Machine.RequestTimeoutMs > 2000);
+
+        replica.AdvanceMs(TimeoutExtension.MaxMs);
+        Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
+    }
+
+    [Fact]
+    public void The_end_of_a_slow_leaders_process_starts_an_election_at_once()
+    {
+        var replica = FollowSlowLeader();
+        replica.ApplyInput(machine => machine.OnPeerDown(VoterOf(2).Peer, replica.NowMs));
+        replica.AdvanceMs(replica.Settings.ElectionBackoffMaxMs / 20);
+        Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
+    }
+
+    [Fact]
+    public void The_timeouts_return_to_normal_when_the_leader_is_punctual_again()
+    {
+        var replica = FollowSlowLeader();
+        RespondToFetches(replica, count: 400, afterMs: replica.Settings.FetchMaxWaitMs);
+        Assert.InRange(replica.Machine.TimeoutExtensionMs, 0, 10);
+    }
+
+    [Fact]
+    public void A_stalled_follower_gives_its_leader_one_more_chance()
+    {
+        var replica = new MachineFixture().Follow();
+        RespondToFetches(replica, count: 1, afterMs: 0);
+        replica.StallMs(60_000);
+        Assert.Equal(QuorumRole.Follower, replica.Machine.Role);
+        Assert.False(replica.HasLeaderContact);
+        Assert.Equal(replica.Settings.FetchTimeoutMs / 2, replica.Machine.TimeoutExtensionMs);
+
+        replica.StallMs(60_000);
+        Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
+    }
+
+    [Fact]
+    public void A_stalled_leader_stays_if_a_majority_fetches_right_afterwards()
+    {
+        var leader = new MachineFixture().LeadAndCommit();
+        leader.StallMs(60_000);
+        Assert.Equal(QuorumRole.Leader, leader.Machine.Role);
+        Assert.False(leader.HasLeaderContact);
+
+        var machine = leader.Machine;
+        leader.Ask<FetchResponse>(Fetch(2, machine.Epoch, machine.Log.EndOffset, machine.Epoch));
+        leader.AdvanceMs(leader.Settings.FetchTimeoutMs);
+        Assert.True(leader.HasLeaderContact);
+    }
+
+    [Fact]
+    public void A_leader_that_waits_longer_for_its_majority_renews_no_observers_contact_meanwhile()
+    {
+        var leader = new MachineFixture().LeadAndCommit();
+        var machine = leader.Machine;
+        leader.StallMs(60_000);
+        leader.Ask<FetchResponse>(Fetch(replica: 9, machine.Epoch, machine.Log.EndOffset, machine.Epoch));
+        var observersFetch = leader.LastRequestId;
+        leader.AdvanceMs(leader.Settings.FetchMaxWaitMs);
+        Assert.Null(leader.ResponseTo<FetchResponse>(observersFetch));
+        Assert.True(machine.NextDeadlineMs > leader.NowMs);
+
+        leader.Ask<FetchResponse>(Fetch(replica: 2, machine.Epoch, machine.Log.EndOffset, machine.Epoch));
+        Assert.NotNull(leader.ResponseTo<FetchResponse>(observersFetch));
+    }
+
+    [Fact]
+    public void A_stalled_leader_without_a_majority_resigns()
+    {
+        var leader = new MachineFixture().LeadAndCommit();
+        leader.StallMs(60_000);
+        leader.AdvanceMs(leader.Settings.FetchTimeoutMs / 2);
+        Assert.Equal(QuorumRole.Resigned, leader.Machine.Role);
+    }
+
+    [Fact]
+    public void Elections_that_time_out_get_longer()
+    {
+        var replica = new MachineFixture();
+        replica.AdvanceMs(2 * replica.Settings.ElectionTimeoutMs);
+        var lengthMs = 0L;
+        for (var election = 0; election < 6; election++)
+        {
+            var granted = CreateVoteResponse(replica.Machine.Epoch, granted: true);
+            replica.Respond(replica.TakeSends<VoteRequest>()[^1], granted);
+            replica.SyncElection();
+            Assert.Equal(QuorumRole.Candidate, replica.Machine.Role);
+            lengthMs = replica.Machine.NextDeadlineMs - replica.NowMs;
+            replica.AdvanceMs(lengthMs);
+        }
+
+        Assert.True(lengthMs > 2 * replica.Settings.ElectionTimeoutMs, $"the last election took {lengthMs} ms");
+    }
+
+    private static MachineFixture FollowSlowLeader()
+    {
+        var replica = new MachineFixture().Follow();
+        RespondToFetches(replica, count: 10, afterMs: 900);
+        return replica;
+    }
+
+    private static void RespondToFetches(MachineFixture replica, int count, int afterMs)
+    {
+        for (var response = 0; response < count; response++)
+        {
+            var fetch = replica.TakeSends<FetchRequest>()[^1];
+            replica.AdvanceMs(afterMs);
+            replica.Respond(fetch, CreateFetchResponse(leader: 2, epoch: 1, highWatermark: 0));
+        }
+    }
+}
