@@ -9,7 +9,9 @@ public readonly record struct ReplicaId(Guid TopicId, int Partition, int BrokerI
     /// All replicas of a broker form one shard. Starting 5,000 replicas takes half a second this way, and minutes with
     /// a shard per replica.
     /// </summary>
-    public string ShardId => BrokerId.ToString(CultureInfo.InvariantCulture);
+    public string ShardId => ShardIdOf(BrokerId);
+
+    internal static string ShardIdOf(int brokerId) => brokerId.ToString(CultureInfo.InvariantCulture);
 
     /// <summary><c>topicId/partition@brokerId</c>, the topic id as 32 hex digits.</summary>
     public override string ToString() =>

@@ -1,3 +1,5 @@
+using System.Text;
+using Akka;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Sharding;
@@ -12,16 +14,49 @@ public static class ReplicaSharding
 {
     public const string TypeName = "replica";
 
-    /// <summary>Starts this node's shard region. Messages to replicas go in an <see cref="Envelope"/>.</summary>
+    // Akka's types for these messages are internal. Their wire format is public, and stays the same across versions.
+    private const int ShardingSerializerId = 13;
+    private const string HostShardManifest = "BF";
+
+    /// <summary>
+    /// Starts this node's shard region with its one shard. Messages to replicas go in an <see cref="Envelope"/>.
+    /// </summary>
+    /// <remarks>
+    /// The shard's home is known, so the region does not ask the shard coordinator, which decides only with a majority
+    /// of all nodes. The coordinator still runs, because nodes of 0.4.0 and earlier ask it.
+    /// </remarks>
     /// <param name="brokerAddress">The Akka address of a broker; null while the broker is unknown or down.</param>
-    public static Task<IActorRef> StartAsync(ActorSystem system, ReplicaHost host, Func<int, Address?> brokerAddress) =>
-        ClusterSharding.Get(system).StartAsync(
+    public static async Task<IActorRef> StartAsync(
+        ActorSystem system, ReplicaHost host, Func<int, Address?> brokerAddress)
+    {
+        var region = await ClusterSharding.Get(system).StartAsync(
             TypeName,
             entityId => ReplicaActor.Props(host, ReplicaId.Parse(entityId)),
             ClusterShardingSettings.Create(system),
             new ReplicaMessageExtractor(),
             new BrokerPinnedAllocation(Cluster.Get(system), brokerAddress),
-            PoisonPill.Instance);
+            PoisonPill.Instance).ConfigureAwait(false);
+        region.Tell(CreateHostShardMessage(system, ReplicaId.ShardIdOf(host.BrokerId)), ActorRefs.NoSender);
+        // Akka's own task in this phase waits for the coordinator to move the shard, or for the region's end.
+        CoordinatedShutdown.Get(system).AddTask(
+            CoordinatedShutdown.PhaseClusterShardingShutdownRegion, "stop-replicas", StopRegion);
+        return region;
+
+        Task<Done> StopRegion()
+        {
+            region.Tell(PoisonPill.Instance, ActorRefs.NoSender);
+            return Task.FromResult(Done.Instance);
+        }
+    }
+
+    /// <summary>The message with which a shard coordinator gives a shard to a region.</summary>
+    private static object CreateHostShardMessage(ActorSystem system, string shardId)
+    {
+        // A Protobuf message whose first field is a string. An id has fewer than 128 bytes, so its length takes one.
+        const byte firstFieldTag = 0x0a;
+        byte[] bytes = [firstFieldTag, (byte)shardId.Length, .. Encoding.ASCII.GetBytes(shardId)];
+        return system.Serialization.Deserialize(bytes, ShardingSerializerId, HostShardManifest);
+    }
 
     /// <summary>A message and the replica it is for.</summary>
     public sealed record Envelope(ReplicaId Id, object Message) : INoSerializationVerificationNeeded;

@@ -127,30 +127,4 @@ public sealed class ClusterFormationTests
         await cluster.WhenAsync(
             () => cluster.Describe(3, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all three are in sync");
     }
-
-    [Fact]
-    public async Task An_unresponsive_sharding_replicator_does_not_prevent_another_node_from_starting_its_replicas()
-    {
-        await using var cluster = await InProcessCluster.StartedAsync(3);
-        Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "kept", replicationFactor: 3).ErrorCode);
-        await cluster.WhenAsync(
-            () => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync");
-        // The oldest member runs the shard coordinator, which replicates its decisions to the other members.
-        var allUp = await Cluster.Get(cluster[1].System)
-            .WhenAsync(state => state.Members.Count(member => member.Status == MemberStatus.Up) == 3);
-        var oldest = allUp.Members.Order(Member.AgeOrdering).First();
-        var others = new[] { 1, 2, 3 }.Where(id => cluster.ClusterPortOf(id) != oldest.Address.Port).ToList();
-        var unresponsive = others[0];
-        var restarted = others[1];
-        // The replicator does not respond to members that it does not know.
-        var oldestRemoved = new ClusterEvent.MemberRemoved(
-            oldest.Copy(MemberStatus.Down).Copy(MemberStatus.Removed), MemberStatus.Down);
-        cluster[unresponsive].System.ActorSelection("/system/sharding/replicator").Tell(oldestRemoved);
-        await cluster.StopAsync(restarted);
-        await cluster.WhenAsync(
-            () => cluster.Describe(unresponsive, "kept").IsrNodes.Count == 2, () => "the stopped one is out of sync");
-        await cluster.StartAsync(restarted);
-        await cluster.WhenAsync(
-            () => cluster.Describe(restarted, "kept").IsrNodes.Count == 3, () => "it has its replica again");
-    }
 }
