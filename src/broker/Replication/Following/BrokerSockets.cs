@@ -16,6 +16,8 @@ internal static class BrokerSockets
     private const int ProbeAfterSeconds = 2;
     private const int ProbeIntervalSeconds = 1;
     private const int ProbeCount = 3;
+    private const byte Established = 1;
+    private const byte Closed = 7;
 
     /// <summary>
     /// Linux's TCP_USER_TIMEOUT: how long sent bytes may stay unacknowledged. No probes are sent meanwhile.
@@ -33,12 +35,14 @@ internal static class BrokerSockets
     {
         // Resolve the name outside the connect timeout, because a slow name server does not mean that the link is cut.
         var addresses = await Dns.GetHostAddressesAsync(host, cancellation).ConfigureAwait(false);
+        using var abort = new CancellationTokenSource();
         using var connectTimeout = new CancellationTokenSource(timeouts.ForSilence(ConnectTimeout));
+        using var registration = connectTimeout.Token.Register(AbortUnlessConnected);
         try
         {
-            await socket.ConnectAsync(addresses, port, connectTimeout.Token).ConfigureAwait(false);
+            await socket.ConnectAsync(addresses, port, abort.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (connectTimeout.IsCancellationRequested)
+        catch (OperationCanceledException) when (abort.IsCancellationRequested)
         {
             throw new SocketException((int)SocketError.TimedOut);
         }
@@ -52,32 +56,47 @@ internal static class BrokerSockets
         socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeIntervalSeconds);
         socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, ProbeCount);
         socket.TrySetLinuxTcpOption(UserTimeoutOption, userTimeoutMs);
+
+        // A busy process may run the timer before it learns of a connection that the kernel made long ago.
+        void AbortUnlessConnected()
+        {
+            if (ReadTcpState(socket) != Established)
+            {
+                abort.Cancel();
+            }
+        }
     }
 
     /// <summary>
     /// Whether either side has closed a connection. It reads no data, so it may run beside a read. Always false outside
     /// Linux.
     /// </summary>
-    public static bool IsClosed(Socket socket)
+    public static bool IsClosed(Socket socket) => ReadTcpState(socket) is not (null or Established);
+
+    /// <returns>Linux's number for the connection's state; null where the system does not tell.</returns>
+    private static byte? ReadTcpState(Socket socket)
     {
         if (!OperatingSystem.IsLinux())
         {
-            return false;
+            return null;
         }
 
         // The first byte of TCP_INFO is the connection's state.
         const int tcpInfo = 11;
-        const int established = 1;
         Span<byte> state = stackalloc byte[1];
         try
         {
             var bytesRead = socket.GetRawSocketOption((int)ProtocolType.Tcp, tcpInfo, state);
-            return bytesRead == 1 && state[0] != established;
+            return bytesRead == 1 ? state[0] : null;
         }
-        catch (Exception e) when (e is ObjectDisposedException or SocketException)
+        catch (ObjectDisposedException)
+        {
+            return Closed;
+        }
+        catch (SocketException)
         {
             // Some sandboxes lack the option.
-            return e is ObjectDisposedException;
+            return null;
         }
     }
 }
