@@ -177,6 +177,13 @@ public sealed class ReplicaHost : IDisposable
     /// <summary>Notes that a fetch from a follower's registered incarnation has arrived, for any partition.</summary>
     public void RecordFetchFrom(int follower) => Followers.RecordFetch(follower);
 
+    /// <inheritdoc cref="FollowerLiveness.BeginLongFetch"/>
+    public long BeginLongFetchOf(int follower, TimeSpan maxWait) =>
+        Followers.BeginLongFetch(follower, maxWait < Settings.MaxLag ? maxWait : Settings.MaxLag);
+
+    /// <inheritdoc cref="FollowerLiveness.EndLongFetch"/>
+    public void EndLongFetchOf(int follower, long dueAt) => Followers.EndLongFetch(follower, dueAt);
+
     /// <summary>
     /// This broker's replica of a partition, found by the topic's name in the committed metadata; null if there is
     /// none.

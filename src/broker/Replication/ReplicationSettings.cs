@@ -52,6 +52,9 @@ public sealed record ReplicationSettings(
 {
     public FailureTimeouts Timeouts { get; init; } = FailureTimeouts.Default;
 
+    /// <summary>Whether the operator has chosen <see cref="MaxWait"/>. It then also holds for idle fetches.</summary>
+    public bool IsMaxWaitSet { get; init; }
+
     public static ReplicationSettings From(ConfigResolver configs)
     {
         var listener = FindValue("inter.broker.listener.name");
@@ -77,6 +80,7 @@ public sealed record ReplicationSettings(
             GetDuration("remote.log.manager.task.interval.ms"))
         {
             Timeouts = new FailureTimeouts(configs.Static),
+            IsMaxWaitSet = configs.Static.FindSet("replica.fetch.wait.max.ms") is not null,
         };
 
         string? FindValue(string name) => configs.BrokerValue(MetadataImage.Empty, name);

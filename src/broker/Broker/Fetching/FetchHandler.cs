@@ -52,6 +52,11 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         scope.BeginRead();
         var firstAttempt = new Attempt(maxWait, IsFirst: true, IsHurried: false);
         var result = ReadIfDue(plan, ApplyQuota(limits), scope, firstAttempt, out _);
+        if (result is null && isRegistered && maxWait > broker.Replicas.Settings.MaxWait)
+        {
+            return WaitForIdleFollowerAsync(plan, limits, scope, maxWait);
+        }
+
         if (result is null)
         {
             return WaitForRecordsAsync(plan, limits, scope, maxWait);
@@ -191,6 +196,21 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         }
 
         return new Wait(waitTime, endsOnChange);
+    }
+
+    private async ValueTask<IResponseMessage?> WaitForIdleFollowerAsync(
+        FetchPlan plan, FetchLimits limits, IFetchScope scope, TimeSpan maxWait)
+    {
+        var follower = limits.Follower!.BrokerId;
+        var dueAt = broker.Replicas.BeginLongFetchOf(follower, maxWait);
+        try
+        {
+            return await WaitForRecordsAsync(plan, limits, scope, maxWait);
+        }
+        finally
+        {
+            broker.Replicas.EndLongFetchOf(follower, dueAt);
+        }
     }
 
     private async ValueTask<IResponseMessage?> WaitForRecordsAsync(

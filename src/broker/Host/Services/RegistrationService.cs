@@ -3,6 +3,7 @@ using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Protocol;
+using Milena.Replication;
 using Milena.Security.Authentication;
 
 namespace Milena.Host.Services;
@@ -110,6 +111,7 @@ internal sealed class RegistrationService(
         yield return CreateOnOffFeature(KeyIndexFeature.Name);
         yield return CreateOnOffFeature(KeyIndexFeature.PartitionerName);
         yield return CreateOnOffFeature(LogIdFeature.Name);
+        yield return CreateOnOffFeature(IdleFetchWait.Feature);
     }
 
     private static BrokerRegistrationRequest.Feature CreateOnOffFeature(string name) =>

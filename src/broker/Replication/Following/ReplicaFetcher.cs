@@ -37,6 +37,7 @@ internal sealed class ReplicaFetcher
     private volatile ILeaderConnection? _connection;
     private FollowerSession? _session;
     private int _consecutiveFailures;
+    private bool _wasLastResponseEmpty;
 
     /// <summary>
     /// Tracks the outage that begins when the connection breaks. Null until a fetch on the connection has succeeded, so
@@ -131,8 +132,7 @@ internal sealed class ReplicaFetcher
         var connection = _connection ?? await ConnectToLeaderAsync().ConfigureAwait(false);
         var brokerEpoch = _context.Broker(_context.BrokerId)?.Epoch
             ?? throw new IOException("This broker is not registered yet.");
-        // Limit the wait, so that a partition whose pause ends does not have to wait for a long poll.
-        var maxWait = round.UntilNext < _context.Settings.MaxWait ? round.UntilNext : _context.Settings.MaxWait;
+        var maxWait = ChooseMaxWait(round.UntilNext);
         var request = _session!.BuildRequest(round.Changed, round.Gone, brokerEpoch, maxWait);
         var pendingResponse = connection.RequestAsync<FetchResponse>(
             ApiKey.Fetch, request, _context.Settings.SocketTimeout, _stopped.Token);
@@ -143,6 +143,7 @@ internal sealed class ReplicaFetcher
         }
 
         var response = await pendingResponse.ConfigureAwait(false);
+        _wasLastResponseEmpty = response.Responses.Count == 0;
         var error = _session.HandleResponse(response);
         if (IsFetchSessionError(error))
         {
@@ -158,6 +159,15 @@ internal sealed class ReplicaFetcher
         _outage ??= new LeaderOutage(Leader, _context.Time);
         await ProcessFetchResponseAsync(response, connection).ConfigureAwait(false);
         _consecutiveFailures = 0;
+    }
+
+    /// <param name="untilNext">When the pause of a partition ends. It must not have to wait for a long poll.</param>
+    private TimeSpan ChooseMaxWait(TimeSpan untilNext)
+    {
+        var maxWait = _wasLastResponseEmpty
+            ? IdleFetchWait.Choose(_context.Settings, _context.Broker(Leader))
+            : _context.Settings.MaxWait;
+        return untilNext < maxWait ? untilNext : maxWait;
     }
 
     private static bool IsFetchSessionError(ErrorCode error) =>

@@ -8,14 +8,24 @@ namespace Milena.Replication;
 /// cut.
 /// </summary>
 /// <remarks>
-/// A follower fetches at least every <c>replica.fetch.wait.max.ms</c>, even if there are no records. A slow follower
+/// A follower fetches again after each response, even if there are no records. A slow follower
 /// keeps fetching, and gets <c>replica.lag.time.max.ms</c> to catch up. A silent follower would block all producers for
 /// that long if only its link to this broker is cut, because the controller then sees no fault. Thread-safe.
 /// </remarks>
 internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
 {
+    private const int MaxFactor = 9;
+
+    /// <summary>
+    /// How long a follower counts as late. One that is silent for longer probably has no partition to fetch here.
+    /// </summary>
+    private static readonly TimeSpan LateFor = TimeSpan.FromSeconds(30);
+
     private readonly ConcurrentDictionary<int, long> _lastContact = new();
     private long _lastCheck = time.GetTimestamp();
+
+    /// <summary>How many expected followers had recently fallen silent at the last check.</summary>
+    private volatile int _lateFollowers;
 
     /// <param name="settings">
     /// Determines the silence limit, which is long enough to tolerate a few lost packets or a pause of the follower.
@@ -41,6 +51,18 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
     /// <summary>Notes that a fetch of the follower was accepted.</summary>
     public void RecordFetch(int brokerId) => _lastContact[brokerId] = time.GetTimestamp();
 
+    /// <summary>Notes a fetch that may wait here for longer than usual. Its follower is not silent meanwhile.</summary>
+    /// <returns>The value for <see cref="EndLongFetch"/>.</returns>
+    public long BeginLongFetch(int brokerId, TimeSpan maxWait)
+    {
+        var dueAt = time.GetTimestamp() + (long)(maxWait.TotalSeconds * time.TimestampFrequency);
+        _lastContact[brokerId] = dueAt;
+        return dueAt;
+    }
+
+    /// <summary>Counts the silence from the response, unless the follower has sent another fetch meanwhile.</summary>
+    public void EndLongFetch(int brokerId, long dueAt) => _lastContact.TryUpdate(brokerId, time.GetTimestamp(), dueAt);
+
     /// <summary>
     /// Called when this broker becomes leader of a partition. Gives the follower time to start fetching, because it may
     /// not have followed this broker before.
@@ -53,8 +75,15 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
         }
     }
 
-    public bool IsSilent(int brokerId) =>
-        _lastContact.TryGetValue(brokerId, out var lastFetchAt) && time.GetElapsedTime(lastFetchAt) > silentAfter;
+    /// <remarks>
+    /// The limit grows from the third late follower on. So many are rarely cut off at once: more likely the machines
+    /// are busy, and thousands of ISR changes would make that worse.
+    /// </remarks>
+    public bool IsSilent(int brokerId)
+    {
+        var limit = silentAfter * Math.Clamp(_lateFollowers - 1, 1, MaxFactor);
+        return _lastContact.TryGetValue(brokerId, out var lastFetchAt) && time.GetElapsedTime(lastFetchAt) > limit;
+    }
 
     /// <summary>Whether any follower is silent. Call it periodically.</summary>
     /// <param name="isExpected">
@@ -68,13 +97,21 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
         if (hasStalled)
         {
             // This process itself was stalled, so the missing fetches say nothing about the followers.
-            foreach (var brokerId in _lastContact.Keys)
+            foreach (var (brokerId, lastContactAt) in _lastContact)
             {
-                RecordFetch(brokerId);
+                _lastContact.TryUpdate(brokerId, Math.Max(now, lastContactAt), lastContactAt);
             }
         }
 
-        return _lastContact.Keys.Any(brokerId => IsSilent(brokerId) && isExpected(brokerId));
+        _lateFollowers = _lastContact.Count(contact => IsLate(contact.Value) && isExpected(contact.Key));
+        return _lastContact.Any(contact => IsSilent(contact.Key) && isExpected(contact.Key));
+    }
+
+    /// <remarks>A follower is late before it is silent, so that the count is known by then.</remarks>
+    private bool IsLate(long lastFetchAt)
+    {
+        var silence = time.GetElapsedTime(lastFetchAt);
+        return silence > silentAfter / 2 && silence < silentAfter + LateFor;
     }
 }
 

@@ -1,0 +1,86 @@
+using Microsoft.Extensions.Time.Testing;
+using Milena.Metadata.Configs;
+using Milena.Metadata.Image;
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Settings;
+
+namespace Milena.Broker.Tests.Replication;
+
+public sealed class IdleFetchTests
+{
+    private const int Follower = 2;
+
+    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SilentAfter = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly FollowerLiveness _liveness;
+
+    public IdleFetchTests() => _liveness = new FollowerLiveness(_time, SilentAfter);
+
+    [Theory]
+    [InlineData(IdleFetchWait.Feature, "num.partitions", "1", 5000)]
+    [InlineData("another.feature", "num.partitions", "1", 500)]
+    [InlineData(IdleFetchWait.Feature, "replica.fetch.wait.max.ms", "500", 500)]
+    [InlineData(IdleFetchWait.Feature, "replica.fetch.min.bytes", "2", 500)]
+    [InlineData(IdleFetchWait.Feature, "replica.lag.time.max.ms", "10000", 500)]
+    [InlineData(IdleFetchWait.Feature, "replica.socket.timeout.ms", "10000", 500)]
+    public void An_idle_fetch_waits_longer_only_where_that_changes_nothing(
+        string leaderFeature, string setting, string value, int expectedMs)
+    {
+        var metadata = new MetadataStore();
+        var leader = new RegisterBrokerRecord { BrokerId = 1, Features = [new() { Name = leaderFeature }] };
+        metadata.Apply([leader], lastOffset: 0, epoch: 1, isSnapshot: false);
+        var settings = ReplicationSettings.From(new ConfigResolver(new StaticSettings([new(setting, value)]), Follower));
+        Assert.Equal(expectedMs, IdleFetchWait.Choose(settings, metadata.Current.Brokers[1]).TotalMilliseconds);
+    }
+
+    [Fact]
+    public void A_follower_is_not_silent_while_its_fetch_waits()
+    {
+        _liveness.BeginLongFetch(Follower, LongWait);
+        _time.Advance(LongWait);
+        Assert.False(_liveness.IsSilent(Follower));
+    }
+
+    [Fact]
+    public void The_silence_counts_from_an_early_response()
+    {
+        var dueAt = _liveness.BeginLongFetch(Follower, LongWait);
+        _liveness.EndLongFetch(Follower, dueAt);
+        _time.Advance(SilentAfter + Moment);
+        Assert.True(_liveness.IsSilent(Follower));
+    }
+
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(5, false)]
+    public void Silence_counts_for_less_while_many_followers_are_late(int followers, bool isSilent)
+    {
+        for (var id = 0; id < followers; id++)
+        {
+            _liveness.RecordFetch(id);
+        }
+
+        for (var second = 0; second < 4; second++)
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            _liveness.AnySilent(isExpected: _ => true);
+        }
+
+        Assert.Equal(isSilent, _liveness.IsSilent(0));
+    }
+
+    [Fact]
+    public void The_end_of_an_abandoned_fetch_does_not_shorten_the_wait_of_its_successor()
+    {
+        var abandoned = _liveness.BeginLongFetch(Follower, LongWait);
+        _time.Advance(Moment);
+        _liveness.BeginLongFetch(Follower, LongWait);
+        _liveness.EndLongFetch(Follower, abandoned);
+        _time.Advance(LongWait);
+        Assert.False(_liveness.IsSilent(Follower));
+    }
+}
