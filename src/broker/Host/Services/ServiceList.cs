@@ -12,6 +12,8 @@ namespace Milena.Host.Services;
 /// </remarks>
 public sealed partial class ServiceList
 {
+    private static readonly TimeSpan SlowStartInterval = TimeSpan.FromSeconds(10);
+
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly List<INodeService> _services;
@@ -55,7 +57,7 @@ public sealed partial class ServiceList
             _started.Push(service);
             try
             {
-                await service.StartAsync(stopping);
+                await StartServiceAsync(service, stopping);
             }
             catch (Exception e)
             {
@@ -101,6 +103,18 @@ public sealed partial class ServiceList
         }
 
         failures.ForEach(failure => StopFailed(_logger, failure));
+    }
+
+    /// <summary>Names the service in the log for as long as its start is slow.</summary>
+    private async Task StartServiceAsync(INodeService service, CancellationToken stopping)
+    {
+        var startedAt = _time.GetTimestamp();
+        await using var reminder = _time.CreateTimer(
+            _ => StartsSlowly(_logger, service.Name, (int)_time.GetElapsedTime(startedAt).TotalSeconds),
+            null,
+            SlowStartInterval,
+            SlowStartInterval);
+        await service.StartAsync(stopping);
     }
 
     /// <param name="failed">The service that failed to start and is not drained; null if all started.</param>
@@ -208,6 +222,10 @@ public sealed partial class ServiceList
         Level = LogLevel.Warning,
         Message = "The service {Service} did not {Phase} within {Timeout}: the node goes on without it")]
     private static partial void TookTooLong(ILogger log, string service, string phase, TimeSpan timeout);
+
+    [LoggerMessage(
+        Level = LogLevel.Information, Message = "The node has waited {Seconds} s for the service {Service} to start")]
+    private static partial void StartsSlowly(ILogger log, string service, int seconds);
 
     [LoggerMessage(Level = LogLevel.Error, Message = "The node did not stop in order")]
     private static partial void StopFailed(ILogger log, ServiceFailedException cause);

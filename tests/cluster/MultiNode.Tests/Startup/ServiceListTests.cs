@@ -130,6 +130,19 @@ public sealed class ServiceListTests
     }
 
     [Fact]
+    public void A_slow_start_names_its_service_in_the_log()
+    {
+        using var logs = new CapturedLogs();
+        var services = new ServiceList(
+            [new Service("disks"), new Service("replicas", "disks") { Hangs = "start replicas" }],
+            _time,
+            logs.CreateLogger("Test"));
+        _ = services.StartAsync(default);
+        _time.Advance(TimeSpan.FromSeconds(10));
+        Assert.Equal("The node has waited 10 s for the service replicas to start", Assert.Single(logs.Messages));
+    }
+
+    [Fact]
     public void Problems_are_listed_in_reverse_start_order()
     {
         var services = CreateServiceList(
