@@ -16,6 +16,7 @@ public enum Command
     Clients,
     Groups,
     Share,
+    Large,
 }
 
 /// <summary>The parsed command line of <c>bench</c>.</summary>
@@ -34,7 +35,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
 
         usage: bench produce|consume|share|latency|all|clients|groups --bootstrap HOST:PORT [options]
                bench compact --bootstrap HOST:PORT --data DIR [options]
-               bench idle [options]
+               bench idle|large [options]
                bench compare [options]
 
           produce   records taken: throughput, and the time until each is acknowledged
@@ -47,27 +48,29 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
                     without --bootstrap, a node in this process, which Milena.Client also reaches without a socket
           groups    rebalances of a group: the time until each member has its part of the partitions
           idle      starts nodes on this machine, which nobody uses: what each of them costs among so many
+          large     starts many nodes in racks, and takes them through a steady load, a rolling restart and the loss of a rack
           compare   starts Milena and Kafka, and measures the README's table; "bench compare --help" has its options
 
           --sizes N,...        bytes of a record's value                        (default: 1024)
-          --partitions N,...   partitions of the topic; idle: 0 for no topic    (default: 1; idle: 0)
+          --partitions N,...   partitions of the topic; idle: 0 for no topic    (default: 1; idle: 0; large: 5000)
           --codecs NAME,...    none, gzip, snappy, lz4, zstd                    (default: none)
           --acks 0|1|all       who must have a record before it counts          (default: all)
           --seconds S          how long each run sends, or looks                (default: 10)
           --records N          how many records each run sends, instead of --seconds
           --warm-up S          seconds before each run that do not count        (default: 2)
-          --rate N             records a second; produce: default as many as possible; latency and all: default 1000
+          --rate N             records a second; produce: default as many as possible; latency and all: default 1000; large: 20
           --linger-ms MS       how long the client collects a batch             (default: 5; at a fixed rate: 0)
           --batch-bytes N      most bytes of a batch                            (default: 1000000)
-          --replication N      replicas of each partition                       (default: 1; idle: 3)
+          --replication N      replicas of each partition                       (default: 1; idle and large: 3)
           --timeout S          seconds to wait for a response                   (default: 10)
           --nodes N,...        idle: how many nodes, in one cluster that grows  (default: 3,6,9)
+                               large: how many nodes                            (default: 50)
           --members N          groups: how many members join at once            (default: 50)
                                share: how many consumers the group has          (default: 4)
           --data DIR           compact: the broker's log directory on this machine
           --akka ADDRESS       clients: measure Akka remoting too, such as akka.tcp://milena@127.0.0.1:4053
           --keys N             compact: how many keys the records have          (default: 100000)
-          --set KEY=VALUE      any setting of the client (librdkafka's names), such as security.protocol; idle: of the nodes
+          --set KEY=VALUE      any setting of the client (librdkafka's names), such as security.protocol; idle and large: of the nodes
           --json               the results as JSON instead of a table
           --help               this text
         """;
@@ -113,7 +116,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
 
     public int Keys { get; init; } = 100_000;
 
-    /// <summary>The <c>--set</c> values. They configure the client or, for <c>idle</c>, the started nodes.</summary>
+    /// <summary>The <c>--set</c> values. They configure the client or, if the command starts nodes, those.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Settings { get; init; } = [];
 
     public bool Json { get; init; }
@@ -135,6 +138,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
             "latency" => Command.Latency,
             "all" => Command.All,
             "idle" => Command.Idle,
+            "large" => Command.Large,
             "compact" => Command.Compact,
             "clients" => Command.Clients,
             "groups" => Command.Groups,
@@ -144,6 +148,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
         var options = command switch
         {
             Command.Idle => new BenchOptions(command, "") { Partitions = [0], Replication = 3 },
+            Command.Large => new BenchOptions(command, "") { Nodes = [50], Partitions = [5000], Replication = 3 },
             Command.Share => new BenchOptions(command, "") { Members = 4 },
             _ => new BenchOptions(command, ""),
         };
@@ -190,9 +195,14 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
 
     private BenchOptions Validate()
     {
-        if (Bootstrap.Length == 0 && Command is not (Command.Idle or Command.Clients))
+        if (Bootstrap.Length == 0 && Command is not (Command.Idle or Command.Large or Command.Clients))
         {
             throw CreateUsageError("--bootstrap HOST:PORT is missing.");
+        }
+
+        if (Command == Command.Large && Nodes[^1] < Large.LargeClusterRun.MinNodes)
+        {
+            throw CreateUsageError($"--nodes must be {Large.LargeClusterRun.MinNodes} or more.");
         }
 
         if (Command == Command.Compact && !Directory.Exists(Data))

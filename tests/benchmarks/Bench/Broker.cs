@@ -88,7 +88,7 @@ internal sealed class Broker : IDisposable
         string.Join(
             ' ', text.Split(['\n', '\r'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
 
-    private async Task CreateAsync(string topic, int partitions, Dictionary<string, string>? settings)
+    public async Task CreateAsync(string topic, int partitions, Dictionary<string, string>? settings)
     {
         var specification = new TopicSpecification
         {

@@ -5,6 +5,7 @@ using Milena.Bench;
 using Milena.Bench.Compare;
 using Milena.Bench.Groups;
 using Milena.Bench.Idle;
+using Milena.Bench.Large;
 using Milena.Bench.Raw;
 using Milena.Client;
 
@@ -32,8 +33,8 @@ try
         return 0;
     }
 
-    await (options.Command == Command.Idle
-        ? CheckIdleNodesAsync(options, stop.Token)
+    await (options.Command is Command.Idle or Command.Large
+        ? MeasureOwnNodesAsync(options, stop.Token)
         : LoadBrokerAsync(options, stop.Token));
     return 0;
 
@@ -94,6 +95,22 @@ static async Task LoadBrokerAsync(BenchOptions options, CancellationToken stop)
     }
 }
 
+static async Task MeasureOwnNodesAsync(BenchOptions options, CancellationToken stop)
+{
+    try
+    {
+        await (options.Command == Command.Idle
+            ? CheckIdleNodesAsync(options, stop)
+            : new LargeClusterRun(options, Console.Out, stop).RunAsync());
+    }
+    catch (Exception error)
+        when (error is TimeoutException or InvalidOperationException or IOException or SocketException)
+    {
+        throw new BenchException(
+            $"The nodes are not as they should be: {Broker.OneLine(error.Message)}", BenchException.Failed);
+    }
+}
+
 static async Task CheckIdleNodesAsync(BenchOptions options, CancellationToken stop)
 {
     var results = new List<IdleResult>();
@@ -103,16 +120,7 @@ static async Task CheckIdleNodesAsync(BenchOptions options, CancellationToken st
         table.Begin(options);
     }
 
-    try
-    {
-        await new IdleRuns(options, options.Json ? results.Add : table.Add, stop).RunAsync();
-    }
-    catch (Exception error)
-        when (error is TimeoutException or InvalidOperationException or IOException or SocketException)
-    {
-        throw new BenchException(
-            $"The nodes are not as they should be: {Broker.OneLine(error.Message)}", BenchException.Failed);
-    }
+    await new IdleRuns(options, options.Json ? results.Add : table.Add, stop).RunAsync();
     if (options.Json)
     {
         Console.WriteLine(IdleJson.Write(options, results));
