@@ -42,7 +42,7 @@ public sealed class FailureTimeouts
         // A follower needs several attempts before its fetch timeout ends.
         QuorumRetryBackoff = Ms(
             ReadClampedMs("controller.quorum.retry.backoff.ms", builtIn: 50, min: 10, max: fetchMs / 4));
-        HeartbeatInterval = Ms(ReadClampedMs("broker.heartbeat.interval.ms", builtIn: 300));
+        HeartbeatInterval = Ms(ReadClampedMs("broker.heartbeat.interval.ms", builtIn: 1000, min: 300));
 
         const string sessionName = "broker.session.timeout.ms";
         var isLengthened = fetchMs > BuiltInFetchMs

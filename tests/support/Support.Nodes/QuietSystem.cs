@@ -26,6 +26,8 @@ public static class QuietSystem
                 akka {
                   loggers = []
                   loglevel = OFF
+                  # Without a node, nothing else speeds gossip up.
+                  cluster.gossip-interval = 200ms
                   remote.dot-netty.tcp {
                     hostname = 127.0.0.1
                     port = 0

@@ -1,7 +1,8 @@
 using System.Net.Sockets;
 using Akka.Actor;
+using Akka.Cluster;
+using Akka.Event;
 using Milena.Metadata.Image;
-using Milena.Settings;
 
 namespace Milena.Host.Membership;
 
@@ -10,8 +11,16 @@ namespace Milena.Host.Membership;
 /// A killed node breaks its connections at once, while heartbeats detect it only after a timeout. Entries hold the
 /// broker epoch, so a restarted broker is not affected.
 /// </remarks>
-internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
+/// <param name="owner">
+/// The only actor that uses this class. It receives <see cref="Probed"/>, and must pass it to this class.
+/// </param>
+internal sealed class DeadBrokers(
+    MembershipActor.Dependencies node, Cluster cluster, IActorRef owner, ILoggingAdapter logger)
 {
+    /// <param name="IsGone">True if the machine refuses connections at that address.</param>
+    public sealed record Probed(Address Address, bool IsGone) : INoSerializationVerificationNeeded;
+
+    private static readonly TimeSpan ProbeAgainAfter = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>The pause after the first probe. It doubles after each further probe.</summary>
@@ -30,6 +39,13 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<int, (long Epoch, long Since)> _entries = [];
+    private readonly HashSet<Address> _probing = [];
+    private readonly Dictionary<Address, long> _probedAt = [];
+
+    /// <summary>
+    /// The members whose address has refused a connection. A later process at that address is another member.
+    /// </summary>
+    private readonly HashSet<UniqueAddress> _endedMembers = [];
 
     /// <summary>
     /// Whether the machine refuses connections at that address, now or within half a second. A timeout does not count
@@ -67,10 +83,61 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
         }
     }
 
-    public void Add(BrokerRegistration broker) => _entries[broker.Id] = (broker.Epoch, time.GetTimestamp());
+    /// <summary>Checks whether a broker's process is gone after its connection broke.</summary>
+    public void OnDisconnected(Address address)
+    {
+        if (FindOtherBrokersAt(address).Any())
+        {
+            StartProbe(address);
+        }
+    }
+
+    /// <summary>Checks an unreachable member now and then, because its end may have broken no connection.</summary>
+    public void ProbeAgain(Address address)
+    {
+        if (!_probedAt.TryGetValue(address, out var probedAt) || node.Time.GetElapsedTime(probedAt) > ProbeAgainAfter)
+        {
+            StartProbe(address);
+        }
+    }
+
+    public void OnProbed(Probed probed)
+    {
+        _probing.Remove(probed.Address);
+        if (!probed.IsGone)
+        {
+            return;
+        }
+
+        var members = cluster.State.Members.Select(member => member.UniqueAddress).ToList();
+        _endedMembers.IntersectWith(members);
+        _endedMembers.UnionWith(members.Where(member => member.Address == probed.Address));
+        foreach (var broker in FindOtherBrokersAt(probed.Address))
+        {
+            _entries[broker.Id] = (broker.Epoch, node.Time.GetTimestamp());
+        }
+    }
+
+    public bool HasEnded(UniqueAddress member) => _endedMembers.Contains(member);
 
     public bool Contains(BrokerRegistration broker) =>
         _entries.TryGetValue(broker.Id, out var entry)
         && entry.Epoch == broker.Epoch
-        && time.GetElapsedTime(entry.Since) < timeouts.ForSilence(TimeToLive);
+        && node.Time.GetElapsedTime(entry.Since) < node.Configuration.Timeouts.ForSilence(TimeToLive);
+
+    private void StartProbe(Address address)
+    {
+        if (_probing.Add(address))
+        {
+            _probedAt[address] = node.Time.GetTimestamp();
+            ProbeAsync(address).PipeOrLog(owner, logger, otherwise: new Probed(address, IsGone: false));
+        }
+    }
+
+    private async Task<Probed> ProbeAsync(Address address) =>
+        new(address, await IsConnectionRefusedAsync(address, node.Time));
+
+    private IEnumerable<BrokerRegistration> FindOtherBrokersAt(Address address) =>
+        node.Metadata.Current.Brokers.Values.Where(
+            broker => broker.Id != node.Configuration.NodeId && NodeAddress.Of(broker) == address);
 }

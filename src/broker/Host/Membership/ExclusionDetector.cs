@@ -10,7 +10,7 @@ namespace Milena.Host.Membership;
 /// </summary>
 internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Cluster cluster)
 {
-    private const int DenialsBeforeRejoin = 3;
+    private static readonly TimeSpan DenialBeforeRejoin = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// On overloaded machines, gossip about a leader that has just joined may take this long to spread.
@@ -24,12 +24,15 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     private static readonly TimeSpan SilenceBeforeRejoin = TimeSpan.FromSeconds(10);
 
     private readonly QuarantinedBy _quarantinedBy = new(node.Time);
-    private int _denials;
+    private long? _deniedSince;
     private long? _splitSince;
     private long? _silentSince;
 
     private bool IsFenced =>
         node.Metadata.Current.Brokers.TryGetValue(node.Configuration.NodeId, out var self) && self.Fenced;
+
+    /// <summary>Whether there is a sign that this node may be outside of the leader's Akka cluster.</summary>
+    public bool IsInDoubt(Address leader) => IsFenced || !IsInOwnCluster(leader);
 
     /// <summary>Evaluates a handshake with the quorum's leader, made while this node is in an Akka cluster.</summary>
     /// <param name="response">Null if the leader has not responded in time.</param>
@@ -42,11 +45,17 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
 
     private void CheckMembershipDenied(HandshakeResponse? response)
     {
-        // A denial is a response in which the leader does not list this node as a member. A missing response counts
-        // too if the metadata shows this broker as fenced, because the leader may have quarantined this actor system.
-        var isDenied = response is null ? IsFenced : response is { IsMember: true, KnowsAsker: false };
-        _denials = isDenied ? _denials + 1 : 0;
-        if (_denials >= DenialsBeforeRejoin)
+        // A missing response is no denial, even for a fenced broker: one of the two nodes may only be slow.
+        var isDenied = response is { IsMember: true, KnowsAsker: false };
+        if (!isDenied)
+        {
+            _deniedSince = null;
+            return;
+        }
+
+        _deniedSince ??= node.Time.GetTimestamp();
+        // A new leader may not have heard yet that its predecessor admitted this node.
+        if (HasLasted(_deniedSince, DenialBeforeRejoin + GossipPacer.EstimateSpreadTime(cluster)))
         {
             node.Rejoin("the others have gone on without this node");
         }
@@ -57,8 +66,7 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
         // The leader counts this node as a member while this node is in another Akka cluster. This happens when a node
         // asks to join, and then briefly leads the quorum and forms its own cluster. It then ignores the messages of
         // the leader's cluster.
-        var isSplit = response is { IsMember: true, KnowsAsker: true }
-            && cluster.State.Members.All(member => member.Address != leader);
+        var isSplit = response is { IsMember: true, KnowsAsker: true } && !IsInOwnCluster(leader);
         if (!isSplit)
         {
             _splitSince = null;
@@ -66,7 +74,8 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
         }
 
         _splitSince ??= node.Time.GetTimestamp();
-        if (HasLasted(_splitSince, node.Configuration.Timeouts.ForResponse(SplitBeforeRejoin)))
+        var timeout = node.Configuration.Timeouts.ForResponse(SplitBeforeRejoin);
+        if (HasLasted(_splitSince, timeout + GossipPacer.EstimateSpreadTime(cluster)))
         {
             node.Rejoin("the leader of the metadata quorum is in another Akka cluster");
         }
@@ -94,7 +103,7 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     /// <summary>Called after a handshake with any other node. Only consecutive leader handshakes count.</summary>
     public void Reset()
     {
-        _denials = 0;
+        _deniedSince = null;
         _splitSince = null;
         _silentSince = null;
     }
@@ -125,6 +134,8 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
             node.Rejoin("a node of the cluster has downed this node");
         }
     }
+
+    private bool IsInOwnCluster(Address address) => cluster.State.Members.Any(member => member.Address == address);
 
     private bool HasLasted(long? since, TimeSpan time) => since is { } start && node.Time.GetElapsedTime(start) > time;
 

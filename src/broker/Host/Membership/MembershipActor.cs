@@ -80,8 +80,12 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private readonly FailureTimeouts _timeouts;
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _logger = Context.GetLogger();
+    private readonly DeadBrokers _deadBrokers;
     private readonly AbsentBrokers _absentBrokers;
+    private readonly UnreachableMembers _unreachableMembers;
+    private readonly LeaderHandshakes _leaderHandshakes;
     private readonly ExclusionDetector _exclusion;
+    private readonly GossipPacer _gossip;
     private readonly Dictionary<Address, HandshakeResponse> _peers = [];
     private readonly HashSet<Address> _foreignNodes = [];
     private readonly HashSet<Address> _pendingHandshakes = [];
@@ -94,15 +98,19 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     {
         _node = node;
         _timeouts = node.Configuration.Timeouts;
-        _absentBrokers = new AbsentBrokers(node, Context.System, Self, _logger);
+        _deadBrokers = new DeadBrokers(node, _cluster, Self, _logger);
+        _absentBrokers = new AbsentBrokers(node, _deadBrokers, Self, _logger);
+        _unreachableMembers = new UnreachableMembers(node, _cluster, _deadBrokers, _logger);
+        _leaderHandshakes = new LeaderHandshakes(_timeouts, node.Time);
         _exclusion = new ExclusionDetector(node, _cluster);
+        _gossip = new GossipPacer(_cluster, node.Time);
         Receive<Tick>(_ => OnTick());
         Receive<ClusterEvent.IReachabilityEvent>(_ => OnTick());
         Receive<ClusterEvent.IMemberEvent>(_ => OnTick());
         Receive<HandshakeEnded>(OnHandshakeEnded);
         Receive<ThisActorSystemQuarantinedEvent>(quarantined => _exclusion.OnQuarantined(quarantined.RemoteAddress));
-        Receive<DisassociatedEvent>(lost => _absentBrokers.Probe(lost.RemoteAddress));
-        Receive<AbsentBrokers.Probed>(OnProbed);
+        Receive<DisassociatedEvent>(lost => _deadBrokers.OnDisconnected(lost.RemoteAddress));
+        Receive<DeadBrokers.Probed>(OnProbed);
         Receive<AbsentBrokers.FencingEnded>(_absentBrokers.OnFencingEnded);
     }
 
@@ -163,22 +171,26 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         var now = _node.Time.GetTimestamp();
         var status = _node.Quorum();
         UpdateControllerContact(status, now);
+        _gossip.GossipIfDue();
         var (state, leader) = DetermineState(status);
         _node.Link.Tell(new ControllerLink.ControllerAt(leader));
         switch (state)
         {
             case State.Discovering:
-                HandshakeWithAll();
+                // Only voters can lead, and only they must learn that most nodes have downed them. If all nodes asked
+                // all others, an election in a large cluster would cause a flood.
+                HandshakeWithKnownNodes(broker => status.IsVoter || status.Voters.Find(broker.Id) is not null);
                 break;
             case State.Joining:
                 // Only a cluster member can admit a node, and the leader forms a cluster if there is none.
                 JoinCluster(leader!);
                 break;
             case State.Following:
-                HandshakeWithLeader(leader!);
+                HandshakeWithLeader(leader!, status);
                 break;
             case State.Forming:
                 FormOrJoinCluster();
+                FenceWhileWaitingToJoin(status);
                 break;
             case State.Leading:
                 MonitorBrokers(status);
@@ -211,17 +223,17 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     {
         if (state == State.Following && IsLeaderWaitingToJoin(leader!, status))
         {
-            _absentBrokers.DownUnreachable(status);
+            _unreachableMembers.DownAsFollower(new Presence(_cluster));
         }
         else if (state == State.Following && status.HasLeaderContact && !_peers.ContainsKey(leader!))
         {
             // The leader missed the last handshake, but may only be busy and still waiting to join. Keep the downing
             // timeouts running: if every miss reset them, the leader might never be admitted.
-            _absentBrokers.ForgetReachable(Presence.SeenFrom(Context.System, status));
+            _unreachableMembers.ForgetReachable(new Presence(_cluster));
         }
         else
         {
-            _absentBrokers.ForgetUnreachable();
+            _unreachableMembers.ForgetAll();
         }
     }
 
@@ -250,9 +262,27 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         HandshakeWithAll();
     }
 
+    /// <summary>Akka may admit a restarted leader only after the followers have downed a node that it fences.</summary>
+    private void FenceWhileWaitingToJoin(QuorumStatus status)
+    {
+        if (status.HasLeaderContact)
+        {
+            _absentBrokers.FenceAbsent(status, new Presence(_cluster), isMember: false);
+        }
+    }
+
     private void MonitorBrokers(QuorumStatus status)
     {
-        _absentBrokers.Check(status);
+        // A leader without a majority is probably the one that is cut off, and must not down the nodes that replace it.
+        if (!status.HasLeaderContact)
+        {
+            _unreachableMembers.ForgetAll();
+            return;
+        }
+
+        var presence = new Presence(_cluster);
+        _absentBrokers.FenceAbsent(status, presence, isMember: true);
+        _unreachableMembers.DownAsLeader(presence);
         // A node that is the only broker may have been started with another cluster's data. Keep sending handshakes
         // to detect this, because the other nodes may not have responded to the first ones in time.
         if (_node.Metadata.Current.Brokers.Count <= 1)
@@ -271,7 +301,10 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void HandshakeWithAll()
+    private void HandshakeWithAll() => HandshakeWithKnownNodes(_ => true);
+
+    /// <summary>Sends a handshake to the nodes in <c>--join</c>, and to the selected brokers.</summary>
+    private void HandshakeWithKnownNodes(Func<BrokerRegistration, bool> isSelected)
     {
         if (_pendingHandshakes.Count > 0)
         {
@@ -286,31 +319,31 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         _hasContactedAll = true;
         _lastHandshake = _node.Time.GetTimestamp();
         var knownAddresses = _node.Configuration.Join.Select(listed => NodeAddress.Of(listed, _node.Configuration))
-            .Concat(_node.Metadata.Current.Brokers.Values.Select(NodeAddress.Of).OfType<Address>());
+            .Concat(_node.Metadata.Current.Brokers.Values.Where(isSelected).Select(NodeAddress.Of).OfType<Address>());
         foreach (var address in knownAddresses.Where(address => address != _cluster.SelfAddress).Distinct())
         {
-            StartHandshake(address);
+            StartHandshake(address, _timeouts.QuorumRequest);
         }
     }
 
-    private void HandshakeWithLeader(Address leader)
+    private void HandshakeWithLeader(Address leader, QuorumStatus status)
     {
-        if (_pendingHandshakes.Count == 0 && _node.Time.GetElapsedTime(_lastHandshake) > HandshakeInterval)
+        if (!_pendingHandshakes.Contains(leader) && _leaderHandshakes.IsDue(status.Epoch, _exclusion.IsInDoubt(leader)))
         {
-            _lastHandshake = _node.Time.GetTimestamp();
-            StartHandshake(leader);
+            _leaderHandshakes.RecordStart(status.Epoch);
+            StartHandshake(leader, _leaderHandshakes.Timeout);
         }
     }
 
-    private void StartHandshake(Address address)
+    private void StartHandshake(Address address, TimeSpan timeout)
     {
         _pendingHandshakes.Add(address);
-        HandshakeAsync(Context.System, address)
+        HandshakeAsync(Context.System, address, timeout)
             .PipeOrLog(Self, _logger, otherwise: new HandshakeEnded(address, Response: null));
     }
 
-    private async Task<HandshakeEnded> HandshakeAsync(ActorSystem system, Address address) =>
-        new(address, await HandshakeActor.RequestAsync(system, address, _timeouts.QuorumRequest));
+    private static async Task<HandshakeEnded> HandshakeAsync(ActorSystem system, Address address, TimeSpan timeout) =>
+        new(address, await HandshakeActor.RequestAsync(system, address, timeout));
 
     private void OnHandshakeEnded(HandshakeEnded ended)
     {
@@ -334,6 +367,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         var status = _node.Quorum();
         if (DetermineState(status) == (State.Following, address))
         {
+            _leaderHandshakes.RecordResponse(response);
             _exclusion.OnLeaderHandshake(address, response, status);
         }
         else
@@ -364,9 +398,9 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void OnProbed(AbsentBrokers.Probed probed)
+    private void OnProbed(DeadBrokers.Probed probed)
     {
-        _absentBrokers.OnProbed(probed);
+        _deadBrokers.OnProbed(probed);
         if (probed.IsGone)
         {
             OnTick();

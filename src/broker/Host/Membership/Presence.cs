@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Milena.Metadata.Image;
-using Milena.Metadata.Quorum;
 using Milena.Host.Configuration;
 
 namespace Milena.Host.Membership;
@@ -47,75 +46,43 @@ internal static class NodeAddress
     }
 }
 
-/// <summary>
-/// A snapshot of the Akka members that this node reaches, and of the nodes whose quorum traffic it receives as the
-/// leader.
-/// </summary>
+/// <summary>Which Akka members this node reaches.</summary>
 /// <remarks>
 /// Gossip about unreachable members counts only for members that this node does not monitor itself. When the link
 /// between two nodes is cut, each reports the other as unreachable, and a leader that reaches both must keep both.
-/// Heartbeats are enough to prove that a node is present. A node counts as absent only if its quorum traffic has
-/// stopped too, because the fault may be limited to the heartbeat connection.
 /// </remarks>
-internal sealed class Presence
+internal sealed class Presence(Cluster cluster)
 {
-    private readonly HashSet<Address> _reachable = [];
-    private readonly HashSet<UniqueAddress> _unreachable = [];
-    private readonly QuorumStatus _quorum;
+    private readonly ClusterEvent.CurrentClusterState _state = cluster.State;
 
-    private Presence(Cluster cluster, QuorumStatus quorum)
-    {
-        _quorum = quorum;
-        var state = cluster.State;
-        var activeMembers = state.Members
-            .Where(member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed));
-        foreach (var member in activeMembers)
-        {
-            if (IsMemberReachable(cluster, state, member.Address))
-            {
-                _reachable.Add(member.Address);
-            }
-            else if (member.Address != cluster.SelfAddress)
-            {
-                _unreachable.Add(member.UniqueAddress);
-            }
-        }
+    /// <summary>The other members that heartbeats do not reach.</summary>
+    public IEnumerable<UniqueAddress> Unreachable => ActiveMembers
+        .Where(member => member.Address != cluster.SelfAddress && !HasHeartbeats(member))
+        .Select(member => member.UniqueAddress);
 
-        // This node always reaches itself, also before it is in a cluster.
-        _reachable.Add(cluster.SelfAddress);
-    }
-
-    /// <summary>Members that heartbeats do not reach, regardless of quorum traffic.</summary>
-    public IReadOnlySet<UniqueAddress> Unreachable => _unreachable;
-
-    public static Presence SeenFrom(ActorSystem system, QuorumStatus quorum) => new(Cluster.Get(system), quorum);
+    private IEnumerable<Member> ActiveMembers => _state.Members.Where(
+        member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed));
 
     /// <summary>Whether the broker's registered Akka address is reachable.</summary>
-    public bool IsReachable(BrokerRegistration broker) =>
-        NodeAddress.Of(broker) is { } address && _reachable.Contains(address);
-
-    /// <summary>
-    /// Whether the broker is missing from both heartbeats and quorum traffic. Quorum traffic is matched by id alone, so
-    /// this does not identify a particular registration.
-    /// </summary>
-    /// <param name="quorumSilence">How long the broker may have sent no quorum request.</param>
-    /// <param name="isReplaced">
-    /// Whether a newer broker has registered the same address. Heartbeats from that address are then ignored.
-    /// </param>
-    public bool IsAbsent(BrokerRegistration broker, TimeSpan quorumSilence, bool isReplaced = false)
+    public bool IsReachable(BrokerRegistration broker)
     {
-        var hasHeartbeats = !isReplaced && IsReachable(broker);
-        return !hasHeartbeats && !_quorum.HasContactWith(broker.Id, quorumSilence);
+        var address = NodeAddress.Of(broker);
+        // This node always reaches itself, also before it is in a cluster.
+        return address == cluster.SelfAddress
+            || ActiveMembers.Any(member => member.Address == address && HasHeartbeats(member));
     }
 
-    private static bool IsMemberReachable(Cluster cluster, ClusterEvent.CurrentClusterState state, Address address)
+    /// <summary>Whether the broker is reachable, and this node does not know that only from gossip.</summary>
+    public bool IsHeardDirectly(BrokerRegistration broker)
     {
-        var detector = cluster.FailureDetector;
-        if (detector.IsMonitoring(address))
-        {
-            return detector.IsAvailable(address);
-        }
-
-        return state.Unreachable.All(member => member.Address != address);
+        var address = NodeAddress.Of(broker);
+        return address == cluster.SelfAddress || (address is not null && IsMonitored(address) && IsReachable(broker));
     }
+
+    /// <summary>Whether this node exchanges heartbeats with the address itself. In a large cluster, few do.</summary>
+    public bool IsMonitored(Address address) => cluster.FailureDetector.IsMonitoring(address);
+
+    private bool HasHeartbeats(Member member) => IsMonitored(member.Address)
+        ? cluster.FailureDetector.IsAvailable(member.Address)
+        : _state.Unreachable.All(unreachable => unreachable.Address != member.Address);
 }

@@ -128,6 +128,11 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         : INoSerializationVerificationNeeded;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How long after a voter's start the leader may still find that it has a new directory.</summary>
+    private static readonly TimeSpan ReplacementWindow = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan RestingQueryInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ReplicatedMetadataLog _quorum;
@@ -135,7 +140,11 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     private readonly string _clusterId;
     private readonly TimeSpan _requestTimeout;
     private readonly ILoggingAdapter _logger = Context.GetLogger();
+    private readonly TimeProvider _time;
     private bool _isBusy;
+    private (int Epoch, long NewestVoterEpoch) _votersVersion;
+    private long _votersChangedAt;
+    private long _queriedAt;
     private Task _replacedVotersQuery = Task.CompletedTask;
 
     public QuorumGrowthActor(
@@ -143,8 +152,10 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         MetadataStore metadata,
         string clusterId,
         VoterEligibility eligibility,
-        TimeSpan requestTimeout)
+        TimeSpan requestTimeout,
+        TimeProvider time)
     {
+        _time = time;
         _quorum = quorum;
         _metadata = metadata;
         _clusterId = clusterId;
@@ -162,8 +173,10 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         MetadataStore metadata,
         string clusterId,
         VoterEligibility eligibility,
-        TimeSpan requestTimeout) =>
-        Akka.Actor.Props.Create(() => new QuorumGrowthActor(quorum, metadata, clusterId, eligibility, requestTimeout));
+        TimeSpan requestTimeout,
+        TimeProvider time) =>
+        Akka.Actor.Props.Create(
+            () => new QuorumGrowthActor(quorum, metadata, clusterId, eligibility, requestTimeout, time));
 
     protected override void PreStart()
     {
@@ -175,13 +188,33 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     {
         var status = _quorum.Status;
         eligibility.Observe(status);
-        if (status.Role != QuorumRole.Leader && _replacedVotersQuery.IsCompleted)
+        TrackVoterStarts(status);
+        if (status.Role != QuorumRole.Leader && _replacedVotersQuery.IsCompleted && IsQueryDue(status))
         {
+            _queriedAt = _time.GetTimestamp();
             _replacedVotersQuery = _quorum.RequestReplacedAsync(_requestTimeout);
         }
 
         QueryObservers();
     }
+
+    private void TrackVoterStarts(QuorumStatus status)
+    {
+        var brokers = _metadata.Current.Brokers;
+        var brokerEpochs = status.Voters.All.Select(voter => brokers.GetValueOrDefault(voter.Key.Id)?.Epoch ?? 0);
+        var version = (status.Epoch, brokerEpochs.DefaultIfEmpty().Max());
+        if (version != _votersVersion)
+        {
+            _votersVersion = version;
+            _votersChangedAt = _time.GetTimestamp();
+        }
+    }
+
+    /// <summary>Every node asks, and the response lists every node. So nodes ask often only when it can change.</summary>
+    private bool IsQueryDue(QuorumStatus status) =>
+        status.Replaced.Count > 0
+        || _time.GetElapsedTime(_votersChangedAt) < ReplacementWindow
+        || _time.GetElapsedTime(_queriedAt) > RestingQueryInterval;
 
     private void QueryObservers()
     {

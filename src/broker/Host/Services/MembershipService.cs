@@ -46,7 +46,8 @@ internal sealed class MembershipService(
             metadata.Store,
             node.Identity.ClusterId,
             metadata.Eligibility,
-            node.Configuration.Timeouts.QuorumRequest);
+            node.Configuration.Timeouts.QuorumRequest,
+            time);
         node.System.ActorOf(quorumGrowthProps, "quorum-growth");
         return Task.CompletedTask;
     }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net.Sockets;
 using Akka.Actor;
+using Akka.Cluster;
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
@@ -177,11 +178,20 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         _snapshots.Check();
     }
 
+    /// <summary>
+    /// Quorum traffic is enough: Akka admits a restarted node only while it reaches all members, and the broker must not
+    /// wait for that.
+    /// </summary>
+    private bool IsBrokerPresent(BrokerRegistration broker) =>
+        Status.HasContactWith(broker.Id, _node.Configuration.Timeouts.QuorumFetch)
+        || new Presence(Cluster.Get(_node.System)).IsHeardDirectly(broker);
+
     public void BecameLeader(int epoch)
     {
         var context = new ControllerContext(_node.Configuration.Kafka, Random.Shared, () => Uuid.New(Random.Shared))
         {
-            IsReachable = broker => Presence.SeenFrom(_node.System, Status).IsReachable(broker),
+            IsReachable = broker => new Presence(Cluster.Get(_node.System)).IsReachable(broker),
+            IsPresent = IsBrokerPresent,
             IsVoter = id => Status.Voters.Find(id) is not null,
             InitialFeatures = _node.Configuration.NewCluster.Features,
             InitialUser = _node.Configuration.NewCluster.User,

@@ -236,7 +236,7 @@ public static class BrokerHeartbeatDecision
                 new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = false });
         }
 
-        if (broker.Fenced && caughtUp && context.IsReachable?.Invoke(broker) != false)
+        if (broker.Fenced && caughtUp && context.IsPresent(broker))
         {
             return new Decision(
                 UnfenceBroker(image, broker, context),

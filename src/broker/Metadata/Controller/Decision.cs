@@ -31,9 +31,12 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
 
     /// <summary>
     /// Whether the process of a registration is reachable. While it is, another process with the same broker id is
-    /// rejected as a duplicate. An unreachable broker stays fenced.
+    /// rejected as a duplicate.
     /// </summary>
     public Func<BrokerRegistration, bool>? IsReachable { get; init; }
+
+    /// <summary>Whether this node hears the broker itself. A fenced broker stays fenced until it does.</summary>
+    public Func<BrokerRegistration, bool> IsPresent { get; init; } = _ => true;
 
     /// <summary>Whether a node id belongs to a quorum voter. An initial voter may not have registered yet.</summary>
     public Func<int, bool> IsVoter { get; init; } = _ => false;

@@ -118,7 +118,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         stillFetching.Join(self.SelfAddress);
         dead.Join(self.SelfAddress);
         await self.WhenAsync(state => state.HasUp(stillFetching) && state.HasUp(dead));
-        ShutDownTransport(_leader);
+        _leader.ActorSelection("/system/cluster/heartbeatReceiver").Tell(PoisonPill.Instance);
         ShutDownTransport(_third);
         await self.WhenAsync(state => state.Unreachable.Count == 2);
         var fetching =
@@ -148,6 +148,35 @@ public sealed class SplitClusterTests : IAsyncLifetime
         Assert.True((await self.WhenAsync(state => state.Members.Count == 1)).HasUp(self));
     }
 
+    /// <remarks>The leader still hears the serving node, so only the link between the two followers has failed.</remarks>
+    [Fact]
+    public async Task A_follower_downs_a_silent_node_only_after_the_leader_has_fenced_it()
+    {
+        var self = Cluster.Get(_follower);
+        var serving = Cluster.Get(_leader);
+        var fenced = Cluster.Get(_third);
+        self.Join(self.SelfAddress);
+        serving.Join(self.SelfAddress);
+        fenced.Join(self.SelfAddress);
+        await self.WhenAsync(state => state.HasUp(serving) && state.HasUp(fenced));
+        ShutDownTransport(_leader);
+        ShutDownTransport(_third);
+        await self.WhenAsync(state => state.Unreachable.Count == 2);
+
+        var time = new FakeTimeProvider();
+        var node = CreateDependencies(FollowerStatus, fencedId: Third, [(Leader, _leader), (Third, _third)]) with
+        {
+            Time = time,
+        };
+        // Nobody receives the probes' results, so neither node is known to have ended.
+        var deadBrokers = new DeadBrokers(node, self, ActorRefs.Nobody, _follower.Log);
+        var unreachable = new UnreachableMembers(node, self, deadBrokers, _follower.Log);
+        unreachable.DownAsFollower(new Presence(self));
+        time.Advance(TimeSpan.FromMinutes(1));
+        unreachable.DownAsFollower(new Presence(self));
+        Assert.True((await self.WhenAsync(state => !state.HasUp(fenced))).HasUp(serving));
+    }
+
     [Fact]
     public void QuarantinedBy_requires_a_strict_majority_and_its_entries_expire()
     {
@@ -175,7 +204,11 @@ public sealed class SplitClusterTests : IAsyncLifetime
     /// Starts the follower's membership actor with a quorum status and a list of registered brokers. If the follower
     /// itself is in the list, it is registered as fenced.
     /// </summary>
-    private void StartMembershipActor(QuorumStatus status, params (int Id, ActorSystem System)[] brokers)
+    private void StartMembershipActor(QuorumStatus status, params (int Id, ActorSystem System)[] brokers) =>
+        _follower.ActorOf(MembershipActor.Props(CreateDependencies(status, fencedId: Follower, brokers)));
+
+    private MembershipActor.Dependencies CreateDependencies(
+        QuorumStatus status, int fencedId, (int Id, ActorSystem System)[] brokers)
     {
         var metadata = new MetadataStore();
         foreach (var (id, system) in brokers)
@@ -191,7 +224,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
             {
                 BrokerId = id,
                 BrokerEpoch = id,
-                Fenced = id == Follower,
+                Fenced = id == fencedId,
                 EndPoints = [endPoint],
             };
             metadata.Apply([registration], metadata.Current.Offset + 1, epoch: 1, isSnapshot: false);
@@ -199,7 +232,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
 
         var configuration = NodeConfiguration.Load(
             CommandLine.Parse(NodeModules.All, ["start", "--node-id", $"{Follower}", "--data", "nowhere"]), []);
-        _follower.ActorOf(MembershipActor.Props(new(
+        return new(
             configuration,
             ClusterId: "",
             () => status,
@@ -209,7 +242,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
             new ControllerContact(TimeProvider.System),
             TimeProvider.System,
             Rejoin: reason => _rejoinReason.TrySetResult(reason),
-            Fail: reason => _rejoinReason.TrySetException(new InvalidOperationException(reason)))));
+            Fail: reason => _rejoinReason.TrySetException(new InvalidOperationException(reason)));
     }
 
     /// <summary>The quorum status of a follower that is in contact with its leader.</summary>

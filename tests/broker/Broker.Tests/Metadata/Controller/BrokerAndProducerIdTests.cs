@@ -109,7 +109,7 @@ public sealed class BrokerAndProducerIdTests
     public void An_unreachable_broker_stays_fenced(bool isSeen, bool staysFenced)
     {
         var image = Images.Of(Images.Broker(1, fenced: true));
-        var context = Decisions.Context() with { IsReachable = _ => isSeen };
+        var context = Decisions.Context() with { IsPresent = _ => isSeen };
         var decision = BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 1, BrokerEpoch = 0 }, context);
         Assert.Equal(staysFenced, ((BrokerHeartbeatResponse)decision.Response).IsFenced);
         Assert.Equal(staysFenced, decision.Records.Count == 0);

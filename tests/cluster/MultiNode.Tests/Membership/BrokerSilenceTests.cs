@@ -1,0 +1,76 @@
+using Milena.Host.Membership;
+using Milena.Metadata.Quorum;
+using Milena.Settings;
+
+namespace Milena.MultiNode.Tests.Membership;
+
+public sealed class BrokerSilenceTests
+{
+    private const int StepMs = 100;
+    private const int Suspect = 2;
+
+    private readonly BrokerSilences _silences = new(FailureTimeouts.Default);
+    private readonly Dictionary<int, long> _lastFetches = Enumerable.Range(2, 20).ToDictionary(id => id, _ => -1L);
+    private long _nowMs = 1_000_000;
+    private int _quorumExtensionMs;
+
+    [Theory]
+    [InlineData(1, 0, 1500)]
+    [InlineData(1, 2000, 3500)]
+    [InlineData(3, 0, 3500)]
+    [InlineData(20, 8000, 9500)]
+    public void Silence_counts_for_less_while_the_quorum_or_other_brokers_are_slow(
+        int silentBrokers, int quorumExtensionMs, int expectedMs)
+    {
+        _quorumExtensionMs = quorumExtensionMs;
+        Observe(StepMs, isFetching: _ => true);
+        Assert.Equal(expectedMs, MeasureExpiry(isFetching: id => id >= Suspect + silentBrokers, isMember: true));
+    }
+
+    [Fact]
+    public void A_stall_of_the_leader_is_no_silence_of_the_brokers()
+    {
+        Observe(StepMs, isFetching: _ => true);
+        Observe(afterMs: 60_000, isFetching: _ => false);
+        Assert.All(_lastFetches.Keys, id => Assert.Null(_silences.FindOverdueTime(id, isMember: true)));
+    }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1500)]
+    public void A_broker_that_a_new_leader_has_never_heard_gets_a_session_only_if_Akka_cannot_judge_it(
+        bool isMember, int expectedMs)
+    {
+        Observe(StepMs, isFetching: id => id != Suspect);
+        Assert.Equal(expectedMs, MeasureExpiry(isFetching: id => id != Suspect, isMember));
+    }
+
+    private long MeasureExpiry(Func<int, bool> isFetching, bool isMember)
+    {
+        var startMs = _nowMs;
+        while (_silences.FindOverdueTime(Suspect, isMember) is null && _nowMs < startMs + 60_000)
+        {
+            Observe(StepMs, isFetching);
+        }
+
+        return _nowMs - startMs;
+    }
+
+    private void Observe(int afterMs, Func<int, bool> isFetching)
+    {
+        _nowMs += afterMs;
+        foreach (var id in _lastFetches.Keys.Where(isFetching).ToList())
+        {
+            _lastFetches[id] = _nowMs;
+        }
+
+        var replicas = _lastFetches.Select(
+            fetch => new ReplicaStatus(new ReplicaKey(fetch.Key, Guid.Empty), false, 0, fetch.Value, fetch.Value));
+        var status = new QuorumStatus(
+            QuorumRole.Leader, 1, 1, null, true, true, true, VoterSet.Empty, 0, 0, 0, _nowMs, [.. replicas])
+        {
+            TimeoutExtensionMs = _quorumExtensionMs,
+        };
+        _silences.Observe(status, _lastFetches.Keys.ToHashSet());
+    }
+}
