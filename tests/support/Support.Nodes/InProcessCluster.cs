@@ -60,6 +60,10 @@ public sealed class InProcessCluster : IAsyncDisposable
     /// </summary>
     public IReadOnlyList<NodeModule> Modules { get; init; } = [];
 
+    /// <summary>Starts a configured node. Replace it to wrap the node's connections.</summary>
+    public Func<NodeConfiguration, ILoggerFactory, CancellationToken, Task<MilenaNode>> StartNode { get; init; } =
+        (configuration, logs, stopping) => MilenaNode.StartAsync(configuration, logs, TimeProvider.System, stopping);
+
     /// <summary>The value of <c>--join</c> that all nodes get.</summary>
     public string Join { get; }
 
@@ -172,8 +176,7 @@ public sealed class InProcessCluster : IAsyncDisposable
         async Task<MilenaNode> RunAsync()
         {
             using var stopping = CancellationTokenSource.CreateLinkedTokenSource(_disposing.Token, Wait.Token());
-            var node = await MilenaNode.StartAsync(
-                Configure(id, folder, clusterPort, join, more), logs, TimeProvider.System, stopping.Token);
+            var node = await StartNode(Configure(id, folder, clusterPort, join, more), logs, stopping.Token);
             node.Replicas.Directory.LeadershipChanged += _ => _changes.Notify();
             _ = node.Ended.ContinueWith(_ => _changes.Notify(), TaskScheduler.Default);
             _nodes[id] = node;

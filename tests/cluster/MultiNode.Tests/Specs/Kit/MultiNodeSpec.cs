@@ -51,7 +51,11 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
     {
         using var abort = new CancellationTokenSource();
         Aborted = abort.Token;
-        await using var cluster = new InProcessCluster([.. InitialVoters.Select(role => role.NodeId!.Value)]);
+        using var network = new SpecNetwork();
+        await using var cluster = new InProcessCluster([.. InitialVoters.Select(role => role.NodeId!.Value)])
+        {
+            StartNode = network.StartNodeAsync,
+        };
         string[] settings =
         [
             "min.insync.replicas=2",
@@ -62,7 +66,7 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
         ];
         foreach (var role in _roles.Where(role => role.NodeId is not null))
         {
-            _nodes[role] = new SpecNode(cluster, role.NodeId!.Value, settings, () => CreateTestProbe(), Aborted);
+            _nodes[role] = new SpecNode(cluster, network, role.NodeId!.Value, settings, () => CreateTestProbe(), Aborted);
         }
 
         Exception? failure = null;
@@ -105,7 +109,7 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
 
     /// <summary>
     /// Waits until all roles have entered this barrier. Then waits until this role's node has caught up with the
-    /// highest metadata offset that any node had on entering.
+    /// highest metadata offset that any node had on entering, unless it is cut off.
     /// </summary>
     protected async Task EnterBarrierAsync(string name)
     {
@@ -113,7 +117,7 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
         var offset = await _barriers.EnterAsync(Myself, name, node?.Metadata.Offset ?? -1)
             .WaitAsync(Aborted)
             .InTime($"the barrier '{name}'");
-        if (node is not null)
+        if (node is { IsCutOff: false })
         {
             await node.ExpectMetadataAsync(image => image.Offset >= offset);
         }

@@ -15,7 +15,12 @@ namespace Milena.MultiNode.Tests.Specs.Kit;
 /// <summary>The node of one role, with probes for its events. Specs access a node only through this class.</summary>
 /// <remarks>As in production, a node that requests a restart is restarted. The probes survive restarts.</remarks>
 public sealed class SpecNode(
-    InProcessCluster cluster, int id, string[] settings, Func<TestProbe> createProbe, CancellationToken aborted)
+    InProcessCluster cluster,
+    SpecNetwork network,
+    int id,
+    string[] settings,
+    Func<TestProbe> createProbe,
+    CancellationToken aborted)
 {
     private readonly TestProbe _clusterEvents = createProbe();
     private readonly TestProbe _metadataChanges = createProbe();
@@ -29,6 +34,13 @@ public sealed class SpecNode(
     public Address Address { get; } = new("akka.tcp", "milena", "127.0.0.1", cluster.ClusterPortOf(id));
 
     public bool IsRunning => _node is not null;
+
+    public bool IsCutOff { get; private set; }
+
+    /// <summary>How often the node has started, also by itself.</summary>
+    public int Starts { get; private set; }
+
+    public MemberStatus MemberStatus => Cluster.Get(RunningNode.System).SelfMember.Status;
 
     public string ClusterId => RunningNode.ClusterId;
 
@@ -48,6 +60,22 @@ public sealed class SpecNode(
 
     /// <summary>Ends the node as a kill of its process would.</summary>
     public Task KillAsync() => EndAsync(node => node.KillAsync());
+
+    /// <inheritdoc cref="SpecNetwork.CutOff"/>
+    public void CutOff()
+    {
+        IsCutOff = true;
+        network.CutOff(id);
+    }
+
+    /// <inheritdoc cref="SpecNetwork.DelayQuorum"/>
+    public void DelayQuorum(TimeSpan delay) => network.DelayQuorum(id, delay);
+
+    public void Heal()
+    {
+        IsCutOff = false;
+        network.Heal(id);
+    }
 
     /// <summary>This node's replica of the first partition of a topic.</summary>
     public Replica ReplicaOf(string topic) => RunningNode.Replicas.Find(new TopicPartition(topic, 0))!;
@@ -97,8 +125,9 @@ public sealed class SpecNode(
 
     private async Task StartOnceAsync()
     {
-        var node =
-            await cluster.StartAsync(id, more: [.. settings.SelectMany(setting => (string[])["--set", setting])]);
+        var arguments = settings.Concat(network.SettingsFor(id)).SelectMany(setting => (string[])["--set", setting]);
+        var node = await cluster.StartAsync(id, more: [.. arguments]);
+        Starts++;
         Cluster.Get(node.System).Subscribe(
             _clusterEvents,
             ClusterEvent.InitialStateAsEvents,
