@@ -75,7 +75,8 @@ public sealed class ReplicaHost : IDisposable
         var peers = new PeerReplicas(Metadata, Settings, connector, time);
         Repairs = new ReplicaRepairs(repair ?? RepairSettings.Default, Metadata, Directory, Logs, peers, time, logger);
         KeyIndexes = new KeyIndexMaintenance(time, logger);
-        Lease = new LeaderLease(Metadata, Contact, time);
+        Lease = new LeaderLease(Metadata, Contact, Settings.Timeouts, time);
+        metadata.Observe(change => Lease.ObserveMetadata(change.Image));
         Keys = new KeyRequests(KeyIndexes, Lease, time);
         if (tierStore is not null)
         {

@@ -1,3 +1,6 @@
+using Milena.Metadata.Image;
+using Milena.Settings;
+
 namespace Milena.Replication;
 
 /// <summary>
@@ -14,10 +17,33 @@ internal interface ILeaderLease
 
 /// <remarks>
 /// A leader responds only while it has applied all metadata that is older than <see cref="ControllerContact.Window"/>,
-/// and its successor waits that long before it appends.
+/// and its successor waits that long before it appends. A quorum leader that was replaced without knowing it renews the
+/// leases of the brokers that still reach it, so the successor's wait begins only once that leader must have resigned.
 /// </remarks>
-internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact contact, TimeProvider time) : ILeaderLease
+internal sealed class LeaderLease(
+    ReplicaMetadata metadata, ControllerContact contact, FailureTimeouts timeouts, TimeProvider time) : ILeaderLease
 {
+    private const long Never = long.MinValue;
+
+    private int _quorumEpoch = -1;
+    private long _quorumElectedAt = Never;
+
+    /// <summary>Notes elections in the quorum. Call it for each image, before the replicas get their roles.</summary>
+    public void ObserveMetadata(MetadataImage image)
+    {
+        // No lease precedes the first leader of a new cluster.
+        if (image.Epoch != _quorumEpoch && image.Brokers.Count > 0)
+        {
+            Volatile.Write(ref _quorumElectedAt, time.GetTimestamp());
+        }
+
+        _quorumEpoch = image.Epoch;
+    }
+
+    /// <summary>Describes a broker that has just lost a leadership.</summary>
+    public FormerLeader CreateFormerLeader(int brokerId) =>
+        new(brokerId, ReplacedAt: time.GetTimestamp(), Lease: GetRemainingRenewalTime(brokerId) + contact.Window);
+
     public bool MayRespond(Replica replica, int epoch) =>
         contact.IsCurrent(appliedEnd: metadata.Current.Offset + 1)
         && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
@@ -25,7 +51,7 @@ internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact co
     /// <summary>Whether the lease of the replica's predecessor is over.</summary>
     public bool MayAppend(Replica replica)
     {
-        if (replica.FormerLeader is not { } former || time.GetElapsedTime(former.ReplacedAt) >= contact.Window)
+        if (replica.FormerLeader is not { } former || time.GetElapsedTime(former.ReplacedAt) >= former.Lease)
         {
             return true;
         }
@@ -36,10 +62,25 @@ internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact co
 
     public bool IsDeletedEverywhere(Replica replica, long offset) =>
         metadata.RegistrationOf(replica.Id) is { Isr: var isr } && replica.LowWatermark(isr.Contains) >= offset;
+
+    /// <summary>How much longer a replaced quorum leader may renew the broker's lease.</summary>
+    private TimeSpan GetRemainingRenewalTime(int brokerId)
+    {
+        var electedAt = Volatile.Read(ref _quorumElectedAt);
+        // A broker that shuts down has itself asked the controller to replace it, so it is not cut off.
+        if (electedAt == Never || metadata.BrokerOf(brokerId) is { InControlledShutdown: true })
+        {
+            return TimeSpan.Zero;
+        }
+
+        var remaining = timeouts.CheckQuorum - time.GetElapsedTime(electedAt);
+        return remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero;
+    }
 }
 
 /// <summary>The last other broker that a replica has known as its leader.</summary>
 /// <param name="ReplacedAt">
 /// The timestamp at which the replica learned that this broker had lost the leadership.
 /// </param>
-internal sealed record FormerLeader(int BrokerId, long ReplacedAt);
+/// <param name="Lease">How long after that timestamp the broker may still respond as the leader.</param>
+internal sealed record FormerLeader(int BrokerId, long ReplacedAt, TimeSpan Lease);

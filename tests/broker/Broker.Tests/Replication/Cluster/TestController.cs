@@ -17,10 +17,11 @@ internal sealed class TestController
 
     private readonly Lock _gate = new();
     private readonly MetadataStore _store = new();
-    private readonly List<IMessage[]> _log = [];
+    private readonly List<(IMessage[] Records, int Epoch)> _log = [];
     private readonly Dictionary<int, Listener> _listeners = [];
     private readonly TestSignal _changes = new();
     private readonly ControllerContext _context;
+    private int _quorumEpoch = 1;
 
     /// <param name="keepsEligibleLeaders">
     /// Whether replicas that left an ISR below the minimum are remembered (KIP-966).
@@ -182,6 +183,19 @@ internal sealed class TestController
         }
     }
 
+    /// <summary>Continues the metadata log in a new epoch, as a new leader of the quorum does.</summary>
+    public void BeginQuorumEpoch()
+    {
+        lock (_gate)
+        {
+            _quorumEpoch++;
+            Commit([new NoOpRecord()]);
+        }
+    }
+
+    /// <summary>Hands over a broker's leaderships, as its controlled shutdown does.</summary>
+    public void BeginShutdown(int broker) => SendHeartbeat(broker, beat => beat.WantShutDown = true);
+
     /// <summary>Fences a broker, as if its heartbeats had stopped.</summary>
     public void Fence(int broker) => SendHeartbeat(broker, beat => beat.WantFence = true);
 
@@ -296,8 +310,8 @@ internal sealed class TestController
                 return;
             }
 
-            _store.Apply(records, _log.Count, epoch: 1, isSnapshot: false);
-            _log.Add(records);
+            _store.Apply(records, _log.Count, _quorumEpoch, isSnapshot: false);
+            _log.Add((records, _quorumEpoch));
             NotifyListeners();
         }
     }
@@ -308,7 +322,8 @@ internal sealed class TestController
         {
             for (; listener.Applied < _log.Count; listener.Applied++)
             {
-                listener.Store.Apply(_log[listener.Applied], listener.Applied, epoch: 1, isSnapshot: false);
+                var (records, epoch) = _log[listener.Applied];
+                listener.Store.Apply(records, listener.Applied, epoch, isSnapshot: false);
             }
         }
 
