@@ -201,11 +201,8 @@ internal sealed class FollowerAppends(
             return;
         }
 
-        // Copy the whole log again if the truncation goes below the cleaned offset. Compaction may have removed older
-        // records here because of newer records that the leader has lost, and only the leader still has the older ones.
-        var isCompacted = log.LogStartOffset < offset && offset < log.CleanedOffset;
         var isFailback = IsFailbackTruncation(offset);
-        if (isCompacted || (isFailback && log.MayBeCompactedAcross(offset)))
+        if (MayLackCompactedRecords(offset, isFailback))
         {
             await host.Logs.TruncateAsync(log, _ => log.TruncateFullyAndStartAt(log.LogStartOffset));
         }
@@ -230,6 +227,25 @@ internal sealed class FollowerAppends(
                 "{0}: the leader of epoch {1} has lost committed records: this log went back to {2}, below the high watermark {3}",
                 replica.TopicPartition, leaderEpoch, log.LogEndOffset, highWatermark);
         }
+    }
+
+    /// <summary>
+    /// Whether compaction may have removed records below the offset because of newer ones that the leader has lost.
+    /// Only the leader still has the older records, so the whole log must be copied again.
+    /// </summary>
+    private bool MayLackCompactedRecords(long offset, bool isFailback)
+    {
+        var log = replica.Log;
+        if (isFailback)
+        {
+            return log.MayBeCompactedAcross(offset);
+        }
+
+        // The cleaned offset does not show what another replica had compacted before this one copied it. That can be
+        // any committed record.
+        var hasCleaner = log.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
+        var compactedEnd = hasCleaner ? Math.Max(log.CleanedOffset, log.HighWatermark) : log.CleanedOffset;
+        return log.LogStartOffset < offset && offset < compactedEnd;
     }
 
     private bool IsFailbackTruncation(long offset) =>

@@ -80,6 +80,40 @@ public sealed class CompactedReplicaTests
             node => Assert.Equal([("alice", "old"), ("bob", "here")], Read(node.Find(Orders)!.Log)));
     }
 
+    [Fact]
+    public async Task A_follower_that_only_copied_a_compacted_log_restores_a_record_whose_replacement_is_lost()
+    {
+        await using var cluster = Start();
+        cluster.Controller.Configure(Orders.Topic, "min.insync.replicas", "1");
+        await cluster.WaitUntilInSyncAsync(Orders);
+        await cluster.StopAsync(2);
+        await cluster.AppendAsync(Orders, Batch("alice", "old"));
+        await cluster.AppendAsync(Orders, Batch("bob", "here"));
+        cluster.Network.Isolate(3, [1, 2]);
+        cluster.Controller.Fence(3);
+        var newer = await cluster.AppendAsync(Orders, Batch("alice", "new"));
+        var compacted = cluster.Nodes[1].Find(Orders)!.Log;
+        await Wait.UntilAsync(async () =>
+        {
+            await cluster.AppendAsync(Orders, Batch("filler", "any"));
+            return compacted.CleanedOffset > newer.BaseOffset;
+        });
+
+        // The lag keeps broker 2 from compacting its copy.
+        cluster.Controller.Configure(Orders.Topic, "min.compaction.lag.ms", $"{long.MaxValue / 2}");
+        var copier = cluster.StartNode(2);
+        await cluster.WhenAsync(
+            "broker 2 has copied the log", () => copier.Find(Orders)?.HighWatermark == compacted.LogEndOffset);
+        cluster.Controller.Unfence(3);
+        cluster.Controller.Elect(Orders, 3, unclean: true);
+        await cluster.WhenAsync(
+            "broker 3 leads, and fetches no more", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsLeader);
+        cluster.Network.HealAll();
+        await cluster.WaitUntilInSyncAsync(Orders);
+
+        Assert.Equal([("alice", "old"), ("bob", "here")], Read(copier.Find(Orders)!.Log));
+    }
+
     internal static TestCluster Start(int seed = 1, int maxLagMs = 600_000) => TestCluster.Start(seed: seed, settings:
     [
         ("log.cleanup.policy", "compact"),
