@@ -144,6 +144,9 @@ internal static partial class ReplicationEvents
     [LoggerMessage(30, LogLevel.Error, "{TopicPartition}: the key index has failed")]
     public static partial void KeyIndexFailed(ILogger logger, TopicPartition topicPartition, Exception error);
 
+    [LoggerMessage(31, LogLevel.Error, "{Partition}: the transaction at offset {Offset} has lost its marker: {Reason}")]
+    public static partial void MarkerLost(ILogger logger, TopicPartition partition, long offset, string reason);
+
     [LoggerMessage(
         40,
         LogLevel.Warning,

@@ -386,6 +386,24 @@ public sealed partial class Log : IDisposable
         && producer.TryFindDuplicate(header, out _);
 
     /// <summary>
+    /// Finds an open transaction that the batch proves to have ended: a producer gets a later epoch only with a marker.
+    /// Only the log's writer may call it.
+    /// </summary>
+    /// <returns>Null unless the log lacks such a marker.</returns>
+    public (long ProducerId, long FirstOffset)? FindTransactionWithLostMarker(ReadOnlySpan<byte> batch)
+    {
+        var hasTransactionalRecords = RecordBatchHeader.TryRead(batch, out var header) == ErrorCode.None
+            && header is { IsTransactional: true, IsControl: false };
+        if (!hasTransactionalRecords || !_producers.States.Producers.TryGetValue(header.ProducerId, out var producer))
+        {
+            return null;
+        }
+
+        var lacksMarker = producer.InTransaction && producer.Epoch < header.ProducerEpoch;
+        return lacksMarker ? (producer.ProducerId, producer.TransactionFirstOffset) : null;
+    }
+
+    /// <summary>
     /// Whether a producer has an open transaction here, and the entry value that distinguishes this transaction from
     /// later ones (see <see cref="Append"/>). Thread-safe.
     /// </summary>

@@ -169,7 +169,7 @@ internal sealed class RepairAttempt(
             return false;
         }
 
-        repairs.OnLost(replica, lost);
+        repairs.OnLost(replica, lost with { Reason = lost.Reason + ReplicaRepairs.DescribeOpenTransactions(_log) });
         return true;
     }
 

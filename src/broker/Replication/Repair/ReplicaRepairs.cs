@@ -15,7 +15,11 @@ public sealed record RepairSettings(ScrubSettings Scrub, IReadOnlySet<TopicParti
 /// <param name="IsLost">
 /// False while the replica tries to get them from another one; true once it has gone on without them.
 /// </param>
-public sealed record ReplicaDamage(TopicPartition Partition, DamagedRange Range, bool IsLost, bool HasOtherReplicas);
+public sealed record ReplicaDamage(TopicPartition Partition, DamagedRange Range, bool IsLost, bool HasOtherReplicas)
+{
+    /// <summary>The range is readable, but has a transaction whose marker is lost.</summary>
+    public bool LacksMarker { get; init; }
+}
 
 /// <summary>
 /// The resources that all repairs on this broker share: the background scrubber, a disk thread, and the list of damaged
@@ -30,7 +34,7 @@ public sealed class ReplicaRepairs : IDisposable
     private readonly ILogger _logger;
     private readonly WorkThread _thread = new("milena.repair");
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ConcurrentQueue<(ReplicaId Id, DamagedRange Range)> _lostRanges = new();
+    private readonly ConcurrentQueue<(ReplicaId Id, DamagedRange Range, bool LacksMarker)> _lostRanges = new();
     private long _repairedSegmentCount;
 
     internal ReplicaRepairs(
@@ -66,14 +70,17 @@ public sealed class ReplicaRepairs : IDisposable
         {
             var damaged = _replicas.All.SelectMany(
                 replica => GetDamagedRanges(replica.Log),
-                (replica, range) => (replica.Id, Range: range, IsLost: false));
-            var lost = _lostRanges.Select(entry => (entry.Id, entry.Range, IsLost: true));
-            foreach (var (id, range, isLost) in damaged.Concat(lost))
+                (replica, range) => (replica.Id, Range: range, IsLost: false, LacksMarker: false));
+            var lost = _lostRanges.Select(entry => (entry.Id, entry.Range, IsLost: true, entry.LacksMarker));
+            foreach (var (id, range, isLost, lacksMarker) in damaged.Concat(lost))
             {
                 if (_metadata.PartitionOf(id) is { } partition)
                 {
                     var hasOtherReplicas = _metadata.RegistrationOf(id) is { Replicas.Length: > 1 };
-                    yield return new ReplicaDamage(partition, range, isLost, hasOtherReplicas);
+                    yield return new ReplicaDamage(partition, range, isLost, hasOtherReplicas)
+                    {
+                        LacksMarker = lacksMarker,
+                    };
                 }
             }
         }
@@ -116,13 +123,37 @@ public sealed class ReplicaRepairs : IDisposable
 
     internal void OnLost(Replica replica, DamagedRange range)
     {
-        _lostRanges.Enqueue((replica.Id, range));
+        _lostRanges.Enqueue((replica.Id, range, LacksMarker: false));
         ReplicationEvents.RecordsLost(_logger, replica.TopicPartition, range.From, range.To - 1, range.Reason);
     }
 
     /// <summary>Reports a loss of unknown size, as an empty range at the offset where the log continues.</summary>
     internal void OnTailLost(Replica replica, long offset, string reason) =>
-        _lostRanges.Enqueue((replica.Id, new DamagedRange(offset, offset, reason)));
+        _lostRanges.Enqueue((replica.Id, new DamagedRange(offset, offset, reason), LacksMarker: false));
+
+    /// <summary>Reports a transaction that is still open where its producer's next one begins.</summary>
+    internal void OnMarkerLost(Replica replica, long producerId, long firstOffset, long nextFirstOffset)
+    {
+        var reason = $"producer {producerId} has begun its next transaction, whose outcome now applies to both";
+        _lostRanges.Enqueue((replica.Id, new DamagedRange(firstOffset, nextFirstOffset, reason), LacksMarker: true));
+        ReplicationEvents.MarkerLost(_logger, replica.TopicPartition, firstOffset, reason);
+    }
+
+    /// <summary>An addition to the reason of a loss at the log's end; empty if no transaction is open.</summary>
+    internal static string DescribeOpenTransactions(Log log)
+    {
+        var producerIds = log.DescribeProducers()
+            .Where(producer => producer.TransactionFirstOffset >= 0)
+            .Select(producer => producer.ProducerId)
+            .ToList();
+        if (producerIds.Count == 0)
+        {
+            return "";
+        }
+
+        var producerList = string.Join(", ", producerIds);
+        return $"; the outcome of a transaction may be lost with them, for the producers {producerList}";
+    }
 
     /// <summary>The range at its end that a log is known to have lost; null if there is none.</summary>
     internal static DamagedRange? FindLostEnd(Log log)

@@ -293,6 +293,7 @@ internal sealed class LeaderAppends(
 
     private void WriteSingleBatch(Append append)
     {
+        var withLostMarker = replica.Log.FindTransactionWithLostMarker(append.Batch.Span);
         AppendResult result;
         try
         {
@@ -313,6 +314,11 @@ internal sealed class LeaderAppends(
 
         if (result.Error == ErrorCode.None)
         {
+            if (withLostMarker is { } transaction)
+            {
+                host.Repairs.OnMarkerLost(replica, transaction.ProducerId, transaction.FirstOffset, result.BaseOffset);
+            }
+
             AcknowledgeOrEnqueue(append, result);
             leader.OnAppended();
         }

@@ -52,6 +52,15 @@ internal sealed class NodeReporter(
             facts.Select(query => query with { Condition = ToCompatibleCondition(query.Condition) }));
     }
 
+    private static DamageFacts ToDamageFacts(ReplicaDamage damage)
+    {
+        var (from, to, reason) = damage.Range;
+        return new DamageFacts(damage.Partition.ToString(), from, to, reason, damage.IsLost, damage.HasOtherReplicas)
+        {
+            LacksMarker = damage.LacksMarker,
+        };
+    }
+
     private NodeReport CreateNodeReport()
     {
         return new NodeReport
@@ -61,13 +70,7 @@ internal sealed class NodeReporter(
                 .. certificates().Select(certificate => new CertificateFacts(certificate.Listener, certificate.End)),
             ],
             FullDirectories = [.. replicas.FindFullDirectories()],
-            Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(damage => new DamageFacts(
-                damage.Partition.ToString(),
-                damage.Range.From,
-                damage.Range.To,
-                damage.Range.Reason,
-                damage.IsLost,
-                damage.HasOtherReplicas))],
+            Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(ToDamageFacts)],
             StalledSchedules =
             [
                 .. (scheduler?.ReadUnpausedStatus() ?? [])

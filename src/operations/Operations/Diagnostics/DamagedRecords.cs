@@ -38,6 +38,12 @@ internal sealed class DamagedRecords : ICheck
 
     private static string DescribeProblem(int brokerId, DamageFacts damage)
     {
+        if (damage.LacksMarker)
+        {
+            return $"Broker {brokerId} lacks the marker of a transaction in {damage.Partition} "
+                + $"at offsets {damage.From} to {damage.To - 1}: {damage.Reason}.";
+        }
+
         if (IsLostTail(damage))
         {
             return $"Broker {brokerId} has lost any records that {damage.Partition} had "
@@ -58,6 +64,9 @@ internal sealed class DamagedRecords : ICheck
             $"start the broker with --set milena.repair.accept-loss={damage.Partition} to go on without them";
         var remedy = damage switch
         {
+            { LacksMarker: true } =>
+                "Consumers may get aborted records of that producer there, or miss committed ones. Compare them with "
+                + "what the application committed, and write corrections. This alert ends when the broker restarts.",
             _ when IsLostTail(damage) =>
                 $"New records reuse these offsets, so reset the groups that had read further to offset {damage.From}, "
                 + "and write the lost records again. This alert ends when the broker restarts.",

@@ -17,7 +17,11 @@ public sealed record CertificateFacts(string Listener, DateTimeOffset End);
 /// False while the broker tries to recover the records from another replica; true once it has given up.
 /// </param>
 public sealed record DamageFacts(
-    string Partition, long From, long To, string Reason, bool IsLost, bool HasOtherReplicas);
+    string Partition, long From, long To, string Reason, bool IsLost, bool HasOtherReplicas)
+{
+    /// <summary>The range is readable, but has a transaction whose marker is lost.</summary>
+    public bool LacksMarker { get; init; }
+}
 
 /// <summary>A share group's dead letter that its topic does not take.</summary>
 /// <param name="Partition">The partition of the failed record, in the form <c>topic-0</c>.</param>

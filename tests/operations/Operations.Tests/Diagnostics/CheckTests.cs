@@ -319,6 +319,22 @@ public sealed class CheckTests
     }
 
     [Fact]
+    public void A_lost_transaction_marker_is_not_described_as_lost_records()
+    {
+        var damage = new DamageFacts("orders-0", 5, 8, "producer 7", IsLost: true, HasOtherReplicas: false)
+        {
+            LacksMarker = true,
+        };
+        var facts = Brokers(BrokerWithDirectories(new("/a")) with { Report = new NodeReport { Damage = [damage] } });
+
+        var finding = Assert.Single(new DamagedRecords().Check(facts));
+
+        Assert.Equal(Danger.Serious, finding.Danger);
+        Assert.Contains("lacks the marker of a transaction in orders-0 at offsets 5 to 7", finding.Problem);
+        Assert.StartsWith("Consumers may get aborted records", finding.Remedy);
+    }
+
+    [Fact]
     public void Findings_are_sorted_by_severity() => Assert.Equal(
         [Danger.Serious, Danger.Warning, Danger.Notice],
         Checks.Check(Machine(new(HugePages: "always", OpenFiles: 65536)) with { QuorumLeader = -1 })

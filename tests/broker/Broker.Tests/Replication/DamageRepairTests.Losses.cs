@@ -1,0 +1,66 @@
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <content>Losses that cannot be repaired, and must be reported.</content>
+public sealed partial class DamageRepairTests
+{
+    [Fact]
+    public async Task The_report_of_a_lost_end_names_the_producers_whose_transactions_are_open()
+    {
+        await using var cluster = Start(NoScrubbing);
+        await LoseAbortMarkerAsync(cluster);
+
+        var node = await StartSoleReplicaAsync(cluster);
+
+        var report = Assert.Single(node.Host.Repairs.Damage);
+        Assert.Equal((1L, 2L, true), (report.Range.From, report.Range.To, report.IsLost));
+        Assert.EndsWith("the outcome of a transaction may be lost with them, for the producers 7", report.Range.Reason);
+    }
+
+    [Fact]
+    public async Task A_marker_that_was_lost_unnoticed_is_reported_once_when_the_next_transaction_begins()
+    {
+        await using var cluster = Start(NoScrubbing);
+        await LoseAbortMarkerAsync(cluster);
+        ForgetCheckpoints(cluster.DiskOf(1));
+        var node = await StartSoleReplicaAsync(cluster);
+
+        await cluster.AppendAsync(Unreplicated, Batches.Idempotent(7, 1, 0, transactional: true));
+        await cluster.AppendAsync(Unreplicated, Batches.Idempotent(7, 1, 1, transactional: true));
+        await cluster.AppendAsync(Unreplicated, Batches.Marker(7, 2, commit: true));
+        await cluster.AppendAsync(Unreplicated, Batches.Idempotent(7, 2, 0, transactional: true));
+
+        var report = Assert.Single(node.Host.Repairs.Damage);
+        Assert.Equal((0L, 1L), (report.Range.From, report.Range.To));
+        Assert.Contains("producer 7", report.Range.Reason, StringComparison.Ordinal);
+    }
+
+    /// <summary>Makes the next start behave as after a crash within seconds of the first record.</summary>
+    private static void ForgetCheckpoints(FaultyDisk disk)
+    {
+        ForgetCleanShutdown(disk);
+        disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
+    }
+
+    /// <summary>Leaves broker 1 stopped, with one record of producer 7 and without the marker that followed.</summary>
+    private static async Task LoseAbortMarkerAsync(TestCluster cluster)
+    {
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
+        var batch = Batches.Idempotent(7, 0, 0, transactional: true);
+        await cluster.AppendAsync(Unreplicated, batch);
+        await cluster.AppendAsync(Unreplicated, Batches.Marker(7, 1, commit: false));
+        await cluster.StopAsync(1);
+        var disk = cluster.DiskOf(1);
+        var file = GetLastSegmentPath(cluster, 1, Unreplicated);
+        disk.Replace(file, disk.Content(file).AsSpan(0, batch.Length), sync: true);
+    }
+
+    private static async Task<TestNode> StartSoleReplicaAsync(TestCluster cluster)
+    {
+        var node = cluster.StartNode(1);
+        await cluster.WhenAsync("the replica leads", () => node.Find(Unreplicated) is { Leadership.IsLeader: true });
+        return node;
+    }
+}
