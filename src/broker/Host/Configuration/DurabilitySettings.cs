@@ -1,3 +1,4 @@
+using System.Globalization;
 using Milena.Model;
 using Milena.Replication;
 using Milena.Settings;
@@ -20,7 +21,8 @@ public static class DurabilitySettings
     public const string ScrubIntervalMs = "milena.scrub.interval-ms";
 
     /// <summary>
-    /// The partitions, written as <c>topic-0</c>, that may drop damaged records of which no replica has an intact copy.
+    /// The damaged records that may be dropped if no replica has an intact copy: <c>topic-0:5-7</c> for the offsets 5
+    /// to 7, or <c>topic-0</c> for all of a partition.
     /// </summary>
     public const string AcceptLoss = "milena.repair.accept-loss";
 
@@ -36,9 +38,12 @@ public static class DurabilitySettings
         var intervalMs = settings.Number(
             ScrubIntervalMs, (long)defaults.Interval.TotalMilliseconds, min: 1, max: int.MaxValue);
         var scrub = new ScrubSettings(bytesPerSecond, TimeSpan.FromMilliseconds(intervalMs));
-        var lossAcceptedFor = SettingDefinition.SplitList(settings.GetValueOrDefault(AcceptLoss) ?? "")
-            .Select(ParsePartition);
-        return new RepairSettings(scrub, lossAcceptedFor.ToHashSet());
+        var losses = SettingDefinition.SplitList(settings.GetValueOrDefault(AcceptLoss) ?? "");
+        var wholePartitions = losses.Where(loss => !HasOffsets(loss)).Select(ParsePartition);
+        return new RepairSettings(scrub, wholePartitions.ToHashSet())
+        {
+            AcceptedRanges = [.. losses.Where(HasOffsets).Select(ParseRange)],
+        };
     }
 
     /// <summary>
@@ -61,14 +66,30 @@ public static class DurabilitySettings
         kafka[FlushMessages] = "1";
     }
 
-    private static TopicPartition ParsePartition(string name)
+    private static bool HasOffsets(string loss) => loss.Contains(':', StringComparison.Ordinal);
+
+    private static TopicPartition ParsePartition(string name) =>
+        TopicPartition.TryParse(name, out var partition) ? partition : throw CreateAcceptLossError(name);
+
+    private static AcceptedLoss ParseRange(string text)
     {
-        if (!TopicPartition.TryParse(name, out var partition))
+        if (text.Split(':') is not [var name, var offsets] || offsets.Split('-') is not [var firstText, var lastText])
         {
-            throw new StartupException(
-                $"'{name}' is no value for {AcceptLoss}: it takes partitions such as orders-0, with commas in between.");
+            throw CreateAcceptLossError(text);
         }
 
-        return partition;
+        if (!TryParseOffset(firstText, out var first) || !TryParseOffset(lastText, out var last) || last < first)
+        {
+            throw CreateAcceptLossError(text);
+        }
+
+        return new AcceptedLoss(ParsePartition(name), first, last);
     }
+
+    private static bool TryParseOffset(string text, out long offset) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out offset);
+
+    private static StartupException CreateAcceptLossError(string text) => new(
+        $"'{text}' is no value for {AcceptLoss}: it takes offsets such as orders-0:5-7, or whole partitions such as "
+        + "orders-0, with commas in between.");
 }

@@ -81,7 +81,7 @@ internal sealed class RepairAttempt(
         var responses = await QueryPeersAsync(takeoverOptions.LeaderEpoch).ConfigureAwait(false);
         HasMetStartingPeer = responses.Any(response => response.IsStarting);
         var hasWaitedEnough = takeoverOptions.IsOverdue && !takeoverOptions.WaitsForAll;
-        var stopsWaitingForPeers = repairs.AcceptsLoss(replica.TopicPartition) || hasWaitedEnough;
+        var stopsWaitingForPeers = repairs.AcceptsLostEnd(_log) || hasWaitedEnough;
         var unreadPeers = responses.Where(response => response.Log is null);
         if (!stopsWaitingForPeers && unreadPeers.Any(response => takeoverOptions.WaitsForAll || !response.IsAbsent))
         {
@@ -298,7 +298,7 @@ internal sealed class RepairAttempt(
             }
         }
 
-        if (repairs.AcceptsLoss(replica.TopicPartition))
+        if (repairs.AcceptsLoss(replica.TopicPartition, damage.From, damage.To))
         {
             var usableSources = isCompacted ? [] : peers;
             await TryRestoreSegmentAsync(segment, usableSources, copiesWholeSegment: false, acceptsLoss: true)
@@ -367,7 +367,8 @@ internal sealed class RepairAttempt(
                     continue;
                 }
 
-                if (!acceptsLoss)
+                var isAccepted = repairs.AcceptsLoss(replica.TopicPartition, restore.MissingFrom, restore.MissingTo);
+                if (!acceptsLoss || !isAccepted)
                 {
                     return false;
                 }

@@ -5,10 +5,16 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <param name="AcceptsLoss">The partitions whose records are given up if no replica that responds has them.</param>
+/// <summary>Offsets whose records are given up if no replica that responds has them.</summary>
+/// <param name="Last">Inclusive.</param>
+public sealed record AcceptedLoss(TopicPartition Partition, long First, long Last);
+
+/// <param name="AcceptsLoss">The partitions in which any loss is accepted, at whichever offsets.</param>
 public sealed record RepairSettings(ScrubSettings Scrub, IReadOnlySet<TopicPartition> AcceptsLoss)
 {
     public static RepairSettings Default { get; } = new(ScrubSettings.Default, new HashSet<TopicPartition>());
+
+    public IReadOnlyList<AcceptedLoss> AcceptedRanges { get; init; } = [];
 }
 
 /// <summary>Records that a replica of this broker cannot serve.</summary>
@@ -100,7 +106,22 @@ public sealed class ReplicaRepairs : IDisposable
         _thread.Dispose();
     }
 
-    internal bool AcceptsLoss(TopicPartition partition) => _settings.AcceptsLoss.Contains(partition);
+    /// <param name="to">Exclusive.</param>
+    internal bool AcceptsLoss(TopicPartition partition, long from, long to) =>
+        _settings.AcceptsLoss.Contains(partition)
+        || _settings.AcceptedRanges.Any(
+            range => range.Partition == partition && range.First <= from && to - 1 <= range.Last);
+
+    /// <summary>Whether the replica may lead without the records that other replicas have beyond its end.</summary>
+    internal bool AcceptsLostEnd(Log log)
+    {
+        if (FindLostEnd(log) is { } lost)
+        {
+            return AcceptsLoss(log.TopicPartition, lost.From, lost.To);
+        }
+
+        return _settings.AcceptsLoss.Contains(log.TopicPartition);
+    }
 
     /// <summary>
     /// Runs blocking disk work. All repairs share one thread, so that they leave most disk bandwidth to clients.

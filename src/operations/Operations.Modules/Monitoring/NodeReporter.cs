@@ -71,6 +71,7 @@ internal sealed class NodeReporter(
             ],
             FullDirectories = [.. replicas.FindFullDirectories()],
             Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(ToDamageFacts)],
+            AcceptsLossByRange = true,
             StalledSchedules =
             [
                 .. (scheduler?.ReadUnpausedStatus() ?? [])

@@ -11,7 +11,8 @@ internal sealed class DamagedRecords : ICheck
         from damage in broker.Report?.Damage ?? []
         let canBeCopied = damage.HasOtherReplicas && !IsDamagedElsewhere(facts, broker.Id, damage)
         let danger = canBeCopied && !damage.IsLost ? Danger.Warning : Danger.Serious
-        select new Finding(danger, DescribeProblem(broker.Id, damage), DescribeRemedy(damage, canBeCopied))
+        let remedy = DescribeRemedy(broker.Report!, damage, canBeCopied)
+        select new Finding(danger, DescribeProblem(broker.Id, damage), remedy)
         {
             About = $"{broker.Id} {damage.Partition} {damage.From}",
             Subject = Subject.Broker(broker.Id),
@@ -57,11 +58,26 @@ internal sealed class DamagedRecords : ICheck
     /// <summary>A broker reports an empty range if it does not know where its log ended.</summary>
     private static bool IsLostTail(DamageFacts damage) => damage.IsLost && damage.To == damage.From;
 
-    private static string DescribeRemedy(DamageFacts damage, bool canBeCopied)
+    /// <summary>
+    /// The value of <c>milena.repair.accept-loss</c>. It spans all unreadable ranges of the partition, because a
+    /// segment is repaired only as a whole.
+    /// </summary>
+    private static string FormatAcceptedLoss(NodeReport report, DamageFacts damage)
+    {
+        var ranges = report.Damage.Where(other => other.Partition == damage.Partition && !other.IsLost).ToList();
+        if (!report.AcceptsLossByRange || ranges.Count == 0)
+        {
+            return damage.Partition;
+        }
+
+        return $"{damage.Partition}:{ranges.Min(range => range.From)}-{ranges.Max(range => range.To) - 1}";
+    }
+
+    private static string DescribeRemedy(NodeReport report, DamageFacts damage, bool canBeCopied)
     {
         const string putBack = "Stop the broker and put the segment's file back from a copy of the disk";
-        var acceptLoss =
-            $"start the broker with --set milena.repair.accept-loss={damage.Partition} to go on without them";
+        var acceptLoss = $"start the broker with --set milena.repair.accept-loss={FormatAcceptedLoss(report, damage)} "
+            + "to go on without them";
         var remedy = damage switch
         {
             { LacksMarker: true } =>

@@ -48,6 +48,9 @@ public sealed record NodeReport
 
     public IReadOnlyList<DamageFacts> Damage { get; init; } = [];
 
+    /// <summary>Whether <c>milena.repair.accept-loss</c> takes offsets; false if the node is too old.</summary>
+    public bool AcceptsLossByRange { get; init; }
+
     /// <summary>One example for each affected share group.</summary>
     public IReadOnlyList<DeadLetterFacts> UnwrittenDeadLetters { get; init; } = [];
 

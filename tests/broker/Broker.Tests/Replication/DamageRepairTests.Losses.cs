@@ -37,6 +37,50 @@ public sealed partial class DamageRepairTests
         Assert.Contains("producer 7", report.Range.Reason, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(4)]
+    public async Task A_segment_with_damage_outside_the_accepted_ranges_is_not_given_up(int accepted)
+    {
+        await using var cluster = Start(NoScrubbing);
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
+        await FillAsync(cluster, Unreplicated);
+        await cluster.StopAsync(1);
+        var disk = cluster.DiskOf(1);
+        var lastFile = GetLastSegmentPath(cluster, 1, Unreplicated);
+        disk.CorruptByte(lastFile, disk.Content(lastFile).Length - BatchBytes - 10);
+        CorruptBatch(cluster, 1, Unreplicated, batch: 1);
+        CorruptBatch(cluster, 1, Unreplicated, batch: 4);
+        cluster.Repair = Scrubbing with
+        {
+            AcceptedRanges = [new(Unreplicated, accepted, accepted), new(Unreplicated, 28, 28), new(Orders, 0, 29)],
+        };
+
+        // A repair takes the segments in order, so it has passed the first one when it gives up a part of the last.
+        var repairs = cluster.StartNode(1).Host.Repairs;
+        await cluster.WhenAsync("a loss is reported", () => repairs.Damage.Any(damage => damage.IsLost));
+
+        Assert.Equal(
+            [(1L, false), (4L, false), (28L, true)],
+            repairs.Damage.Select(damage => (damage.Range.From, damage.IsLost)));
+    }
+
+    [Fact]
+    public async Task An_accepted_range_ends_the_wait_for_replicas_that_have_a_lost_end()
+    {
+        await using var cluster = Start(NoScrubbing);
+        await FillAsync(cluster, Orders);
+        var lastBaseOffset = cluster.Nodes[3].Find(Orders)!.Log.Segments.Active.BaseOffset;
+        await StopAsync(cluster, victim: 3, Moment.AllStopped);
+        cluster.DiskOf(3).DeleteFile(GetLastSegmentPath(cluster, 3, Orders));
+        cluster.Repair = NoScrubbing with { AcceptedRanges = [new(Orders, lastBaseOffset, 29)] };
+
+        var node = cluster.StartNode(3);
+        await cluster.WhenAsync("broker 3 leads alone", () => node.Find(Orders) is { Leadership.IsLeader: true });
+
+        Assert.True(Assert.Single(node.Host.Repairs.Damage) is { IsLost: true, Range.To: 30 });
+    }
+
     /// <summary>Makes the next start behave as after a crash within seconds of the first record.</summary>
     private static void ForgetCheckpoints(FaultyDisk disk)
     {

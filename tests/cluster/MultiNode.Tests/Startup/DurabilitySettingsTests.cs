@@ -33,6 +33,8 @@ public sealed class DurabilitySettingsTests
     [Theory]
     [InlineData("milena.durable-acks=true", "log.flush.interval.messages=100", "Remove one of the two settings")]
     [InlineData("milena.repair.accept-loss=orders", "milena.durable-acks=false", "partitions such as orders-0")]
+    [InlineData("milena.repair.accept-loss=orders-0:7-5", "milena.durable-acks=false", "such as orders-0:5-7")]
+    [InlineData("milena.repair.accept-loss=orders-0:", "milena.durable-acks=false", "such as orders-0:5-7")]
     public async Task Conflicting_or_invalid_settings_fail_startup(string first, string second, string message)
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
@@ -74,6 +76,13 @@ public sealed class DurabilitySettingsTests
             "serious: Broker 1 cannot read the records of orders-0 at offsets 1 to 1",
             alerts,
             StringComparison.Ordinal);
-        Assert.Contains("milena.repair.accept-loss=orders-0", alerts, StringComparison.Ordinal);
+        const string acceptLoss = "milena.repair.accept-loss=orders-0:1-1";
+        Assert.Contains(acceptLoss, alerts, StringComparison.Ordinal);
+
+        await cluster.StopAsync(1);
+        var node = await cluster.StartAsync(1, more: ["--set", "milena.scrub.interval-ms=10", "--set", acceptLoss]);
+        await Wait.UntilAsync(
+            () => node.Replicas.Repairs.Damage.Any(damage => damage is { IsLost: true, Range: { From: 1, To: 2 } }),
+            expected: "the damaged record is given up");
     }
 }

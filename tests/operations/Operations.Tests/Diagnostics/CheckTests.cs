@@ -334,6 +334,23 @@ public sealed class CheckTests
         Assert.StartsWith("Consumers may get aborted records", finding.Remedy);
     }
 
+    [Theory]
+    [InlineData(true, "accept-loss=orders-0:5-20 ")]
+    [InlineData(false, "accept-loss=orders-0 ")]
+    public void The_remedy_for_damage_names_offsets_if_the_broker_takes_them(bool takesRanges, string expected)
+    {
+        var damage = new DamageFacts("orders-0", 5, 8, "a wrong CRC", IsLost: false, HasOtherReplicas: false);
+        var report = new NodeReport
+        {
+            Damage = [damage, damage with { From = 20, To = 21 }],
+            AcceptsLossByRange = takesRanges,
+        };
+
+        var findings = new DamagedRecords().Check(Brokers(BrokerWithDirectories(new("/a")) with { Report = report }));
+
+        Assert.Equal(2, findings.Count(finding => finding.Remedy.Contains(expected, StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void Findings_are_sorted_by_severity() => Assert.Equal(
         [Danger.Serious, Danger.Warning, Danger.Notice],
