@@ -18,7 +18,7 @@ namespace Milena.Metadata.Controller;
 /// Decisions use the actor's latest image, which may be ahead of the committed one. A failed append makes that image
 /// invalid: the actor fails all waiting requests and stops, and a new actor starts from the committed image when the
 /// node leads again. The actor is never restarted, because a restart would use its initial image. A decision that
-/// throws is a bug in that decision and fails only its own request.
+/// throws, or whose records do not fit the image, is a bug in that decision and fails only its own request.
 /// </remarks>
 public sealed class ControllerActor : ReceiveActor, IWithTimers
 {
@@ -187,20 +187,29 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     }
 
     /// <returns>
-    /// The offset of the last record, or a failure. Any failure but a full disk fails all requests, and stops the
-    /// actor.
+    /// The offset of the last record, or a failure. A failed write fails all requests and stops the actor, unless the
+    /// disk is full.
     /// </returns>
     private (long Offset, Exception? Failure) AppendAndApplyRecords(IReadOnlyList<IMessage> records)
     {
+        // Replay first: once a record that does not fit is committed, no node can apply the log.
+        var delta = new MetadataDelta(_latestImage);
         try
         {
-            var offset = _log.Append(_epoch, records);
-            var delta = new MetadataDelta(_latestImage);
             foreach (var record in records)
             {
                 delta.Replay(record);
             }
+        }
+        catch (Exception e)
+        {
+            _logger.Error(e, "Epoch {0}: a decision of {1} records does not fit the metadata", _epoch, records.Count);
+            return (-1, new InvalidOperationException(e.Message, e));
+        }
 
+        try
+        {
+            var offset = _log.Append(_epoch, records);
             _latestImage = delta.Apply(offset, _epoch);
             if (Invariant.Enabled)
             {

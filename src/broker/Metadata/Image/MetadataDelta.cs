@@ -62,8 +62,8 @@ public sealed class MetadataDelta(MetadataImage image)
                 Replay(change);
                 break;
             case UnregisterBrokerRecord unregistered:
-                // Throws if the broker is not registered.
-                GetRegisteredBroker(unregistered.BrokerId);
+                // Throws if the broker is not registered in that epoch.
+                GetRegisteredBroker(unregistered.BrokerId, unregistered.BrokerEpoch);
                 _brokers.Remove(unregistered.BrokerId);
                 break;
             case ProducerIdsRecord producerIds:
@@ -144,11 +144,17 @@ public sealed class MetadataDelta(MetadataImage image)
         return topic;
     }
 
-    private BrokerRegistration GetRegisteredBroker(int id)
+    private BrokerRegistration GetRegisteredBroker(int id, long epoch)
     {
         if (!_brokers.TryGetValue(id, out var broker))
         {
             throw new InvalidDataException($"The metadata log speaks of broker {id}, which is not registered.");
+        }
+
+        if (broker.Epoch != epoch)
+        {
+            throw new InvalidDataException(
+                $"The metadata log speaks of broker {id} in epoch {epoch}, which is registered in epoch {broker.Epoch}.");
         }
 
         return broker;
@@ -304,7 +310,7 @@ public sealed class MetadataDelta(MetadataImage image)
     {
         // Kafka's encoding of the two flags: -1 clears, 0 leaves as it is, 1 sets.
         static bool ApplyFlagChange(sbyte change, bool current) => change == 0 ? current : change > 0;
-        var old = GetRegisteredBroker(record.BrokerId);
+        var old = GetRegisteredBroker(record.BrokerId, record.BrokerEpoch);
         _brokers[record.BrokerId] = old with
         {
             Fenced = ApplyFlagChange(record.Fenced, old.Fenced),

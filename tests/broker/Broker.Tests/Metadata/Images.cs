@@ -80,13 +80,13 @@ internal static class Images
     public static IEnumerable<IMessage> RandomChange(MetadataImage image, Random random)
     {
         var topics = image.TopicsById.Values.OrderBy(topic => topic.Id).ToList();
-        var brokers = image.Brokers.Keys.ToList();
+        var brokers = image.Brokers.Values.ToList();
         return random.Next(12) switch
         {
             0 when topics.Count > 0 => [new RemoveTopicRecord { TopicId = topics[random.Next(topics.Count)].Id }],
             1 when topics.Count > 0 => [RandomPartitionChange(topics[random.Next(topics.Count)], random)],
-            2 when brokers.Count > 0 => [RandomBrokerChange(brokers, random)],
-            3 when brokers.Count > 3 => [new UnregisterBrokerRecord { BrokerId = brokers[random.Next(brokers.Count)] }],
+            2 when brokers.Count > 0 => [RandomBrokerChange(brokers[random.Next(brokers.Count)], random)],
+            3 when brokers.Count > 3 => [Unregister(brokers[random.Next(brokers.Count)])],
             4 => [RandomBroker(random)],
             5 => [RandomConfig(topics, random)],
             6 => [new ProducerIdsRecord { BrokerId = 1, NextProducerId = image.NextProducerId + 1000 }],
@@ -98,9 +98,13 @@ internal static class Images
         };
     }
 
-    private static BrokerRegistrationChangeRecord RandomBrokerChange(List<int> brokers, Random random) => new()
+    private static UnregisterBrokerRecord Unregister(BrokerRegistration broker) =>
+        new() { BrokerId = broker.Id, BrokerEpoch = broker.Epoch };
+
+    private static BrokerRegistrationChangeRecord RandomBrokerChange(BrokerRegistration broker, Random random) => new()
     {
-        BrokerId = brokers[random.Next(brokers.Count)],
+        BrokerId = broker.Id,
+        BrokerEpoch = broker.Epoch,
         Fenced = (sbyte)random.Next(-1, 2),
         InControlledShutdown = (sbyte)random.Next(-1, 2),
         CordonedLogDirs = random.Next(3) == 0 ? [NewId(random)] : null,

@@ -158,6 +158,21 @@ public sealed class ControllerActorTests : TestKit
     }
 
     [Fact]
+    public async Task A_decision_that_does_not_fit_the_image_is_not_written_and_fails_only_its_request()
+    {
+        var context = Decisions.Context() with { NewId = () => Images.Orders };
+        var controller = Sys.ActorOf(ControllerActor.Props(_log, OneBroker, context, "cluster", epoch: 3));
+        var first = Ask(CreateTopicRequest("orders"), controller);
+
+        var withSameId = Ask(CreateTopicRequest("payments"), controller);
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => withSameId.InTime());
+        Assert.Single(_log.Batches);
+        controller.Tell(new ControllerActor.Applied(Commit()));
+        Assert.Equal(ErrorCode.None, (await GetTopicResultAsync(first)).ErrorCode);
+    }
+
+    [Fact]
     public async Task BalanceReplicas_drains_a_broker_based_on_the_latest_uncommitted_image()
     {
         var image = Images.WithBrokers((1, null), (2, null))

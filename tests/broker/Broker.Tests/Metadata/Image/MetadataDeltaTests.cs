@@ -142,6 +142,8 @@ public sealed class MetadataDeltaTests
         new RemoveTopicRecord { TopicId = Images.Payments },
         new UnregisterBrokerRecord { BrokerId = 9 },
         new BrokerRegistrationChangeRecord { BrokerId = 9 },
+        new UnregisterBrokerRecord { BrokerId = 1, BrokerEpoch = 9 },
+        new BrokerRegistrationChangeRecord { BrokerId = 1, BrokerEpoch = 9, Fenced = 1 },
         new ClientQuotaRecord(),
     };
 
