@@ -75,6 +75,9 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <summary>Whether the log is a replica that neither Kafka nor an earlier version wrote last.</summary>
     private bool IsOwnReplica => recovery.IsReplica && !recovery.IsForeign;
 
+    /// <summary>Whether the log is a replica that another process wrote last.</summary>
+    private bool IsRestartedReplica => recovery is { IsReplica: true, KnownEndOffset: null };
+
     public LoadedLog Load()
     {
         _disk.CreateFolder(folder);
@@ -469,7 +472,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             if (!isComplete)
             {
                 // Delete all later segments: their records were appended after the lost ones, and would leave a hole.
-                DeleteSegmentsAfter(i, keepsFiles: MayBeCommitted(logEndOffset));
+                DeleteSegmentsAfter(i, keepsFiles: MayBeCommitted(logEndOffset) || IsRestartedReplica);
                 break;
             }
 
@@ -815,6 +818,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             var isTornWrite = !MayBeCommitted(endOffset) && endOffset >= DurableOffset;
             if (isTornWrite)
             {
+                KeepBatchesAfterTornWrite(segment, reader);
                 TruncateSegment(segment, position, endOffset, fault);
                 return false;
             }
@@ -827,6 +831,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             }
 
             var cutsIntactBatches = damage.ResumePosition < segment.Size;
+            _report = _report with { HasCutLaterBatches = cutsIntactBatches };
             var cutsDurableBytes = endOffset < DurableOffset && position < segment.Size;
             if (cutsIntactBatches || cutsDurableBytes)
             {
@@ -835,6 +840,30 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
             TruncateSegment(segment, position, endOffset, fault);
             return false;
+        }
+    }
+
+    /// <summary>
+    /// Notes and saves intact batches after the reader's fault. They may have been acknowledged, and be the last copy.
+    /// </summary>
+    private void KeepBatchesAfterTornWrite(Segment segment, BatchReader reader)
+    {
+        // Every preallocated segment ends in a fault, and the search would read all its unused space.
+        if (!IsRestartedReplica || settings.Preallocate)
+        {
+            return;
+        }
+
+        var damage = reader.SkipDamage();
+        if (damage.ResumePosition == segment.Size)
+        {
+            return;
+        }
+
+        _report = _report with { HasCutLaterBatches = true };
+        if (DamagedFiles.HasSpaceFor(_disk, folder, segment.Size - damage.Position))
+        {
+            DamagedFiles.SaveCopyOfTail(_disk, segment, damage.Position, damage.From);
         }
     }
 
@@ -961,6 +990,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             if (keepsFiles && segment.Size > 0)
             {
                 DamagedFiles.SetSegmentAside(_disk, segment);
+                _report = _report with { HasCutLaterBatches = true };
                 _expectedEndOffset = recovery.HighWatermark;
             }
             segment.MarkForDeletion();

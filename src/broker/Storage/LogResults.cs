@@ -87,6 +87,9 @@ public sealed record RecoveryReport
     /// <summary>The first offset that was cut off; null if nothing was cut.</summary>
     public long? CutAtOffset { get; init; }
     public string? CutReason { get; init; }
+
+    /// <summary>Whether a replica had further batches after the bad one, so that more than a write is lost.</summary>
+    public bool HasCutLaterBatches { get; init; }
     public int SegmentsDeleted { get; init; }
     public int IndexesRebuilt { get; init; }
 

@@ -148,9 +148,15 @@ public sealed class ReplicaRepairs : IDisposable
         ReplicationEvents.RecordsLost(_logger, replica.TopicPartition, range.From, range.To - 1, range.Reason);
     }
 
-    /// <summary>Reports a loss of unknown size, as an empty range at the offset where the log continues.</summary>
-    internal void OnTailLost(Replica replica, long offset, string reason) =>
-        _lostRanges.Enqueue((replica.Id, new DamagedRange(offset, offset, reason), LacksMarker: false));
+    /// <summary>Reports a loss of unknown size once, as an empty range at the offset where the log continues.</summary>
+    internal void OnTailLost(Replica replica, long offset, string reason)
+    {
+        var loss = (replica.Id, new DamagedRange(offset, offset, reason), LacksMarker: false);
+        if (!_lostRanges.Contains(loss))
+        {
+            _lostRanges.Enqueue(loss);
+        }
+    }
 
     /// <summary>Reports a transaction that is still open where its producer's next one begins.</summary>
     internal void OnMarkerLost(Replica replica, long producerId, long firstOffset, long nextFirstOffset)

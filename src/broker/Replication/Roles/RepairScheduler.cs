@@ -74,9 +74,14 @@ internal sealed class RepairScheduler(
             return;
         }
 
-        var isIntactSoleReplica = registration.Replicas.Length == 1
-            && ReplicaRepairs.FindLostEnd(log) is null
-            && !log.NeedsRepair;
+        // The takeover reports a lost end that the checkpoints show.
+        var isSoleReplicaWithoutLostEnd = registration.Replicas.Length == 1 && ReplicaRepairs.FindLostEnd(log) is null;
+        if (isSoleReplicaWithoutLostEnd)
+        {
+            ReportBatchesCutByRecovery();
+        }
+
+        var isIntactSoleReplica = isSoleReplicaWithoutLostEnd && !log.NeedsRepair;
         if (registration.Isr.Length > 1 || registration.LeaderEpoch == 0 || isIntactSoleReplica)
         {
             log.MarkComplete();
@@ -229,6 +234,19 @@ internal sealed class RepairScheduler(
             RepairedStartOffset = replica.Log.LogStartOffset;
             change.Reply.TrySetResult(false);
         }
+    }
+
+    private void ReportBatchesCutByRecovery()
+    {
+        var log = replica.Log;
+        if (log.Recovery is not { HasCutLaterBatches: true, CutAtOffset: { } offset } recovery)
+        {
+            return;
+        }
+
+        var reason = $"after a crash, the log was cut at {recovery.CutReason}, and files named *.log.damaged in "
+            + $"{log.Folder} may hold the batches that followed{ReplicaRepairs.DescribeOpenTransactions(log)}";
+        host.Repairs.OnTailLost(replica, offset, reason);
     }
 
     private void ExtendWaitForStartingPeer()

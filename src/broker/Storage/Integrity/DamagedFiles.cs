@@ -8,6 +8,17 @@ internal static class DamagedFiles
 {
     private const string Suffix = LogFiles.LogSuffix + LogFiles.DamagedSuffix;
     private const int ChunkBytes = 1 << 20;
+    private const int MaxOptionalBytes = 256 << 20;
+
+    /// <summary>
+    /// Whether a copy that the log can do without is small enough: at most 256 MiB, and a tenth of the free space.
+    /// </summary>
+    public static bool HasSpaceFor(IDisk disk, string folder, long bytes)
+    {
+        var (total, usable) = disk.Space(folder);
+        // Some network file systems report no size.
+        return bytes <= MaxOptionalBytes && (total == 0 || bytes <= usable / 10);
+    }
 
     /// <summary>Copies a segment from a position on, and makes the copy durable.</summary>
     /// <param name="offset">The first offset that belongs at the position.</param>

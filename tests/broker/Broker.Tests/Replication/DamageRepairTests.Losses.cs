@@ -81,6 +81,56 @@ public sealed partial class DamageRepairTests
         Assert.True(Assert.Single(node.Host.Repairs.Damage) is { IsLost: true, Range.To: 30 });
     }
 
+    [Theory]
+    [InlineData(28, "1")]
+    [InlineData(28, "1000")]
+    [InlineData(2, "1000")]
+    public async Task A_sole_replica_reports_and_keeps_the_intact_batches_that_recovery_cuts_off(
+        int badBatch, string flushMessages)
+    {
+        await using var cluster = Start(NoScrubbing, settings: ("log.flush.interval.messages", flushMessages));
+        var bytes = await CrashWithBadBatchAsync(cluster, badBatch);
+
+        var node = await StartSoleReplicaAsync(cluster);
+
+        var report = Assert.Single(node.Host.Repairs.Damage);
+        Assert.Equal((badBatch, true), (report.Range.From, report.IsLost));
+        Assert.Equal(bytes[((badBatch + 1) * BatchBytes)..], ReadDamagedFiles(cluster.DiskOf(1))[BatchBytes..]);
+    }
+
+    [Fact]
+    public async Task A_torn_last_batch_is_not_reported()
+    {
+        await using var cluster = Start(NoScrubbing);
+        await CrashWithBadBatchAsync(cluster, badBatch: 29);
+
+        var node = await StartSoleReplicaAsync(cluster);
+
+        Assert.Empty(node.Host.Repairs.Damage);
+        Assert.Empty(ReadDamagedFiles(cluster.DiskOf(1)));
+    }
+
+    /// <returns>The thirty batches that broker 1 had before one of them was changed.</returns>
+    private static async Task<byte[]> CrashWithBadBatchAsync(TestCluster cluster, int badBatch)
+    {
+        cluster.Controller.CreateTopic(Unreplicated.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Unreplicated);
+        var log = cluster.Nodes[1].Find(Unreplicated)!.Log;
+        var segment = log.Segments.All.Last(segment => segment.BaseOffset <= badBatch);
+        await cluster.StopAsync(1);
+        var position = (badBatch - (int)segment.BaseOffset) * BatchBytes;
+        cluster.DiskOf(1).CorruptByte(segment.Path, position + 100);
+        ForgetCheckpoints(cluster.DiskOf(1));
+        return bytes;
+    }
+
+    private static byte[] ReadDamagedFiles(FaultyDisk disk) =>
+    [
+        .. disk.AllFiles.Where(path => Path.GetExtension(path) == LogFiles.DamagedSuffix)
+            .Order(StringComparer.Ordinal)
+            .SelectMany(disk.Content),
+    ];
+
     /// <summary>Makes the next start behave as after a crash within seconds of the first record.</summary>
     private static void ForgetCheckpoints(FaultyDisk disk)
     {
