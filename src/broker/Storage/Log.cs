@@ -556,6 +556,13 @@ public sealed partial class Log : IDisposable
     }
 
     /// <summary>
+    /// Saves the records that a truncation to the offset would drop, in files named <c>*.log.damaged</c>. Blocks on the
+    /// disk.
+    /// </summary>
+    /// <returns>False if they are too many, or the disk lacks the space.</returns>
+    public bool TrySaveCopyFrom(long offset) => _truncator.TrySaveCopyFrom(offset);
+
+    /// <summary>
     /// Drops all records and continues at <paramref name="offset"/>. Used by a follower whose log is outside its
     /// leader's offset range.
     /// </summary>

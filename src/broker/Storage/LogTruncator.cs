@@ -50,6 +50,27 @@ internal sealed class LogTruncator(
         return true;
     }
 
+    /// <inheritdoc cref="Log.TrySaveCopyFrom"/>
+    public bool TrySaveCopyFrom(long offset) => folder.Guard(() =>
+    {
+        Segment[] affected;
+        lock (segments.Lock)
+        {
+            affected = segments.All[Math.Max(0, LogSegments.FindFloorIndex(segments.All, offset))..];
+            // The log holds each of its segments, so this cannot fail under the lock.
+            Array.ForEach(affected, segment => segment.TryAcquire());
+        }
+
+        try
+        {
+            return DamagedFiles.TrySaveCopyFrom(folder.Disk, affected, offset);
+        }
+        finally
+        {
+            Array.ForEach(affected, segments.Release);
+        }
+    });
+
     public void TruncateFullyAndStartAt(long offset)
     {
         RunTruncation(untouchedBelow: 0, () =>

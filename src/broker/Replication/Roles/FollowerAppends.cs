@@ -202,14 +202,24 @@ internal sealed class FollowerAppends(
         }
 
         var isFailback = IsFailbackTruncation(offset);
-        if (MayLackCompactedRecords(offset, isFailback))
+        var startsOver = MayLackCompactedRecords(offset, isFailback);
+        var losesRecords = !isFailback && CutsCommittedRecords(offset, leaderEpoch);
+        await host.Logs.TruncateAsync(log, _ =>
         {
-            await host.Logs.TruncateAsync(log, _ => log.TruncateFullyAndStartAt(log.LogStartOffset));
-        }
-        else
-        {
-            await host.Logs.TruncateAsync(log, _ => log.TruncateTo(offset));
-        }
+            if (losesRecords)
+            {
+                SaveAndReportLoss(offset, leaderEpoch);
+            }
+
+            if (startsOver)
+            {
+                log.TruncateFullyAndStartAt(log.LogStartOffset);
+            }
+            else
+            {
+                log.TruncateTo(offset);
+            }
+        });
 
         if (log.LogEndOffset < end)
         {
@@ -227,6 +237,24 @@ internal sealed class FollowerAppends(
                 "{0}: the leader of epoch {1} has lost committed records: this log went back to {2}, below the high watermark {3}",
                 replica.TopicPartition, leaderEpoch, log.LogEndOffset, highWatermark);
         }
+    }
+
+    /// <summary>Whether a truncation drops committed records that will not be copied again.</summary>
+    private bool CutsCommittedRecords(long offset, int leaderEpoch)
+    {
+        // A mirror fetches lost records again. An epoch after the leader's is damage, and the leader has that batch.
+        var isCopiedAgain = role.Mirror is not null || replica.History.Epochs.Latest > leaderEpoch;
+        return !isCopiedAgain && Math.Max(offset, replica.Log.LogStartOffset) < replica.Log.HighWatermark;
+    }
+
+    private void SaveAndReportLoss(long offset, int leaderEpoch)
+    {
+        var log = replica.Log;
+        var copy = log.TrySaveCopyFrom(offset)
+            ? $"files named *.log.damaged in {log.Folder} hold them"
+            : "there was no space for a copy";
+        var cut = $"it cut the offsets up to {log.LogEndOffset - 1}, which the leader of epoch {leaderEpoch} lacks";
+        host.Repairs.OnTailLost(replica, offset, $"{cut}; {copy}");
     }
 
     /// <summary>

@@ -1,3 +1,5 @@
+using Milena.Platform;
+
 namespace Milena.Storage;
 
 /// <summary>
@@ -40,6 +42,34 @@ internal static class DamagedFiles
         }
 
         copy.Sync();
+    }
+
+    /// <summary>Copies consecutive segments, from the batch on that holds an offset.</summary>
+    /// <returns>False if the copy would be too large, or a shortage has left it incomplete.</returns>
+    public static bool TrySaveCopyFrom(IDisk disk, Segment[] segments, long offset)
+    {
+        try
+        {
+            var first = segments[0];
+            first.TryLocate(offset, first.Size, out var position, out _);
+            if (!HasSpaceFor(disk, first.Folder, segments.Sum(segment => (long)segment.Size) - position))
+            {
+                return false;
+            }
+
+            SaveCopyOfTail(disk, first, position, offset);
+            foreach (var segment in segments.Skip(1).Where(segment => segment.Size > 0))
+            {
+                SaveCopyOfTail(disk, segment, position: 0, segment.BaseOffset);
+            }
+
+            disk.SyncFolder(first.Folder);
+            return true;
+        }
+        catch (Exception error) when (error.IsShortage())
+        {
+            return false;
+        }
     }
 
     /// <summary>Renames a whole segment's file. The caller deletes its indexes.</summary>

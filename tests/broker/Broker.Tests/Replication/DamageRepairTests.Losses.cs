@@ -110,6 +110,49 @@ public sealed partial class DamageRepairTests
         Assert.Empty(ReadDamagedFiles(cluster.DiskOf(1)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_returning_replica_reports_the_committed_records_that_it_cuts_and_keeps_them_if_it_has_space(
+        bool hasSpace)
+    {
+        await using var cluster = Start(NoScrubbing);
+        var bytes = await FillAsync(cluster, Orders);
+        await StopAsync(cluster, victim: 3, Moment.AllStopped);
+        ForgetCheckpoints(cluster.DiskOf(3));
+        cluster.DiskOf(3).DeleteFile(GetLastSegmentPath(cluster, 3, Orders));
+        var leader = cluster.StartNode(3);
+        await cluster.WhenAsync("broker 3 leads alone", () => leader.Find(Orders) is { Leadership.IsLeader: true });
+        var end = (int)leader.Find(Orders)!.Log.LogEndOffset;
+        var cutBytes = bytes[(end * BatchBytes)..];
+        var disk = cluster.DiskOf(1);
+        if (!hasSpace)
+        {
+            disk.CapacityBytes = disk.UsedBytes + (9 * cutBytes.Length);
+        }
+
+        var returning = cluster.StartNode(1);
+        await cluster.WhenAsync("broker 1 is in sync", () => cluster.Controller.Find(Orders).Isr.Contains(1));
+
+        var report = Assert.Single(returning.Host.Repairs.Damage);
+        Assert.Equal((end, true), (report.Range.From, report.IsLost));
+        Assert.Equal(hasSpace ? cutBytes : [], ReadDamagedFiles(disk));
+    }
+
+    [Fact]
+    public async Task Uncommitted_records_are_cut_without_a_report()
+    {
+        await using var cluster = await TestCluster.WithUncommittedAsync();
+        cluster.Controller.Elect(Orders, 2);
+        await cluster.WhenAsync("broker 1 follows", () => cluster.Nodes[1].Find(Orders)!.Leadership.Leader == 2);
+
+        cluster.Network.HealAll();
+        await cluster.WaitUntilInSyncAsync(Orders);
+
+        Assert.Empty(cluster.Nodes[1].Host.Repairs.Damage);
+        Assert.Empty(ReadDamagedFiles(cluster.DiskOf(1)));
+    }
+
     /// <returns>The thirty batches that broker 1 had before one of them was changed.</returns>
     private static async Task<byte[]> CrashWithBadBatchAsync(TestCluster cluster, int badBatch)
     {
