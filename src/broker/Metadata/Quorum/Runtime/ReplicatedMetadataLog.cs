@@ -179,6 +179,16 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     /// </summary>
     internal Task NextChange() => _changed.Next();
 
+    /// <summary>Runs a check while the log cannot change. If it throws, this replica stops.</summary>
+    /// <remarks>Does nothing while records are uncommitted: a snapshot could not replace them.</remarks>
+    internal void CheckFiles(Action check) => DriveMachine(machine =>
+    {
+        if (machine.HighWatermark >= machine.Log.EndOffset)
+        {
+            check();
+        }
+    });
+
     public void Start(IMetadataLogListener listener)
     {
         _feed = new CommittedFeed(_log, listener, StopAfterFailure);
