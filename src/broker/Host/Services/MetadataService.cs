@@ -35,6 +35,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     private readonly NodeBootstrap _node;
     private readonly ReplicatedMetadataLog _log;
     private readonly SnapshotGenerator _snapshots;
+    private readonly LogScrubber _scrubber;
     private readonly ILogger _logger;
     private readonly NodeTerminator _terminator;
     private Action _becameLeader = () => { };
@@ -42,12 +43,14 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     private MetadataService(
         NodeBootstrap node,
         ReplicatedMetadataLog log,
+        LogScrubber scrubber,
         LogEnvironment environment,
         ILogger logger,
         NodeTerminator terminator)
     {
         _node = node;
         _log = log;
+        _scrubber = scrubber;
         _logger = logger;
         _terminator = terminator;
         Controller = new ControllerClient { Timeouts = node.Configuration.Timeouts };
@@ -146,7 +149,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
                 self, identity.FirstVoters, identity.Bootstrap, QuorumSettings.From(configuration.Timeouts));
             var transport = links.Quorum(node.Transport);
             var replicatedLog = ReplicatedMetadataLog.Open(quorum, log, transport, environment, new Random());
-            return new MetadataService(node, replicatedLog, environment, logger, terminator);
+            var scrubber = MetadataScrubber.Create(replicatedLog, log, configuration.Repair.Scrub, environment);
+            return new MetadataService(node, replicatedLog, scrubber, environment, logger, terminator);
         }
         catch (Exception e) when (e is InvalidDataException or MetadataDamagedException)
         {
@@ -169,6 +173,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     {
         _becameLeader = becameLeader;
         _log.Start(this);
+        _scrubber.Start();
     }
 
     public void Committed(IReadOnlyList<IMessage> records, long lastOffset, int epoch, bool isSnapshot)
@@ -232,12 +237,14 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
     public async Task KillAsync()
     {
+        _scrubber.Dispose();
         await _snapshots.DisposeAsync();
         await _log.AbandonAsync();
     }
 
     public async Task StopAsync()
     {
+        _scrubber.Dispose();
         await _snapshots.DisposeAsync();
         if (_log.Failure is MetadataDamagedException)
         {

@@ -54,6 +54,9 @@ public sealed class QuorumLog : IDisposable
 
     internal bool IsUsable => _log.Failure is null;
 
+    /// <summary>The log's segments, for <see cref="MetadataScrubber"/>.</summary>
+    internal Storage.Log Segments => _log;
+
     /// <param name="directory">The log directory that holds the folder. The folder is created if missing.</param>
     /// <exception cref="LogIOException">A disk operation failed.</exception>
     /// <exception cref="InvalidDataException">
@@ -267,6 +270,27 @@ public sealed class QuorumLog : IDisposable
             // Setting the file aside frees its name, so that the snapshot can be rewritten from the in-memory image.
             _history.Snapshots.MarkDamaged(snapshot);
             throw new MetadataDamagedException($"The metadata snapshot '{path}' is damaged. {problem}");
+        }
+    }
+
+    /// <summary>Reads the newest snapshot. Blocks on the disk. May run concurrently with the writer.</summary>
+    /// <returns>Null if it is intact, or there is none.</returns>
+    internal SnapshotId? FindDamagedSnapshot() =>
+        _history.Snapshots.All() is [.., var newest] && !_history.Snapshots.IsIntact(newest, out _) ? newest : null;
+
+    /// <summary>Checks again what a scrubber has found. Damaged indexes are left to the next start.</summary>
+    /// <exception cref="MetadataDamagedException">Records cannot be read, or their file is deleted.</exception>
+    internal void VerifyDamagedSegments()
+    {
+        foreach (var range in _log.Damage.Where(range => range.To > _log.LogStartOffset))
+        {
+            Read(Math.Max(range.From, _log.LogStartOffset), range.To, maxBytes: 1);
+        }
+
+        var paths = _log.DamagedSegments.Select(offset => LogFiles.Path(_log.Folder, offset, LogFiles.LogSuffix));
+        if (paths.FirstOrDefault(path => !_environment.Disk.FileExists(path)) is { } missing)
+        {
+            throw new MetadataDamagedException($"The metadata segment '{missing}' is missing.");
         }
     }
 

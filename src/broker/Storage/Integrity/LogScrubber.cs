@@ -16,8 +16,10 @@ public sealed record ScrubSettings(long BytesPerSecond, TimeSpan Interval)
 /// </summary>
 /// <remarks>A damaged log reports itself to its error sink. Dispose the scrubber before the logs are closed.</remarks>
 /// <param name="logs">Returns the logs that are open now.</param>
+/// <param name="afterPass">Runs on the scrubber's thread when all logs have been read.</param>
 public sealed class LogScrubber(
-    Func<IEnumerable<Log>> logs, ScrubSettings settings, TimeProvider clock, ILogger logger) : IDisposable
+    Func<IEnumerable<Log>> logs, ScrubSettings settings, TimeProvider clock, ILogger logger, Action? afterPass = null)
+    : IDisposable
 {
     /// <summary>Long enough not to slow the node's startup, and short enough for a node that restarts often.</summary>
     private static readonly TimeSpan MaxFirstPause = TimeSpan.FromSeconds(30);
@@ -61,6 +63,7 @@ public sealed class LogScrubber(
                 log.DamageDetector.Scrub(throttle);
             }
 
+            afterPass?.Invoke();
             Interlocked.Increment(ref _passes);
             _passCompleted.Notify();
             pause = settings.Interval;

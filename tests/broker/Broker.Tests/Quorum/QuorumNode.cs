@@ -29,6 +29,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     private readonly TestSignal _changed = new();
     private readonly string _directory;
     private bool _wasClean = true;
+    private (QuorumLog Log, LogEnvironment Environment)? _files;
 
     public QuorumNode(int id, string root)
     {
@@ -83,6 +84,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         var environment = new LogEnvironment(PhysicalDisk.Instance, StallFreeClock.Instance, new Random(Id), this);
         var self = new QuorumIdentity("cluster", Voter.Key, Voter.Endpoints);
         var log = QuorumLog.Open(_directory, _wasClean, environment, LogSettings);
+        _files = (log, environment);
         var transport = new RecordingTransport(Transport, ReceivedRequests);
         Log = ReplicatedMetadataLog.Open(
             new QuorumConfiguration(self, first, [.. bootstrap], Settings),
@@ -91,6 +93,16 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
             environment,
             new Random(Id));
         Log.Start(this);
+    }
+
+    /// <summary>Scrubs the running replica's files with hardly a pause, until the result is disposed.</summary>
+    public LogScrubber StartScrubber()
+    {
+        var (log, environment) = _files!.Value;
+        var settings = new ScrubSettings(BytesPerSecond: 1 << 30, Interval: TimeSpan.FromMilliseconds(1));
+        var scrubber = MetadataScrubber.Create(Log!, log, settings, environment);
+        scrubber.Start();
+        return scrubber;
     }
 
     public async Task KillAsync()

@@ -1,4 +1,5 @@
 using Milena.Metadata.Quorum;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Quorum;
 
@@ -76,6 +77,31 @@ public sealed class QuorumRepairTests : IAsyncLifetime
             _nodes,
             () => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])),
             "both topics at every replica");
+    }
+
+    [Fact]
+    public async Task The_scrubber_passes_intact_files_and_stops_a_replica_whose_snapshot_is_damaged()
+    {
+        var leader = await QuorumNode.WaitForLeaderAsync(_nodes);
+        using var scrubber = leader.StartScrubber();
+        for (var round = 0; round < 5; round++)
+        {
+            await leader.AppendAsync($"topic-{round}");
+            leader.Log!.WriteSnapshot(leader.Store.Current);
+            await scrubber.NextPass().InTime();
+        }
+
+        Assert.Null(leader.Log!.Failure);
+        var snapshot = Directory.GetFiles(FolderOf(leader), "*.checkpoint").Max(StringComparer.Ordinal)!;
+        using (var file =
+            new FileStream(snapshot, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))
+        {
+            file.Seek(-10, SeekOrigin.End);
+            file.Write("0123456789"u8);
+        }
+
+        await leader.WhenAsync(() => leader.Log.Failure is not null, "the scrubber to find the damage");
+        Assert.IsType<MetadataDamagedException>(leader.Log.Failure);
     }
 
     private async Task<(QuorumNode Leader, QuorumNode Follower, QuorumNode Lagging)> CommitWithOneFollowerStoppedAsync()
