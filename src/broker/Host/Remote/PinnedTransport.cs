@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using Milena.Host.Configuration;
 using Milena.Protocol;
 using Milena.Wire;
 
@@ -8,8 +10,10 @@ namespace Milena.Host.Remote;
 /// Without this check, the services would not notice if another cluster took over the address, and would write their
 /// schemas and results into the wrong cluster.
 /// </remarks>
-internal sealed class PinnedTransport(ITransport inner, NodeTerminator terminator) : ITransport
+internal sealed class PinnedTransport(ITransport inner) : ITransport
 {
+    /// <summary>The reason for each address whose last response came from another cluster.</summary>
+    private readonly ConcurrentDictionary<string, string> _rejections = new(StringComparer.OrdinalIgnoreCase);
     private string? _clusterId;
 
     public bool RespondsInOrder => inner.RespondsInOrder;
@@ -23,7 +27,7 @@ internal sealed class PinnedTransport(ITransport inner, NodeTerminator terminato
             var request = new MetadataRequest { Topics = [], AllowAutoTopicCreation = false };
             using var response =
                 await connection.AskAsync<MetadataResponse>(ApiKey.Metadata, request, timeout, cancellation);
-            PinOrVerifyClusterId($"{host}:{port}", response.Message.ClusterId);
+            PinOrVerifyClusterId(new HostPort(host, port).ToString(), response.Message.ClusterId);
             return connection;
         }
         catch (NotSupportedException e)
@@ -38,6 +42,13 @@ internal sealed class PinnedTransport(ITransport inner, NodeTerminator terminato
             await connection.DisposeAsync();
             throw;
         }
+    }
+
+    /// <returns>Null unless the last response at each of the addresses came from another cluster.</returns>
+    public string? FindRejectionOfAll(IEnumerable<string> addresses)
+    {
+        var reasons = addresses.Select(address => _rejections.GetValueOrDefault(address)).ToList();
+        return reasons.Contains(null) ? null : reasons[0];
     }
 
     /// <summary>
@@ -55,10 +66,11 @@ internal sealed class PinnedTransport(ITransport inner, NodeTerminator terminato
         var pinnedId = Interlocked.CompareExchange(ref _clusterId, clusterId, null);
         if (pinnedId is not null && pinnedId != clusterId)
         {
-            var reason = $"{address} belongs to the cluster {clusterId}, and this node's services have the state of the cluster {pinnedId}. "
-                + "Start the node again to use the new cluster.";
-            terminator.Fail(reason);
+            var reason = $"{address} belongs to the cluster {clusterId}, and this node's services have the state of the cluster {pinnedId}.";
+            _rejections[address] = reason;
             throw new IOException(reason);
         }
+
+        _rejections.TryRemove(address, out _);
     }
 }

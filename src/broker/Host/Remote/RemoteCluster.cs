@@ -25,6 +25,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
     private readonly CancellationTokenSource _stopping = new();
     private readonly RemoteSettings _settings;
     private readonly PinnedTransport _transport;
+    private readonly NodeTerminator _terminator;
     private readonly MilenaClient _client;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -43,9 +44,10 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
         TimeProvider time)
     {
         _settings = settings;
+        _terminator = terminator;
         _time = time;
         _log = logs.CreateLogger(NodeLog.Category);
-        _transport = new PinnedTransport(new TcpTransport(settings.Security), terminator);
+        _transport = new PinnedTransport(new TcpTransport(settings.Security));
         _client = MilenaClient.Connect(
             _transport, settings.Servers, new ClientOptions { ClientId = "milena-node", CallTimeout = CheckTimeout });
         _directory = new(() => ServiceDirectory.Open(configuration.FirstDirectory));
@@ -150,7 +152,20 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
             }
 
             _lastError = e.Message;
+            EndNodeIfClusterIsReplaced();
             return e;
+        }
+    }
+
+    /// <summary>
+    /// Call this only while the cluster does not respond. One address can pass to another cluster while the other
+    /// brokers still serve this node.
+    /// </summary>
+    private void EndNodeIfClusterIsReplaced()
+    {
+        if (_transport.FindRejectionOfAll(_settings.Servers.Split(',')) is { } reason)
+        {
+            _terminator.Fail($"{reason} Start the node again to use the new cluster.");
         }
     }
 

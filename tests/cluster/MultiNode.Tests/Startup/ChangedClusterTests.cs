@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Milena.Data.Modules;
 using Milena.Host;
 using Milena.Host.Configuration;
+using Milena.Host.Modules;
 using Milena.Node;
 using Milena.Sql.Modules;
 using Milena.Support;
@@ -74,6 +75,22 @@ public sealed class ChangedClusterTests : IDisposable
         Assert.Contains(second[1].ClusterId, (await node.Ended.InTime()).Reason, StringComparison.Ordinal);
         await using var next = await StartAsync("registry");
         Assert.Equal("[]", await _http.GetStringAsync(new Uri(next.AddressOf(RegistryModule.Port)!, "subjects")));
+    }
+
+    [Fact]
+    public async Task A_node_rejects_only_the_connection_to_a_broker_of_another_cluster()
+    {
+        await using var own = await InProcessCluster.StartedAsync(1, BrokerOptions);
+        await using var other = await InProcessCluster.StartedAsync();
+        await using var node = await StartAsync("registry");
+        var (transport, _) = node.Context.Cluster.Reach(NodeContext.RequesterOf("test"));
+
+        var rejection = await Assert.ThrowsAsync<IOException>(
+            () => transport.ConnectAsync("127.0.0.1", other[1].Bound[0].Port, "test", Wait.Timeout, Wait.Token()));
+
+        Assert.Contains(other[1].ClusterId, rejection.Message, StringComparison.Ordinal);
+        Assert.False(node.Ended.IsCompleted);
+        Assert.Equal(1, await RegisterAsync(node, "int"));
     }
 
     public void Dispose()
