@@ -58,6 +58,23 @@ public sealed partial class Page
 
     public static Page Readme { get; } = new("README.md");
 
+    /// <summary>By project: the guide whose examples are whole programs for that project's package.</summary>
+    public static IReadOnlyDictionary<string, string> PackageGuides { get; } = new Dictionary<string, string>
+    {
+        ["Aspire.Hosting"] = "develop/aspire",
+        ["Client.EntityFrameworkCore"] = "develop/outbox",
+        ["Client.Hosting"] = "develop/dotnet-workers",
+        ["Client.Sql"] = "sql/dotnet",
+        ["Connect.Api"] = "connect/custom-connectors",
+        ["Schemas.Build"] = "develop/schemas-build",
+        ["Schemas.Serdes"] = "develop/schemas-dotnet",
+        ["Sql.Api"] = "sql/custom-functions",
+        ["Streams"] = "develop/streams",
+        ["Streams.Hosting"] = "develop/streams-hosting",
+        ["Streams.Testing"] = "develop/streams-testing",
+        ["Testing"] = "develop/testing",
+    };
+
     public IReadOnlyList<CodeBlock> Blocks { get; }
 
     /// <summary>The contents of the inline code spans outside fenced blocks.</summary>
@@ -71,6 +88,8 @@ public sealed partial class Page
         .SelectMany(ListFilesBelow).Concat(Directory.EnumerateFiles(folder, "*.md"));
 
     public static Page OfPackage(string project) => new(Checkout.InProject(project, "Package.md"));
+
+    public static Page GuideOfPackage(string project) => Guide(PackageGuides[project]);
 
     /// <summary>The one block that holds <paramref name="mark"/>.</summary>
     public CodeBlock GetSingleBlock(string language, string mark) =>

@@ -160,11 +160,11 @@ public sealed class SystemPackageTests : IDisposable
             ];
         var program = (await RunAsync("bash", pack)).Trim();
         Compile(
-            Page.OfPackage("Connect.Api").GetSingleBlock("csharp", "class GreetingSource").Text,
+            Page.GuideOfPackage("Connect.Api").GetSingleBlock("csharp", "class GreetingSource").Text,
             "plugins/greetings/Shop.Greetings.dll");
         // A package for an older framework may ship this assembly. The node must load its own, not this empty one.
         Compile("", "plugins/greetings/System.Collections.dll");
-        Compile(Page.OfPackage("Sql.Api").GetSingleBlock("csharp", "INITIALS").Text, "ext/Shop.Functions.dll");
+        Compile(Page.GuideOfPackage("Sql.Api").GetSingleBlock("csharp", "INITIALS").Text, "ext/Shop.Functions.dll");
         await RunAsync(
             "sqlite3",
             $"{_folder}/shop.db",

@@ -7,15 +7,15 @@ using Milena.Testing;
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>
-/// Runs two instances of <c>tests/streams/Streams.Sample</c>, the web application on the package page.
+/// Runs two instances of <c>tests/streams/Streams.Sample</c>, the web application in the guide to hosting.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class SampleShopTests
 {
     [Fact]
-    public async Task The_package_page_contains_the_sample_source()
+    public async Task The_guide_contains_the_sample_source()
     {
-        var page = Checkout.InProject("Streams.Hosting", "Package.md");
+        var page = Checkout.PathOf("docs/develop/streams-hosting.md");
         var program = Checkout.InProject("Streams.Sample", "Program.cs");
         Assert.Contains(
             $"```csharp\n{(await File.ReadAllTextAsync(program)).ReplaceLineEndings("\n")}```\n",

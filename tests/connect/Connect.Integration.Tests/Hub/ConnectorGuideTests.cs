@@ -8,7 +8,7 @@ using Milena.Support;
 namespace Milena.Connect.Integration.Tests.Hub;
 
 /// <summary>
-/// Follows the tutorial in <c>src/connect/Connect.Api/Package.md</c> in a folder outside the repository, using the
+/// Follows the tutorial in <c>docs/connect/custom-connectors.md</c> in a folder outside the repository, using the
 /// NuGet package and the <c>milena</c> executable.
 /// </summary>
 [Trait("Set", "Full")]
@@ -24,7 +24,7 @@ public sealed partial class ConnectorGuideTests : IDisposable
     {
         Skip.IfNot(TestProfile.IsNightly, "it builds and packs two projects; PROFILE=nightly has it");
         Skip.If(OperatingSystem.IsWindows(), "The page's lines are bash.");
-        var page = await File.ReadAllTextAsync(Checkout.InProject("Connect.Api", "Package.md"));
+        var page = await File.ReadAllTextAsync(Checkout.PathOf("docs/connect/custom-connectors.md"));
         var blocks = Block()
             .Matches(page)
             .Select(match => (Language: match.Groups[1].Value, Text: match.Groups[2].Value))

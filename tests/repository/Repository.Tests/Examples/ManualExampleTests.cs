@@ -16,12 +16,13 @@ public sealed partial class ManualExampleTests
 
     private static readonly List<string> Libraries = [.. Projects.SelectMany(ExampleCompiler.ListLibraries)];
 
-    /// <remarks>The tutorial and the packages' pages have tests of their own.</remarks>
+    /// <remarks>The tutorial, and the packages' pages and guides, have tests of their own.</remarks>
     public static TheoryData<string> Pages =>
     [
         .. Page.ListFilesBelow(Checkout.PathOf("docs"))
             .Concat(Page.ListFilesBelow(Checkout.PathOf("src")))
             .Where(file => Path.GetFileName(file) is not ("dotnet-tutorial.md" or "Package.md"))
+            .Except(Page.PackageGuides.Values.Select(guide => Path.GetFullPath(Checkout.PathOf($"docs/{guide}.md"))))
             .Where(file => OpeningFence().IsMatch(File.ReadAllText(file)))
             .Select(file => Path.GetRelativePath(Checkout.Root, file)),
     ];

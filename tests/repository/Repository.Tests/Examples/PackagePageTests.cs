@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests.Examples;
 
-/// <summary>The examples on a package's page compile with only that package.</summary>
+/// <summary>The examples on a package's page and in its guide compile with only that package.</summary>
 public sealed class PackagePageTests
 {
     /// <remarks>The example of <c>Schemas.Build</c> needs generated code, and has a test of its own.</remarks>
@@ -14,19 +14,20 @@ public sealed class PackagePageTests
             .Select(folder => Path.GetFileName(folder)).Except(["Schemas.Build"]),
     ];
 
+    public static TheoryData<string> ProjectsWithGuides => [.. Page.PackageGuides.Keys.Except(["Schemas.Build"])];
+
     [Theory]
     [MemberData(nameof(Projects))]
-    public void Every_block_of_a_page_compiles(string project) =>
-        Assert.All(Page.OfPackage(project).Blocks.Where(block => block.Language == "csharp"), block => Compile(
-            block.Text,
-            block.Text.Contains("using Milena.Schemas.Serdes;", StringComparison.Ordinal)
-                ? [project, "Schemas.Serdes"]
-                : [project]));
+    public void Every_block_of_a_page_compiles(string project) => CompileBlocks(Page.OfPackage(project), project);
+
+    [Theory]
+    [MemberData(nameof(ProjectsWithGuides))]
+    public void Every_block_of_a_guide_compiles(string project) => CompileBlocks(Page.GuideOfPackage(project), project);
 
     [Fact]
     public void The_Schemas_Build_example_compiles_with_its_generated_code()
     {
-        var page = Page.OfPackage("Schemas.Build");
+        var page = Page.GuideOfPackage("Schemas.Build");
         var schemas = new Dictionary<string, string> { ["Basket.avsc"] = page.GetSingleBlock("json", "Basket").Text };
         var generated = Assert.Single(SchemaTypes.GenerateSources(schemas));
         Compile(page.GetSingleBlock("csharp", "Basket").Text + generated, "Schemas.Serdes");
@@ -35,7 +36,7 @@ public sealed class PackagePageTests
     [Fact]
     public void Inline_calls_on_the_Streams_page_compile_when_appended_to_its_first_example()
     {
-        var page = Page.OfPackage("Streams");
+        var page = Page.GuideOfPackage("Streams");
         var calls = page.InlineCode
             .Where(
                 text => text.Contains('(')
@@ -65,6 +66,13 @@ public sealed class PackagePageTests
     public void No_project_declares_a_public_type_in_the_global_namespace() => Assert.Empty(
         Compile("", "Testing").GlobalNamespace.GetTypeMembers()
             .Where(type => type.DeclaredAccessibility == Accessibility.Public).Select(type => type.Name));
+
+    private static void CompileBlocks(Page page, string project) =>
+        Assert.All(page.Blocks.Where(block => block.Language == "csharp"), block => Compile(
+            block.Text,
+            block.Text.Contains("using Milena.Schemas.Serdes;", StringComparison.Ordinal)
+                ? [project, "Schemas.Serdes"]
+                : [project]));
 
     private static CSharpCompilation Compile(string source, params string[] projects)
     {

@@ -5,7 +5,7 @@ using Milena.Support;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
-/// Runs the examples of <c>src/sql/Sql.Api/Package.md</c> against an in-process SQL server.
+/// Runs the examples of <c>docs/sql/custom-functions.md</c> against an in-process SQL server.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed partial class UserFunctionExampleTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
@@ -13,7 +13,8 @@ public sealed partial class UserFunctionExampleTests(BrokerFixture broker) : ICl
     [Fact]
     public async Task The_documented_example_functions_work()
     {
-        var page = (await File.ReadAllTextAsync(Checkout.InProject("Sql.Api", "Package.md"))).ReplaceLineEndings("\n");
+        var page = (await File.ReadAllTextAsync(Checkout.PathOf("docs/sql/custom-functions.md")))
+            .ReplaceLineEndings("\n");
         var blocks = Block().Matches(page).ToLookup(match => match.Groups[1].Value, match => match.Groups[2].Value);
         // The assembly stays loaded until the tests end, and Windows cannot delete a loaded file.
         var folder = Path.Combine(AppContext.BaseDirectory, "functions-of-the-page");
