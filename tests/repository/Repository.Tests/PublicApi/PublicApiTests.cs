@@ -63,7 +63,7 @@ public sealed class PublicApiTests
         var baseline = File.ReadAllText(VersionFile).Trim();
         Assert.True(
             baseline == newest,
-            $".ci/api has the API of {baseline}, but the last row of releases.md is {newest}. That page lists the steps after a release.");
+            $".ci/api has the API of {baseline}, but the last row of releases.md is {newest}. docs/releasing.md has the steps.");
     }
 
     private static HashSet<ApiFact> ReadReleased(string assembly)
