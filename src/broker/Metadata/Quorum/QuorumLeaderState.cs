@@ -22,6 +22,9 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
 
         public long LastFetchMs { get; set; }
 
+        /// <summary>The latest time at which this voter is known to have had no other leader.</summary>
+        public long ConfirmedMs { get; set; }
+
         public long? LastCaughtUpMs { get; set; }
 
         /// <summary>
@@ -32,6 +35,8 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
 
         /// <summary>Tracks the BeginQuorumEpoch request to this replica.</summary>
         public RequestSlot Begin { get; } = new();
+
+        public long BeginSentMs { get; set; }
 
         /// <summary>The replica knows the leader, although its log may still diverge from the leader's.</summary>
         public bool HasFetched { get; set; }
@@ -60,7 +65,7 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
     {
         if (!_replicas.TryGetValue(voter, out var replica))
         {
-            replica = new Replica { LastFetchMs = sinceMs };
+            replica = new Replica { LastFetchMs = sinceMs, ConfirmedMs = sinceMs };
             _replicas.Add(voter, replica);
         }
 
@@ -102,10 +107,11 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
         voters, voter => voter == self ? selfFlushed : Find(voter)?.FetchOffset ?? 0);
 
     /// <summary>
-    /// The latest time since which a majority of the voters has fetched. The leader itself counts as fetching now.
+    /// The latest time since which a majority of the voters has fetched and is confirmed. The leader itself counts as
+    /// fetching now.
     /// </summary>
     public long MajorityFetchMs(VoterSet voters, ReplicaKey self, long nowMs) => FindValueReachedByMajority(
-        voters, voter => voter == self ? nowMs : Find(voter)?.LastFetchMs ?? sinceMs);
+        voters, voter => voter == self ? nowMs : GetContactMs(voter));
 
     /// <remarks>Looks only now and then: a look after every fetch would cost the square of the number of nodes.</remarks>
     public void RemoveSilentObservers(VoterSet voters, long beforeMs)
@@ -123,6 +129,9 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
             _replicas.Remove(key);
         }
     }
+
+    private long GetContactMs(ReplicaKey voter) =>
+        Find(voter) is { } replica ? Math.Min(replica.LastFetchMs, replica.ConfirmedMs) : sinceMs;
 
     private static long FindValueReachedByMajority(VoterSet voters, Func<ReplicaKey, long> valueOf)
     {

@@ -74,12 +74,15 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        if (!IsElectionStateDurable || !_discovery.IsDue(_now))
+        if (IsElectionStateDurable && _discovery.IsDue(_now))
         {
-            return;
+            SearchForLeader(ListDiscoveryPeers());
         }
+    }
 
-        if (ListDiscoveryPeers() is { Count: > 0 } peers)
+    private void SearchForLeader(List<QuorumPeer> peers)
+    {
+        if (peers.Count > 0)
         {
             SendRequest(_discovery, peers[_random.Next(peers.Count)],
                 QuorumMessages.Fetch(_self.ClusterId, _self.Key, Epoch, _log, HighWatermark, _settings));

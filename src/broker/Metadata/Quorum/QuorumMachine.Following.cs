@@ -82,9 +82,26 @@ public sealed partial class QuorumMachine
         }
     }
 
+    /// <summary>
+    /// When an observer that waits longer for its leader asks another voter whether there is a new one. A voter would
+    /// be told.
+    /// </summary>
+    private long? SearchDueMs
+    {
+        get
+        {
+            if (IsVoter || !IsElectionStateDurable || _discovery.DueMs is not { } dueMs)
+            {
+                return null;
+            }
+
+            return Math.Max(dueMs, _contactEndsMs);
+        }
+    }
+
     private long GetFollowerDeadline()
     {
-        var deadline = _roleEndsMs;
+        var deadline = Math.Min(_roleEndsMs, SearchDueMs ?? long.MaxValue);
         if (IsElectionStateDurable && (IsFetchingSnapshot ? _fetchSnapshotSlot.DueMs : FetchDueMs) is { } fetch)
         {
             deadline = Math.Min(deadline, fetch);
@@ -142,6 +159,12 @@ public sealed partial class QuorumMachine
             return;
         }
 
+        if (SearchDueMs <= _now)
+        {
+            var leader = _leader!.Value;
+            SearchForLeader(ListDiscoveryPeers().FindAll(peer => (peer.Host, peer.Port) != (leader.Host, leader.Port)));
+        }
+
         if (IsFetchingSnapshot)
         {
             FetchSnapshotChunk();
@@ -164,7 +187,8 @@ public sealed partial class QuorumMachine
     private void OnFetchResponse(QuorumOutput.Send sent, FetchResponse? response)
     {
         // A discovery fetch only finds the leader. Its records are ignored; the next fetch returns them again.
-        var isDiscovery = _discovery.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
+        var searchPauseMs = Role == QuorumRole.Follower ? _settings.FetchMaxWaitMs : _settings.RetryBackoffMs;
+        var isDiscovery = _discovery.TryEnd(sent.Token, _now + searchPauseMs);
         var isCurrent = !isDiscovery && _fetchSlot.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
         // A refused or broken connection fails a request much sooner.
         var hasTimedOut = isCurrent && response is null && _now - _fetchSentMs > _settings.RequestTimeoutMs / 2;

@@ -20,7 +20,7 @@ public sealed partial class QuorumMachine
 
     /// <summary>
     /// A response renews its receiver's contact and leases. A leader that waits longer than usual for a majority may
-    /// have been replaced, so it holds the fetches back meanwhile.
+    /// have been replaced, so meanwhile it rejects the voters' fetches and holds back the observers'.
     /// </summary>
     private bool MayServeFetches => Role == QuorumRole.Leader && HasLeaderContactAt(_now);
 
@@ -101,9 +101,10 @@ public sealed partial class QuorumMachine
     private long GetLeaderDeadline()
     {
         var deadline = GetCheckQuorumDeadline();
-        if (MayServeFetches)
+        var mayServe = MayServeFetches;
+        foreach (var fetch in _parkedFetches.Where(fetch => mayServe || IsFromVoter(fetch)))
         {
-            deadline = _parkedFetches.Aggregate(deadline, (earliest, fetch) => Math.Min(earliest, fetch.DeadlineMs));
+            deadline = Math.Min(deadline, fetch.DeadlineMs);
         }
 
         foreach (var voter in OtherVoters)
@@ -116,11 +117,12 @@ public sealed partial class QuorumMachine
 
     /// <summary>
     /// When to send BeginQuorumEpoch. It is repeated while a voter does not fetch, because that voter may not know the
-    /// leader.
+    /// leader, and while the leader has no contact, which only the response restores.
     /// </summary>
     private long GetBeginEpochDueMs(QuorumLeaderState.Replica replica)
     {
-        var quietUntil = replica.HasFetched ? replica.LastFetchMs + (_settings.FetchTimeoutMs / 2) : 0;
+        var contactMs = Math.Min(replica.LastFetchMs, replica.ConfirmedMs);
+        var quietUntil = replica.HasFetched ? contactMs + (_settings.FetchTimeoutMs / 2) : 0;
         return replica.Begin.DueMs is { } due ? Math.Max(due, quietUntil) : long.MaxValue;
     }
 
@@ -144,6 +146,7 @@ public sealed partial class QuorumMachine
             var replica = _leadership!.GetOrAddReplica(voter.Key);
             if (GetBeginEpochDueMs(replica) <= _now)
             {
+                replica.BeginSentMs = _now;
                 SendRequest(
                     replica.Begin,
                     voter.Peer,
@@ -163,8 +166,13 @@ public sealed partial class QuorumMachine
         var isReached = response is not null;
         if (Role == QuorumRole.Leader && partitionRequest.LeaderEpoch == Epoch)
         {
-            _leadership!.GetOrAddReplica(new ReplicaKey(request.VoterId, partitionRequest.VoterDirectoryId)).Begin
-                .TryEnd(sent.Token, _now + (isReached ? _settings.FetchTimeoutMs / 2 : _settings.RetryBackoffMs));
+            var voter = _leadership!.GetOrAddReplica(new ReplicaKey(request.VoterId, partitionRequest.VoterDirectoryId));
+            var pauseMs = isReached ? _settings.FetchTimeoutMs / 2 : _settings.RetryBackoffMs;
+            var isCurrent = voter.Begin.TryEnd(sent.Token, _now + pauseMs);
+            if (isCurrent && IsAcceptance(response))
+            {
+                voter.ConfirmedMs = Math.Max(voter.ConfirmedMs, voter.BeginSentMs);
+            }
         }
 
         if (response is { ErrorCode: ErrorCode.None } && QuorumMessages.Partition(response) is { } result)
@@ -176,6 +184,11 @@ public sealed partial class QuorumMachine
             AdoptEpochAndLeader(result.LeaderEpoch, ResolveLeaderAddress(result.LeaderId, reportedLeader));
         }
     }
+
+    private bool IsAcceptance(BeginQuorumEpochResponse? response) =>
+        response is { ErrorCode: ErrorCode.None }
+        && QuorumMessages.Partition(response) is { ErrorCode: ErrorCode.None } result
+        && result.LeaderEpoch == Epoch;
 
     private void OnFetch(long requestId, FetchRequest request)
     {
@@ -211,12 +224,19 @@ public sealed partial class QuorumMachine
             _extension.RecordDelay(_now - GetMajorityFetchMs(_now) - _settings.FetchMaxWaitMs, _now);
         }
 
+        // After a silence, a fetch may be an old one that the network or a socket's buffer has kept.
+        var isConfirmation = HasLeaderContactAt(_now);
         var isTracked = false;
         if (replica.Id >= 0)
         {
             long? ackedOffset = diverges ? null : partitionRequest.FetchOffset;
             isTracked = _leadership!.TryRecordFetch(
                 replica, _log.Voters.Contains(replica), ackedOffset, _log.EndOffset, _now, _settings.MaxReplicas);
+        }
+
+        if (isTracked && isConfirmation)
+        {
+            _leadership!.GetOrAddReplica(replica).ConfirmedMs = _now;
         }
 
         if (diverges)
@@ -293,7 +313,7 @@ public sealed partial class QuorumMachine
             ServeFetch(earlier);
         }
 
-        if (Role != QuorumRole.Leader || (MayServeFetches && CanCompleteFetch(fetch)))
+        if (Role != QuorumRole.Leader || CanCompleteFetch(fetch))
         {
             ServeFetch(fetch);
         }
@@ -303,14 +323,19 @@ public sealed partial class QuorumMachine
         }
     }
 
-    private bool CanCompleteFetch(ParkedFetch fetch) =>
-        fetch.DeadlineMs <= _now
-        || fetch.Asked.FetchOffset < _log.EndOffset
-        || HighWatermark > fetch.Asked.HighWatermark;
+    private bool IsFromVoter(ParkedFetch fetch) => _log.Voters.Contains(fetch.Replica);
+
+    private bool CanCompleteFetch(ParkedFetch fetch)
+    {
+        var isDue = fetch.DeadlineMs <= _now
+            || fetch.Asked.FetchOffset < _log.EndOffset
+            || HighWatermark > fetch.Asked.HighWatermark;
+        return isDue && (IsFromVoter(fetch) || MayServeFetches);
+    }
 
     private void CompleteParkedFetches()
     {
-        if (_parkedFetches.Exists(CanCompleteFetch) && MayServeFetches)
+        if (_parkedFetches.Exists(CanCompleteFetch))
         {
             var ready = _parkedFetches.FindAll(CanCompleteFetch);
             _parkedFetches.RemoveAll(ready.Contains);

@@ -120,8 +120,10 @@ public sealed partial class QuorumMachine
     /// <inheritdoc cref="TimeoutExtension"/>
     public int TimeoutExtensionMs => _extension.Ms;
 
-    /// <summary>How long the transport waits for the response to a request that is sent now.</summary>
-    public int RequestTimeoutMs => _settings.RequestTimeoutMs + _extension.Ms;
+    /// <summary>How long the transport waits for the response to a request that was just sent.</summary>
+    /// <remarks>The search for a leader does not wait longer, because it can ask another voter.</remarks>
+    public int GetTimeoutMs(QuorumOutput.Send send) =>
+        _settings.RequestTimeoutMs + (_discovery.IsInFlight(send.Token) ? 0 : _extension.Ms);
 
     public bool IsVoter => _log.Voters.Contains(_self.Key);
 

@@ -15,6 +15,8 @@ internal sealed class RequestSlot
 
     public bool IsDue(long nowMs) => _token == Idle && nowMs >= _notBeforeMs;
 
+    public bool IsInFlight(long token) => _token == token;
+
     public void MarkSent(long token) => _token = token;
 
     /// <summary>Completes the request in flight. Returns false if the token belongs to another request.</summary>

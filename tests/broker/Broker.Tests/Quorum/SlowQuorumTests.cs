@@ -1,4 +1,5 @@
 using Milena.Metadata.Quorum;
+using Milena.Model;
 using Milena.Protocol;
 using static Milena.Broker.Tests.Quorum.MachineFixture;
 
@@ -14,7 +15,7 @@ public sealed class SlowQuorumTests
         replica.AdvanceMs(2000);
         Assert.Equal(QuorumRole.Follower, replica.Machine.Role);
         Assert.False(replica.HasLeaderContact);
-        Assert.True(replica.Machine.RequestTimeoutMs > 2000);
+        Assert.True(replica.Machine.GetTimeoutMs(replica.TakeSends<FetchRequest>()[^1]) > 2000);
 
         replica.AdvanceMs(TimeoutExtension.MaxMs);
         Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
@@ -52,15 +53,17 @@ public sealed class SlowQuorumTests
     }
 
     [Fact]
-    public void A_stalled_leader_stays_if_a_majority_fetches_right_afterwards()
+    public void A_stalled_leader_regains_contact_by_a_response_and_not_by_a_fetch_that_may_be_old()
     {
-        var leader = new MachineFixture().LeadAndCommit();
-        leader.StallMs(60_000);
+        var leader = StallLeader();
         Assert.Equal(QuorumRole.Leader, leader.Machine.Role);
         Assert.False(leader.HasLeaderContact);
 
         var machine = leader.Machine;
         leader.Ask<FetchResponse>(Fetch(2, machine.Epoch, machine.Log.EndOffset, machine.Epoch));
+        Assert.False(leader.HasLeaderContact);
+
+        ConfirmLeader(leader);
         leader.AdvanceMs(leader.Settings.FetchTimeoutMs);
         Assert.True(leader.HasLeaderContact);
     }
@@ -68,9 +71,8 @@ public sealed class SlowQuorumTests
     [Fact]
     public void A_leader_that_waits_longer_for_its_majority_renews_no_observers_contact_meanwhile()
     {
-        var leader = new MachineFixture().LeadAndCommit();
+        var leader = StallLeader();
         var machine = leader.Machine;
-        leader.StallMs(60_000);
         leader.Ask<FetchResponse>(Fetch(replica: 9, machine.Epoch, machine.Log.EndOffset, machine.Epoch));
         var observersFetch = leader.LastRequestId;
         leader.AdvanceMs(leader.Settings.FetchMaxWaitMs);
@@ -78,6 +80,7 @@ public sealed class SlowQuorumTests
         Assert.True(machine.NextDeadlineMs > leader.NowMs);
 
         leader.Ask<FetchResponse>(Fetch(replica: 2, machine.Epoch, machine.Log.EndOffset, machine.Epoch));
+        ConfirmLeader(leader);
         Assert.NotNull(leader.ResponseTo<FetchResponse>(observersFetch));
     }
 
@@ -107,6 +110,43 @@ public sealed class SlowQuorumTests
         }
 
         Assert.True(lengthMs > 2 * replica.Settings.ElectionTimeoutMs, $"the last election took {lengthMs} ms");
+    }
+
+    [Fact]
+    public void An_observer_that_waits_longer_for_its_leader_looks_for_a_new_one_meanwhile()
+    {
+        var observer = new MachineFixture(voters: 0).Follow(leader: 3);
+        var fetch = observer.TakeSends<FetchRequest>().Last(send => send.To.Id == 3);
+        observer.AdvanceMs(990);
+        observer.Respond(fetch, CreateFetchResponse(leader: 3, epoch: 1, highWatermark: 0));
+        observer.AdvanceMs(1250);
+        Assert.Equal(3, observer.Machine.LeaderId);
+
+        var search = observer.TakeSends<FetchRequest>().Last(send => send.To.Id == 2);
+        var response = CreateFetchResponse(leader: 2, epoch: 2, highWatermark: 0);
+        response.NodeEndpoints = [new() { NodeId = 2, Host = search.To.Host, Port = search.To.Port }];
+        observer.Respond(search, response);
+        Assert.Equal(2, observer.Machine.LeaderId);
+    }
+
+    private static MachineFixture StallLeader()
+    {
+        var leader = new MachineFixture().LeadAndCommit();
+        ConfirmLeader(leader);
+        leader.StallMs(60_000);
+        return leader;
+    }
+
+    /// <summary>Voter 2 accepts the leader's latest announcement.</summary>
+    private static void ConfirmLeader(MachineFixture leader)
+    {
+        var begin = leader.TakeSends<BeginQuorumEpochRequest>().Last(send => send.To.Id == 2);
+        var response = new BeginQuorumEpochResponse
+        {
+            Topics = [new() { Partitions = [new() { LeaderId = 1, LeaderEpoch = leader.Machine.Epoch }] }],
+        };
+        response.Topics[0].TopicName = TopicNames.ClusterMetadata;
+        leader.Respond(begin, response);
     }
 
     private static MachineFixture FollowSlowLeader()

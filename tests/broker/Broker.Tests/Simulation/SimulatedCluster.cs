@@ -121,7 +121,7 @@ internal sealed class SimulatedCluster
     {
         var incarnation = from.Incarnation;
         _pending.Add((from.Id, incarnation, send.Token));
-        Clock.After(from.Machine!.RequestTimeoutMs, () => CompleteRequest(from, incarnation, send, null));
+        Clock.After(from.Machine!.GetTimeoutMs(send), () => CompleteRequest(from, incarnation, send, null));
         var to = Nodes[send.To.Port - 1];
         Network.Send(from.Id, to.Id, () =>
         {

@@ -612,7 +612,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
     private void SendInBackground(QuorumOutput.Send send)
     {
-        var timeout = TimeSpan.FromMilliseconds(_machine.RequestTimeoutMs);
+        var timeout = TimeSpan.FromMilliseconds(_machine.GetTimeoutMs(send));
         // Send on a separate task, so that the response cannot re-enter the machine while its outputs are processed.
         var sending = Task.Run(async () =>
         {
