@@ -20,6 +20,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Leadership _leadership = Leadership.None;
     private bool _waitsForDiskSpace;
+    private bool _followsInIsr;
     private bool _waitsForTieredStorage;
     private bool _isActive;
     private TieredPartition? _tier;
@@ -83,6 +84,13 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     /// Set before <see cref="Leadership"/> changes. Null if no other broker has led while this replica ran.
     /// </summary>
     internal FormerLeader? FormerLeader { get; set; }
+
+    /// <summary>Whether the metadata listed this replica in the ISR when it last gave it the role of a follower.</summary>
+    internal bool FollowsInIsr
+    {
+        get => Volatile.Read(ref _followsInIsr);
+        set => Volatile.Write(ref _followsInIsr, value);
+    }
 
     /// <summary>
     /// True while this follower copies nothing because its disk is short of space. Consumers that have read all its

@@ -41,7 +41,7 @@ public sealed record MetadataImage(
 
     /// <summary>A broker that has not registered a feature, and so runs an earlier version; null if all have.</summary>
     public BrokerRegistration? FindBrokerWithout(string feature) =>
-        Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(registered => registered.Name == feature));
+        Brokers.Values.FirstOrDefault(broker => !broker.Supports(feature));
 
     /// <summary>Whether the log directory of a broker's replica is online, as far as the broker has reported.</summary>
     public bool HasOnlineReplica(PartitionRegistration partition, int brokerId) =>
@@ -135,6 +135,8 @@ public sealed record BrokerRegistration(
 {
     /// <summary>The feature levels that the broker supports.</summary>
     public ImmutableArray<FeatureRange> Features { get; init; } = [];
+
+    public bool Supports(string feature) => Features.Any(registered => registered.Name == feature);
 
     /// <summary>
     /// The ids of the log directories that take no new replicas, as the broker reported them (KIP-1066).

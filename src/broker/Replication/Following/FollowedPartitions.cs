@@ -72,6 +72,14 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
+    public bool AreAllInIsr()
+    {
+        lock (_gate)
+        {
+            return _partitions.Values.All(followed => followed.Replica.FollowsInIsr);
+        }
+    }
+
     /// <summary>Names the partition in the next request, although its position is unchanged.</summary>
     public void IncludeInNextRequest(Replica replica)
     {

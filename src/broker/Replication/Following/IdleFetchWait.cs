@@ -6,7 +6,7 @@ namespace Milena.Replication;
 /// Lets a follower's fetch wait longer while its leader has nothing new. In a large cluster a broker follows most
 /// others, and empty fetches would be most of what it does at rest.
 /// </summary>
-/// <remarks>Nothing is delayed, because each change at the leader or the follower ends the wait.</remarks>
+/// <remarks>Records and offsets are not delayed, because each change of a partition ends the wait.</remarks>
 public static class IdleFetchWait
 {
     /// <summary>Leaders without this feature would take a follower that waits so long for a silent one.</summary>
@@ -17,7 +17,7 @@ public static class IdleFetchWait
     /// <summary>How long a fetch may wait that follows an empty response.</summary>
     internal static TimeSpan Choose(ReplicationSettings settings, BrokerRegistration? leader)
     {
-        var leaderKnowsFeature = leader is not null && leader.Features.Any(feature => feature.Name == Feature);
+        var leaderKnowsFeature = leader?.Supports(Feature) == true;
         // With replica.fetch.min.bytes, records wait for the end of the fetch.
         if (settings.IsMaxWaitSet || settings.MinBytes > 1 || !leaderKnowsFeature)
         {

@@ -164,7 +164,8 @@ internal sealed class ReplicaFetcher
     /// <param name="untilNext">When the pause of a partition ends. It must not have to wait for a long poll.</param>
     private TimeSpan ChooseMaxWait(TimeSpan untilNext)
     {
-        var maxWait = _wasLastResponseEmpty
+        // A replica outside the ISR must go on fetching, because each fetch makes the leader consider it again.
+        var maxWait = _wasLastResponseEmpty && _partitions.AreAllInIsr()
             ? IdleFetchWait.Choose(_context.Settings, _context.Broker(Leader))
             : _context.Settings.MaxWait;
         return untilNext < maxWait ? untilNext : maxWait;

@@ -16,15 +16,10 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
 {
     private const int MaxFactor = 9;
 
-    /// <summary>
-    /// How long a follower counts as late. One that is silent for longer probably has no partition to fetch here.
-    /// </summary>
-    private static readonly TimeSpan LateFor = TimeSpan.FromSeconds(30);
-
     private readonly ConcurrentDictionary<int, long> _lastContact = new();
     private long _lastCheck = time.GetTimestamp();
 
-    /// <summary>How many expected followers had recently fallen silent at the last check.</summary>
+    /// <summary>How many expected followers were late at the last check.</summary>
     private volatile int _lateFollowers;
 
     /// <param name="settings">
@@ -86,9 +81,7 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
     }
 
     /// <summary>Whether any follower is silent. Call it periodically.</summary>
-    /// <param name="isExpected">
-    /// Whether a follower is an active member of the cluster, as far as this broker knows.
-    /// </param>
+    /// <param name="isExpected">Whether producers may have to wait for a follower.</param>
     public bool AnySilent(Func<int, bool> isExpected)
     {
         var now = time.GetTimestamp();
@@ -108,11 +101,7 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
     }
 
     /// <remarks>A follower is late before it is silent, so that the count is known by then.</remarks>
-    private bool IsLate(long lastFetchAt)
-    {
-        var silence = time.GetElapsedTime(lastFetchAt);
-        return silence > silentAfter / 2 && silence < silentAfter + LateFor;
-    }
+    private bool IsLate(long lastFetchAt) => time.GetElapsedTime(lastFetchAt) > silentAfter / 2;
 }
 
 /// <summary>What a leader can look up about its followers' brokers.</summary>

@@ -14,6 +14,9 @@ public static class ReplicaSharding
 {
     public const string TypeName = "replica";
 
+    /// <summary>Registered by brokers that start their shard without the shard coordinator.</summary>
+    public const string OwnShardFeature = "milena.own.shard";
+
     // Akka's types for these messages are internal. Their wire format is public, and stays the same across versions.
     private const int ShardingSerializerId = 13;
     private const string HostShardManifest = "BF";

@@ -42,6 +42,9 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
     private bool _isWritingCheckpoints;
     private bool _isMeasuringSpace;
 
+    /// <summary>Kept until the metadata changes, because finding them visits every partition.</summary>
+    private (long Offset, HashSet<int> Ids) _inSyncFollowers = (long.MinValue, []);
+
     public ReplicaUpkeep(ReplicaHost host, StaticSettings settings)
     {
         _host = host;
@@ -161,7 +164,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
 
     private void OnSilenceCheckDue()
     {
-        var anySilent = _host.Followers.AnySilent(id => _host.BrokerOf(id) is { Fenced: false });
+        var anySilent = _host.Followers.AnySilent(IsInSyncFollower);
         if (_host.Contact.IsLost)
         {
             foreach (var replica in _host.Directory.All)
@@ -178,10 +181,22 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         }
     }
 
-    /// <remarks>
-    /// Searches the metadata, which is far cheaper than visiting the replicas. This can run at every check, because a
-    /// broker that follows no partition of this broker stays silent.
-    /// </remarks>
+    /// <summary>Whether a broker is in the ISR of a partition that this broker leads. Others may well be silent.</summary>
+    private bool IsInSyncFollower(int brokerId)
+    {
+        var image = _host.Metadata.Current;
+        if (image.Offset != _inSyncFollowers.Offset)
+        {
+            var led = image.TopicsById.Values
+                .SelectMany(topic => topic.Partitions)
+                .Where(partition => partition.Leader == _host.BrokerId);
+            _inSyncFollowers = (image.Offset, [.. led.SelectMany(partition => partition.Isr)]);
+        }
+
+        return _inSyncFollowers.Ids.Contains(brokerId) && _host.BrokerOf(brokerId) is { Fenced: false };
+    }
+
+    /// <remarks>Searches the metadata, which is far cheaper than visiting the replicas.</remarks>
     private IEnumerable<Replica> FindLeadersWithSilentFollower()
     {
         var image = _host.Metadata.Current;

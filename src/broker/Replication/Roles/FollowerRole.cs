@@ -23,6 +23,7 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
     public void Follow(PartitionRegistration registration)
     {
         var isInSync = registration.Isr.Contains(replica.Id.BrokerId);
+        replica.FollowsInIsr = isInSync;
         _isBeingAdded = registration.AddingReplicas.Contains(replica.Id.BrokerId) && !isInSync;
         if (!_isBeingAdded || role.Epoch != registration.LeaderEpoch)
         {
