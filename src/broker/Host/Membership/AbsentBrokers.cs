@@ -34,8 +34,7 @@ internal sealed class AbsentBrokers(
     private readonly BrokerSilences _silences = new(node.Configuration.Timeouts);
     private readonly HashSet<int> _fencing = [];
 
-    /// <param name="isMember">Whether this node is in an Akka cluster.</param>
-    public void FenceAbsent(QuorumStatus status, Presence presence, bool isMember)
+    public void FenceAbsent(QuorumStatus status, Presence presence)
     {
         var unfenced = node.Metadata.Current.Brokers.Values
             .Where(broker => broker.Id != node.Configuration.NodeId && !broker.Fenced)
@@ -44,19 +43,24 @@ internal sealed class AbsentBrokers(
             status, unfenced.Where(broker => !deadBrokers.Contains(broker)).Select(broker => broker.Id).ToHashSet());
         foreach (var broker in unfenced.Where(broker => !_fencing.Contains(broker.Id)))
         {
-            if (deadBrokers.Contains(broker) || IsAbsent(broker, presence, isMember))
+            if (deadBrokers.Contains(broker) || IsAbsent(broker, presence))
             {
                 _fencing.Add(broker.Id);
                 FenceBrokerAsync(broker).PipeOrLog(owner, logger, otherwise: new FencingEnded(broker.Id));
+            }
+            else if (_silences.IsUnheard(broker.Id) && NodeAddress.Of(broker) is { } address)
+            {
+                // After a restart of all nodes, no broken connection shows which of them have not returned.
+                deadBrokers.ProbeAgain(address);
             }
         }
     }
 
     public void OnFencingEnded(FencingEnded ended) => _fencing.Remove(ended.BrokerId);
 
-    private bool IsAbsent(BrokerRegistration broker, Presence presence, bool isMember)
+    private bool IsAbsent(BrokerRegistration broker, Presence presence)
     {
-        if (_silences.FindOverdueTime(broker.Id, isMember) is not { } overdue)
+        if (_silences.FindOverdueTime(broker.Id, () => presence.IsLost(broker)) is not { } overdue)
         {
             return false;
         }

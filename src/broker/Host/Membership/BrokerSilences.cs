@@ -17,6 +17,7 @@ internal sealed class BrokerSilences(FailureTimeouts timeouts)
     /// <summary>A longer pause between two observations is a stall of this node, and counts only this much.</summary>
     private const long MaxStepMs = 500;
 
+    private const long FindLeaderWithinMs = 500;
     private const long ExtensionPerLateBrokerMs = 1000;
     private const long MaxExtensionMs = 8000;
 
@@ -54,24 +55,33 @@ internal sealed class BrokerSilences(FailureTimeouts timeouts)
     }
 
     /// <summary>By how much the broker's silence exceeds what is allowed; null while it does not.</summary>
-    /// <param name="isMember">
-    /// Whether this node is in an Akka cluster. Akka's failure detector has then also watched the time before this
-    /// leadership, so a broker that it does not reach gets no new session.
+    /// <param name="isLostByAkka">
+    /// Whether Akka has watched the broker, and lost it. That covers the time before this leadership, so the broker
+    /// gets no new session.
     /// </param>
-    public TimeSpan? FindOverdueTime(int brokerId, bool isMember)
+    public TimeSpan? FindOverdueTime(int brokerId, Func<bool> isLostByAkka)
     {
         if (!_silences.TryGetValue(brokerId, out var silence))
         {
             return null;
         }
 
+        var hasSession = silence.LastFetchMs != Never || !isLostByAkka();
+        var sessionMs = hasSession ? timeouts.Session.TotalMilliseconds : 0;
+        if (silence.Ms < sessionMs)
+        {
+            return null;
+        }
+
         var lateOthers = _silences.Count(other => other.Key != brokerId && other.Value.LateUntilMs > _nowMs);
         var extensionMs = Math.Min(MaxExtensionMs, _quorumExtensionMs + (lateOthers * ExtensionPerLateBrokerMs));
-        var hasSession = silence.LastFetchMs != Never || !isMember;
-        var sessionMs = hasSession ? timeouts.Session.TotalMilliseconds : 0;
         var overdueMs = silence.Ms - sessionMs - extensionMs;
         return overdueMs >= 0 ? TimeSpan.FromMilliseconds(overdueMs) : null;
     }
+
+    /// <summary>Whether the broker has had time to find this leader, and has not.</summary>
+    public bool IsUnheard(int brokerId) =>
+        _silences.GetValueOrDefault(brokerId) is { LastFetchMs: Never, Ms: >= FindLeaderWithinMs };
 
     /// <remarks>A node whose disk was replaced is two replicas with one id.</remarks>
     private static Dictionary<int, long> FindLastFetches(QuorumStatus status)

@@ -267,7 +267,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     {
         if (status.HasLeaderContact)
         {
-            _absentBrokers.FenceAbsent(status, new Presence(_cluster), isMember: false);
+            _absentBrokers.FenceAbsent(status, new Presence(_cluster));
         }
     }
 
@@ -281,7 +281,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
 
         var presence = new Presence(_cluster);
-        _absentBrokers.FenceAbsent(status, presence, isMember: true);
+        _absentBrokers.FenceAbsent(status, presence);
         _unreachableMembers.DownAsLeader(presence);
         // A node that is the only broker may have been started with another cluster's data. Keep sending handshakes
         // to detect this, because the other nodes may not have responded to the first ones in time.

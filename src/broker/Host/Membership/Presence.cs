@@ -72,6 +72,13 @@ internal sealed class Presence(Cluster cluster)
             || ActiveMembers.Any(member => member.Address == address && HasHeartbeats(member));
     }
 
+    /// <summary>Whether the broker is a member that heartbeats do not reach.</summary>
+    public bool IsLost(BrokerRegistration broker)
+    {
+        var address = NodeAddress.Of(broker);
+        return Unreachable.Any(member => member.Address == address);
+    }
+
     /// <summary>Whether the broker is reachable, and this node does not know that only from gossip.</summary>
     public bool IsHeardDirectly(BrokerRegistration broker)
     {

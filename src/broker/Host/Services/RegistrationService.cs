@@ -112,6 +112,7 @@ internal sealed class RegistrationService(
         yield return CreateOnOffFeature(KeyIndexFeature.PartitionerName);
         yield return CreateOnOffFeature(LogIdFeature.Name);
         yield return CreateOnOffFeature(IdleFetchWait.Feature);
+        yield return CreateOnOffFeature(ReplicaSharding.OwnShardFeature);
     }
 
     private static BrokerRegistrationRequest.Feature CreateOnOffFeature(string name) =>

@@ -24,7 +24,7 @@ public sealed class BrokerSilenceTests
     {
         _quorumExtensionMs = quorumExtensionMs;
         Observe(StepMs, isFetching: _ => true);
-        Assert.Equal(expectedMs, MeasureExpiry(isFetching: id => id >= Suspect + silentBrokers, isMember: true));
+        Assert.Equal(expectedMs, MeasureExpiry(isFetching: id => id >= Suspect + silentBrokers, isLost: true));
     }
 
     [Fact]
@@ -32,23 +32,23 @@ public sealed class BrokerSilenceTests
     {
         Observe(StepMs, isFetching: _ => true);
         Observe(afterMs: 60_000, isFetching: _ => false);
-        Assert.All(_lastFetches.Keys, id => Assert.Null(_silences.FindOverdueTime(id, isMember: true)));
+        Assert.All(_lastFetches.Keys, id => Assert.Null(_silences.FindOverdueTime(id, () => true)));
     }
 
     [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 1500)]
-    public void A_broker_that_a_new_leader_has_never_heard_gets_a_session_only_if_Akka_cannot_judge_it(
-        bool isMember, int expectedMs)
+    public void A_broker_that_a_new_leader_has_never_heard_gets_a_session_unless_Akka_has_lost_it(
+        bool isLost, int expectedMs)
     {
         Observe(StepMs, isFetching: id => id != Suspect);
-        Assert.Equal(expectedMs, MeasureExpiry(isFetching: id => id != Suspect, isMember));
+        Assert.Equal(expectedMs, MeasureExpiry(isFetching: id => id != Suspect, isLost));
     }
 
-    private long MeasureExpiry(Func<int, bool> isFetching, bool isMember)
+    private long MeasureExpiry(Func<int, bool> isFetching, bool isLost)
     {
         var startMs = _nowMs;
-        while (_silences.FindOverdueTime(Suspect, isMember) is null && _nowMs < startMs + 60_000)
+        while (_silences.FindOverdueTime(Suspect, () => isLost) is null && _nowMs < startMs + 60_000)
         {
             Observe(StepMs, isFetching);
         }

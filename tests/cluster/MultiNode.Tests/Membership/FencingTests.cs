@@ -28,7 +28,7 @@ public sealed class FencingTests
         node.System.ActorOf(MembershipActor.Props(new MembershipActor.Dependencies(
             NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start"]), []),
             node.ClusterId,
-            () => leading,
+            () => leading with { AtMs = Environment.TickCount64 },
             metadata,
             new ControllerClient
             {
