@@ -57,7 +57,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
           --acks 0|1|all       who must have a record before it counts          (default: all)
           --seconds S          how long each run sends, or looks                (default: 10)
           --records N          how many records each run sends, instead of --seconds
-          --warm-up S          seconds before each run that do not count        (default: 2)
+          --warm-up S          seconds before each run that do not count        (default: 2; large: 30)
           --rate N             records a second; produce: default as many as possible; latency and all: default 1000; large: 20
           --linger-ms MS       how long the client collects a batch             (default: 5; at a fixed rate: 0)
           --batch-bytes N      most bytes of a batch                            (default: 1000000)
@@ -148,7 +148,13 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
         var options = command switch
         {
             Command.Idle => new BenchOptions(command, "") { Partitions = [0], Replication = 3 },
-            Command.Large => new BenchOptions(command, "") { Nodes = [50], Partitions = [5000], Replication = 3 },
+            Command.Large => new BenchOptions(command, "")
+            {
+                Nodes = [50],
+                Partitions = [5000],
+                Replication = 3,
+                WarmUp = TimeSpan.FromSeconds(30),
+            },
             Command.Share => new BenchOptions(command, "") { Members = 4 },
             _ => new BenchOptions(command, ""),
         };
