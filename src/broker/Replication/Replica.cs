@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -81,9 +82,9 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
-    /// Set before <see cref="Leadership"/> changes. Null if no other broker has led while this replica ran.
+    /// Set before <see cref="Leadership"/> changes. Empty if no other broker has led while this replica ran.
     /// </summary>
-    internal FormerLeader? FormerLeader { get; set; }
+    internal ImmutableArray<FormerLeader> FormerLeaders { get; set; } = [];
 
     /// <summary>Whether the metadata listed this replica in the ISR when it last gave it the role of a follower.</summary>
     internal bool FollowsInIsr

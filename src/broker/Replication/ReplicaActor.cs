@@ -293,7 +293,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         var wasLedByAnotherBroker = !current.IsLeader && current.Leader >= 0 && current.Leader != _host.BrokerId;
         if (wasLedByAnotherBroker && current.Leader != newLeader)
         {
-            _replica.FormerLeader = _host.Lease.CreateFormerLeader(current.Leader);
+            _host.Lease.AddFormerLeader(_replica, current.Leader);
         }
     }
 

@@ -40,28 +40,40 @@ internal sealed class LeaderLease(
         _quorumEpoch = image.Epoch;
     }
 
-    /// <summary>Describes a broker that has just lost a leadership.</summary>
-    public FormerLeader CreateFormerLeader(int brokerId) =>
-        new(brokerId, ReplacedAt: time.GetTimestamp(), Lease: GetRemainingRenewalTime(brokerId) + contact.Window);
+    /// <summary>Notes that a broker has just lost the leadership. Earlier leases that still run are kept.</summary>
+    public void AddFormerLeader(Replica replica, int brokerId)
+    {
+        var lease = GetRemainingRenewalTime(brokerId) + contact.Window;
+        var former = new FormerLeader(brokerId, ReplacedAt: time.GetTimestamp(), lease);
+        replica.FormerLeaders = replica.FormerLeaders.RemoveAll(HasLeaseExpired).Add(former);
+    }
 
     public bool MayRespond(Replica replica, int epoch) =>
         contact.IsCurrent(appliedEnd: metadata.Current.Offset + 1)
         && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
 
-    /// <summary>Whether the lease of the replica's predecessor is over.</summary>
+    /// <summary>Whether the leases of the replica's predecessors are over.</summary>
     public bool MayAppend(Replica replica)
     {
-        if (replica.FormerLeader is not { } former || time.GetElapsedTime(former.ReplacedAt) >= former.Lease)
+        foreach (var former in replica.FormerLeaders)
         {
-            return true;
+            // No wait is needed for a former leader in the ISR: nothing is committed until it follows the new leader.
+            if (!HasLeaseExpired(former) && !IsInIsr(replica, former.BrokerId))
+            {
+                return false;
+            }
         }
 
-        // No wait is needed if the former leader is in the ISR: nothing is committed until it follows the new leader.
-        return metadata.RegistrationOf(replica.Id) is { } registration && registration.Isr.Contains(former.BrokerId);
+        return true;
     }
 
     public bool IsDeletedEverywhere(Replica replica, long offset) =>
         metadata.RegistrationOf(replica.Id) is { Isr: var isr } && replica.LowWatermark(isr.Contains) >= offset;
+
+    private bool HasLeaseExpired(FormerLeader former) => time.GetElapsedTime(former.ReplacedAt) >= former.Lease;
+
+    private bool IsInIsr(Replica replica, int brokerId) =>
+        metadata.RegistrationOf(replica.Id) is { } registration && registration.Isr.Contains(brokerId);
 
     /// <summary>How much longer a replaced quorum leader may renew the broker's lease.</summary>
     private TimeSpan GetRemainingRenewalTime(int brokerId)
@@ -78,7 +90,7 @@ internal sealed class LeaderLease(
     }
 }
 
-/// <summary>The last other broker that a replica has known as its leader.</summary>
+/// <summary>Another broker that a replica has known as its leader.</summary>
 /// <param name="ReplacedAt">
 /// The timestamp at which the replica learned that this broker had lost the leadership.
 /// </param>

@@ -60,6 +60,18 @@ public sealed class LeaderLeaseTests : IAsyncLifetime
         await AssertSuccessorWaitsAsync(TimeSpan.FromSeconds(1));
     }
 
+    [Fact]
+    public async Task A_successor_also_waits_for_the_lease_of_the_leader_before_its_predecessor()
+    {
+        _cluster.Controller.BeginQuorumEpoch();
+        _cluster.Controller.Elect(Carts, 3);
+        await _cluster.WhenAsync("broker 1 follows 3", () => _cluster.Nodes[1].Find(Carts)!.Leadership.Leader == 3);
+        _cluster.Controller.Fence(2);
+        _cluster.Controller.BeginShutdown(3);
+
+        await AssertSuccessorWaitsAsync(TimeSpan.FromSeconds(16));
+    }
+
     private async Task AssertSuccessorWaitsAsync(TimeSpan wait)
     {
         var successor = _cluster.Nodes[1];
