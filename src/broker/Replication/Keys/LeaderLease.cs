@@ -31,7 +31,8 @@ internal sealed class LeaderLease(
     /// <summary>Notes elections in the quorum. Call it for each image, before the replicas get their roles.</summary>
     public void ObserveMetadata(MetadataImage image)
     {
-        // No lease precedes the first leader of a new cluster.
+        // No lease precedes the first leader of a new cluster. A broker that starts cannot tell how long ago the last
+        // election was, so its first image counts as one.
         if (image.Epoch != _quorumEpoch && image.Brokers.Count > 0)
         {
             Volatile.Write(ref _quorumElectedAt, time.GetTimestamp());

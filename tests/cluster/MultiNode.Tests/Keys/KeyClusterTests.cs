@@ -228,6 +228,9 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
             "--set", "remote.log.manager.task.interval.ms=50",
             "--set", "log.retention.check.interval.ms=50",
             "--set", "milena.disk.reserve.bytes=0",
+            // After a restart or an election, a new leader rejects writes for 1.5 fetch timeouts.
+            "--set", "broker.session.timeout.ms=40000",
+            "--set", "controller.quorum.fetch.timeout.ms=5000",
         ];
 
         public async Task InitializeAsync() => Cluster = await InProcessCluster.StartedAsync(3, Arguments);
