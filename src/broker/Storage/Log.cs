@@ -642,6 +642,12 @@ public sealed partial class Log : IDisposable
     }
 
     /// <summary>
+    /// Whether an offset from the log start up to this one may lack a readable record, as after compaction. Blocks on
+    /// the disk, and reads the log up to the first gap.
+    /// </summary>
+    public bool HasGapBelow(long offset) => _truncator.HasGapBelow(offset);
+
+    /// <summary>
     /// Tombstones and transaction markers may be missing below this offset, and only there. Durable and thread-safe.
     /// </summary>
     /// <remarks>

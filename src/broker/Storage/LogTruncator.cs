@@ -51,25 +51,18 @@ internal sealed class LogTruncator(
     }
 
     /// <inheritdoc cref="Log.TrySaveCopyFrom"/>
-    public bool TrySaveCopyFrom(long offset) => folder.Guard(() =>
-    {
-        Segment[] affected;
-        lock (segments.Lock)
-        {
-            affected = segments.All[Math.Max(0, LogSegments.FindFloorIndex(segments.All, offset))..];
-            // The log holds each of its segments, so this cannot fail under the lock.
-            Array.ForEach(affected, segment => segment.TryAcquire());
-        }
+    public bool TrySaveCopyFrom(long offset) =>
+        ReadSegmentsFrom(offset, affected => DamagedFiles.TrySaveCopyFrom(folder.Disk, affected, offset));
 
-        try
-        {
-            return DamagedFiles.TrySaveCopyFrom(folder.Disk, affected, offset);
-        }
-        finally
-        {
-            Array.ForEach(affected, segments.Release);
-        }
-    });
+    /// <inheritdoc cref="Log.HasGapBelow"/>
+    public bool HasGapBelow(long offset)
+    {
+        var start = offsets.Start;
+        var segmentsBefore = segments.All;
+        var hasGap = ReadSegmentsFrom(start, held => HasGapBetween(held, start, offset));
+        // The cleaner may have replaced a segment that was already read.
+        return hasGap || !ReferenceEquals(segments.All, segmentsBefore);
+    }
 
     public void TruncateFullyAndStartAt(long offset)
     {
@@ -85,6 +78,55 @@ internal sealed class LogTruncator(
         });
         StorageEvents.Truncated(folder.Environment.Logger, folder.TopicPartition, offset);
     }
+
+    private static bool HasGapBetween(Segment[] held, long from, long toExclusive)
+    {
+        var next = from;
+        foreach (var segment in held)
+        {
+            var bounds = new SegmentBounds(segment, segment.Size, long.MaxValue, MayEndEarly: true);
+            using var reader = new BatchReader(bounds, epochs: null);
+            while (next < toExclusive && reader.MoveNext())
+            {
+                var header = reader.Header;
+                if (header.NextOffset <= from)
+                {
+                    continue;
+                }
+
+                var lacksRecords = header.RecordCount <= header.LastOffsetDelta;
+                if (header.BaseOffset > next || lacksRecords)
+                {
+                    return true;
+                }
+
+                next = header.NextOffset;
+            }
+        }
+
+        return next < toExclusive;
+    }
+
+    /// <summary>Holds the segments from that of an offset on while a function reads them.</summary>
+    private T ReadSegmentsFrom<T>(long offset, Func<Segment[], T> read) => folder.Guard(() =>
+    {
+        Segment[] held;
+        lock (segments.Lock)
+        {
+            held = segments.All[Math.Max(0, LogSegments.FindFloorIndex(segments.All, offset))..];
+            // The log holds each of its segments, so this cannot fail under the lock.
+            Array.ForEach(held, segment => segment.TryAcquire());
+        }
+
+        try
+        {
+            return read(held);
+        }
+        finally
+        {
+            Array.ForEach(held, segments.Release);
+        }
+    });
 
     private void RunTruncation(long untouchedBelow, Action truncation) => segments.Change(() =>
     {

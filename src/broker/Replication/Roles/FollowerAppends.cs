@@ -202,7 +202,6 @@ internal sealed class FollowerAppends(
         }
 
         var isFailback = IsFailbackTruncation(offset);
-        var startsOver = MayLackCompactedRecords(offset, isFailback);
         var losesRecords = !isFailback && CutsCommittedRecords(offset, leaderEpoch);
         await host.Logs.TruncateAsync(log, _ =>
         {
@@ -211,7 +210,7 @@ internal sealed class FollowerAppends(
                 SaveAndReportLoss(offset, leaderEpoch);
             }
 
-            if (startsOver)
+            if (MayLackCompactedRecords(offset, isFailback, losesRecords))
             {
                 log.TruncateFullyAndStartAt(log.LogStartOffset);
             }
@@ -261,7 +260,8 @@ internal sealed class FollowerAppends(
     /// Whether compaction may have removed records below the offset because of newer ones that the leader has lost.
     /// Only the leader still has the older records, so the whole log must be copied again.
     /// </summary>
-    private bool MayLackCompactedRecords(long offset, bool isFailback)
+    /// <remarks>Blocks on the disk.</remarks>
+    private bool MayLackCompactedRecords(long offset, bool isFailback, bool losesRecords)
     {
         var log = replica.Log;
         if (isFailback)
@@ -272,8 +272,8 @@ internal sealed class FollowerAppends(
         // The cleaned offset does not show what another replica had compacted before this one copied it. That can be
         // any committed record.
         var hasCleaner = log.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
-        var compactedEnd = hasCleaner ? Math.Max(log.CleanedOffset, log.HighWatermark) : log.CleanedOffset;
-        return log.LogStartOffset < offset && offset < compactedEnd;
+        var mayCutReplacements = offset < log.CleanedOffset || (hasCleaner && losesRecords);
+        return mayCutReplacements && log.HasGapBelow(offset);
     }
 
     private bool IsFailbackTruncation(long offset) =>

@@ -114,6 +114,30 @@ public sealed class CompactedReplicaTests
         Assert.Equal([("alice", "old"), ("bob", "here")], Read(copier.Find(Orders)!.Log));
     }
 
+    [Fact]
+    public async Task A_follower_without_gaps_keeps_the_records_below_those_that_the_leader_has_lost()
+    {
+        await using var cluster = Start();
+        await cluster.AppendAsync(Orders, Batch("alice", "old"));
+        await cluster.AppendAsync(Orders, Batch("bob", "here"));
+        await cluster.WaitUntilInSyncAsync(Orders);
+        cluster.Network.Isolate(3, [1, 2]);
+        cluster.Controller.Fence(3);
+        await cluster.AppendAsync(Orders, Batch("alice", "new"));
+        var log = cluster.Nodes[1].Find(Orders)!.Log;
+        var firstSegment = log.Segments.All[0];
+
+        cluster.Controller.Unfence(3);
+        cluster.Controller.Elect(Orders, 3, unclean: true);
+        await cluster.WhenAsync(
+            "broker 3 leads, and fetches no more", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsLeader);
+        cluster.Network.HealAll();
+        await cluster.WaitUntilInSyncAsync(Orders);
+
+        Assert.Same(firstSegment, log.Segments.All[0]);
+        Assert.Equal([("alice", "old"), ("bob", "here")], Read(log));
+    }
+
     internal static TestCluster Start(int seed = 1, int maxLagMs = 600_000) => TestCluster.Start(seed: seed, settings:
     [
         ("log.cleanup.policy", "compact"),
