@@ -25,6 +25,9 @@ public sealed record ReplicaDamage(TopicPartition Partition, DamagedRange Range,
 {
     /// <summary>The range is readable, but has a transaction whose marker is lost.</summary>
     public bool LacksMarker { get; init; }
+
+    /// <summary>The replica had the records, and has cut them to follow a leader that lacks them.</summary>
+    public bool IsCutByFollower { get; init; }
 }
 
 /// <summary>
@@ -34,13 +37,21 @@ public sealed record ReplicaDamage(TopicPartition Partition, DamagedRange Range,
 /// <remarks>Thread-safe.</remarks>
 public sealed class ReplicaRepairs : IDisposable
 {
+    private enum DamageKind
+    {
+        Unreadable,
+        LostRecords,
+        LostMarker,
+        CutByFollower,
+    }
+
     private readonly RepairSettings _settings;
     private readonly ReplicaMetadata _metadata;
     private readonly ReplicaDirectory _replicas;
     private readonly ILogger _logger;
     private readonly WorkThread _thread = new("milena.repair");
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ConcurrentQueue<(ReplicaId Id, DamagedRange Range, bool LacksMarker)> _lostRanges = new();
+    private readonly ConcurrentQueue<(ReplicaId Id, DamagedRange Range, DamageKind Kind)> _lostRanges = new();
     private long _repairedSegmentCount;
 
     internal ReplicaRepairs(
@@ -76,16 +87,17 @@ public sealed class ReplicaRepairs : IDisposable
         {
             var damaged = _replicas.All.SelectMany(
                 replica => GetDamagedRanges(replica.Log),
-                (replica, range) => (replica.Id, Range: range, IsLost: false, LacksMarker: false));
-            var lost = _lostRanges.Select(entry => (entry.Id, entry.Range, IsLost: true, entry.LacksMarker));
-            foreach (var (id, range, isLost, lacksMarker) in damaged.Concat(lost))
+                (replica, range) => (replica.Id, Range: range, Kind: DamageKind.Unreadable));
+            foreach (var (id, range, kind) in damaged.Concat(_lostRanges))
             {
                 if (_metadata.PartitionOf(id) is { } partition)
                 {
                     var hasOtherReplicas = _metadata.RegistrationOf(id) is { Replicas.Length: > 1 };
+                    var isLost = kind != DamageKind.Unreadable;
                     yield return new ReplicaDamage(partition, range, isLost, hasOtherReplicas)
                     {
-                        LacksMarker = lacksMarker,
+                        LacksMarker = kind == DamageKind.LostMarker,
+                        IsCutByFollower = kind == DamageKind.CutByFollower,
                     };
                 }
             }
@@ -144,25 +156,24 @@ public sealed class ReplicaRepairs : IDisposable
 
     internal void OnLost(Replica replica, DamagedRange range)
     {
-        _lostRanges.Enqueue((replica.Id, range, LacksMarker: false));
+        _lostRanges.Enqueue((replica.Id, range, DamageKind.LostRecords));
         ReplicationEvents.RecordsLost(_logger, replica.TopicPartition, range.From, range.To - 1, range.Reason);
     }
 
     /// <summary>Reports a loss of unknown size once, as an empty range at the offset where the log continues.</summary>
-    internal void OnTailLost(Replica replica, long offset, string reason)
-    {
-        var loss = (replica.Id, new DamagedRange(offset, offset, reason), LacksMarker: false);
-        if (!_lostRanges.Contains(loss))
-        {
-            _lostRanges.Enqueue(loss);
-        }
-    }
+    internal void OnTailLost(Replica replica, long offset, string reason) =>
+        ReportLossOnce(replica, offset, reason, DamageKind.LostRecords);
+
+    /// <summary>Reports committed records that a follower has cut, as an empty range at the first of them.</summary>
+    internal void OnCommittedRecordsCut(Replica replica, long offset, string reason) =>
+        ReportLossOnce(replica, offset, reason, DamageKind.CutByFollower);
 
     /// <summary>Reports a transaction that is still open where its producer's next one begins.</summary>
     internal void OnMarkerLost(Replica replica, long producerId, long firstOffset, long nextFirstOffset)
     {
         var reason = $"producer {producerId} has begun its next transaction, whose outcome now applies to both";
-        _lostRanges.Enqueue((replica.Id, new DamagedRange(firstOffset, nextFirstOffset, reason), LacksMarker: true));
+        var range = new DamagedRange(firstOffset, nextFirstOffset, reason);
+        _lostRanges.Enqueue((replica.Id, range, DamageKind.LostMarker));
         ReplicationEvents.MarkerLost(_logger, replica.TopicPartition, firstOffset, reason);
     }
 
@@ -193,6 +204,15 @@ public sealed class ReplicaRepairs : IDisposable
         }
 
         return new DamagedRange(end, expectedEnd, $"the files in {log.Folder} end early or are gone");
+    }
+
+    private void ReportLossOnce(Replica replica, long offset, string reason, DamageKind kind)
+    {
+        var loss = (replica.Id, new DamagedRange(offset, offset, reason), kind);
+        if (!_lostRanges.Contains(loss))
+        {
+            _lostRanges.Enqueue(loss);
+        }
     }
 
     private static IEnumerable<DamagedRange> GetDamagedRanges(Log log) =>

@@ -253,7 +253,7 @@ internal sealed class FollowerAppends(
             ? $"files named *.log.damaged in {log.Folder} hold them"
             : "there was no space for a copy";
         var cut = $"it cut the offsets up to {log.LogEndOffset - 1}, which the leader of epoch {leaderEpoch} lacks";
-        host.Repairs.OnTailLost(replica, offset, $"{cut}; {copy}");
+        host.Repairs.OnCommittedRecordsCut(replica, offset, $"{cut}; {copy}");
     }
 
     /// <summary>

@@ -58,6 +58,7 @@ internal sealed class NodeReporter(
         return new DamageFacts(damage.Partition.ToString(), from, to, reason, damage.IsLost, damage.HasOtherReplicas)
         {
             LacksMarker = damage.LacksMarker,
+            IsCutByFollower = damage.IsCutByFollower,
         };
     }
 

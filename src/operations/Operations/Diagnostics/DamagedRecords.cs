@@ -45,6 +45,12 @@ internal sealed class DamagedRecords : ICheck
                 + $"at offsets {damage.From} to {damage.To - 1}: {damage.Reason}.";
         }
 
+        if (damage.IsCutByFollower)
+        {
+            return $"Broker {brokerId} had committed records of {damage.Partition} from offset {damage.From} on "
+                + $"that the partition has lost: {damage.Reason}.";
+        }
+
         if (IsLostTail(damage))
         {
             return $"Broker {brokerId} has lost any records that {damage.Partition} had "
@@ -83,6 +89,10 @@ internal sealed class DamagedRecords : ICheck
             { LacksMarker: true } =>
                 "Consumers may get aborted records of that producer there, or miss committed ones. Compare them with "
                 + "what the application committed, and write corrections. This alert ends when the broker restarts.",
+            { IsCutByFollower: true } =>
+                "The partition has continued without these records, and may have reused their offsets long ago. "
+                + "Leave the groups' offsets as they are: a reset would repeat all newer records. Write those lost "
+                + "records again that no newer ones have replaced. This alert ends when the broker restarts.",
             _ when IsLostTail(damage) =>
                 $"New records reuse these offsets, so reset the groups that had read further to offset {damage.From}, "
                 + "and write the lost records again. This alert ends when the broker restarts.",
@@ -96,7 +106,9 @@ internal sealed class DamagedRecords : ICheck
                 $"Another replica is damaged there too. If none is intact, consumers stop at offset {damage.From}. {putBack}, or {acceptLoss}.",
             _ => $"There is no other replica, and consumers stop at offset {damage.From}. {putBack}, or {acceptLoss}.",
         };
-        return $"{remedy}{DescribeEffectOnTopic(ParsePartition(damage).Topic)} Check the disk.";
+        // A follower cuts records because of a loss on another broker.
+        var diskAdvice = damage.IsCutByFollower ? "" : " Check the disk.";
+        return $"{remedy}{DescribeEffectOnTopic(ParsePartition(damage).Topic)}{diskAdvice}";
     }
 
     private static string DescribeEffectOnTopic(string topic) => topic switch

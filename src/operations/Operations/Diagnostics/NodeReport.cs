@@ -21,6 +21,9 @@ public sealed record DamageFacts(
 {
     /// <summary>The range is readable, but has a transaction whose marker is lost.</summary>
     public bool LacksMarker { get; init; }
+
+    /// <summary>The replica had the records, and has cut them to follow a leader that lacks them.</summary>
+    public bool IsCutByFollower { get; init; }
 }
 
 /// <summary>A share group's dead letter that its topic does not take.</summary>

@@ -136,6 +136,7 @@ public sealed partial class DamageRepairTests
 
         var report = Assert.Single(returning.Host.Repairs.Damage);
         Assert.Equal((end, true), (report.Range.From, report.IsLost));
+        Assert.True(report.IsCutByFollower);
         Assert.Equal(hasSpace ? cutBytes : [], ReadDamagedFiles(disk));
     }
 

@@ -352,6 +352,23 @@ public sealed class CheckTests
     }
 
     [Fact]
+    public void The_remedy_for_records_that_a_follower_has_cut_resets_no_groups()
+    {
+        var damage = new DamageFacts("orders-0", 5, 5, "it cut them", IsLost: true, HasOtherReplicas: true)
+        {
+            IsCutByFollower = true,
+        };
+        var facts = Brokers(BrokerWithDirectories(new("/a")) with { Report = new NodeReport { Damage = [damage] } });
+
+        var finding = Assert.Single(new DamagedRecords().Check(facts));
+
+        Assert.Equal(Danger.Serious, finding.Danger);
+        Assert.Contains("had committed records of orders-0 from offset 5 on", finding.Problem);
+        Assert.Contains("Leave the groups' offsets as they are", finding.Remedy);
+        Assert.DoesNotContain("reset the groups", finding.Remedy);
+    }
+
+    [Fact]
     public void Findings_are_sorted_by_severity() => Assert.Equal(
         [Danger.Serious, Danger.Warning, Danger.Notice],
         Checks.Check(Machine(new(HugePages: "always", OpenFiles: 65536)) with { QuorumLeader = -1 })
