@@ -472,7 +472,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             if (!isComplete)
             {
                 // Delete all later segments: their records were appended after the lost ones, and would leave a hole.
-                DeleteSegmentsAfter(i, keepsFiles: MayBeCommitted(logEndOffset) || IsRestartedReplica);
+                DeleteSegmentsAfterCut(i, logEndOffset);
                 break;
             }
 
@@ -861,9 +861,9 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
 
         _report = _report with { HasCutLaterBatches = true };
-        if (DamagedFiles.HasSpaceFor(_disk, folder, segment.Size - damage.Position))
+        if (!DamagedFiles.TrySaveTornTail(_disk, segment, damage.Position, damage.From))
         {
-            DamagedFiles.SaveCopyOfTail(_disk, segment, damage.Position, damage.From);
+            StorageEvents.CutBatchesNotKept(environment.Logger, segment.Path);
         }
     }
 
@@ -976,7 +976,68 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         segment.File.Sync();
     }
 
-    private void DeleteSegmentsAfter(int index, bool keepsFiles = false)
+    /// <summary>Deletes the segments after one that was cut, and keeps the files that may be the last copy.</summary>
+    private void DeleteSegmentsAfterCut(int index, long logEndOffset)
+    {
+        var laterSegments = _segments[(index + 1)..].FindAll(segment => segment.Size > 0);
+        var mayBeCommitted = MayBeCommitted(logEndOffset);
+        if (laterSegments.Count == 0 || !(mayBeCommitted || IsRestartedReplica))
+        {
+            DeleteSegmentsAfter(index, keptSegments: []);
+            return;
+        }
+
+        var segmentsWithBatches = laterSegments.FindAll(HasIntactBatch);
+        if (segmentsWithBatches.Count > 0)
+        {
+            _report = _report with { HasCutLaterBatches = true };
+        }
+
+        if (mayBeCommitted)
+        {
+            _expectedEndOffset = recovery.HighWatermark;
+            DeleteSegmentsAfter(index, keptSegments: [.. laterSegments]);
+        }
+        else
+        {
+            DeleteSegmentsAfter(index, SelectSegmentsThatFit(segmentsWithBatches));
+        }
+    }
+
+    private bool HasIntactBatch(Segment segment)
+    {
+        using var reader = new BatchReader(
+            new SegmentBounds(segment, segment.Size, long.MaxValue, MayEndEarly: true), epochs: null);
+        if (reader.MoveNext())
+        {
+            return true;
+        }
+
+        // The search would read all unused space of a preallocated segment.
+        return !settings.Preallocate && reader.SkipDamage().ResumePosition < segment.Size;
+    }
+
+    private HashSet<Segment> SelectSegmentsThatFit(List<Segment> candidates)
+    {
+        var selected = new HashSet<Segment>();
+        var bytesLeft = DamagedFiles.GetSpaceForTornWrites(_disk, folder);
+        foreach (var segment in candidates)
+        {
+            if (segment.Size > bytesLeft)
+            {
+                StorageEvents.CutBatchesNotKept(environment.Logger, segment.Path);
+                continue;
+            }
+
+            selected.Add(segment);
+            bytesLeft -= segment.Size;
+        }
+
+        return selected;
+    }
+
+    /// <param name="keptSegments">The segments whose files remain as <c>*.log.damaged</c>.</param>
+    private void DeleteSegmentsAfter(int index, HashSet<Segment> keptSegments)
     {
         // Delete the last segment first: after a crash, the next recovery then finds the same damage, and never a log
         // with a hole.
@@ -987,11 +1048,9 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
                 BytesCut = _report.BytesCut + segment.Size,
                 SegmentsDeleted = _report.SegmentsDeleted + 1,
             };
-            if (keepsFiles && segment.Size > 0)
+            if (keptSegments.Contains(segment))
             {
                 DamagedFiles.SetSegmentAside(_disk, segment);
-                _report = _report with { HasCutLaterBatches = true };
-                _expectedEndOffset = recovery.HighWatermark;
             }
             segment.MarkForDeletion();
             segment.Release();
@@ -1001,7 +1060,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     private void StartEmptyAt(long offset)
     {
-        DeleteSegmentsAfter(-1);
+        DeleteSegmentsAfter(-1, keptSegments: []);
         var segment = new Segment(_disk, folder, offset, environment.NowMs);
         segment.ResetIndexes();
         segment.Transactions.File.MakeEmptyAndWritable();

@@ -72,4 +72,8 @@ internal static partial class StorageEvents
 
     [LoggerMessage(16, LogLevel.Warning, "{Folder}: the folder is removed later: {Reason}")]
     public static partial void RemovalPostponed(ILogger logger, string folder, string reason);
+
+    [LoggerMessage(
+        17, LogLevel.Warning, "{Path}: the batches after a torn write are not kept, for lack of space or resources")]
+    public static partial void CutBatchesNotKept(ILogger logger, string path);
 }

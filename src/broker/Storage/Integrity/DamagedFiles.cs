@@ -13,64 +13,58 @@ internal static class DamagedFiles
     private const int MaxOptionalBytes = 256 << 20;
 
     /// <summary>
-    /// Whether a copy that the log can do without is small enough: at most 256 MiB, and a tenth of the free space.
+    /// How many more bytes recovery may keep of records that no checkpoint covers. The folder's earlier files count,
+    /// because any power cut can add some, and retention may never pass them.
     /// </summary>
-    public static bool HasSpaceFor(IDisk disk, string folder, long bytes)
+    public static long GetSpaceForTornWrites(IDisk disk, string folder)
     {
-        var (total, usable) = disk.Space(folder);
-        // Some network file systems report no size.
-        return bytes <= MaxOptionalBytes && (total == 0 || bytes <= usable / 10);
+        var keptBytes = disk.Files(folder).Where(path => LogFiles.TryParse(path, Suffix, out _)).Sum(disk.FileLength);
+        return GetSpaceForOptionalCopy(disk, folder) - keptBytes;
     }
 
     /// <summary>Copies a segment from a position on, and makes the copy durable.</summary>
     /// <param name="offset">The first offset that belongs at the position.</param>
-    public static void SaveCopyOfTail(IDisk disk, Segment segment, int position, long offset)
-    {
-        using var copy = disk.Open(FindUnusedPath(disk, segment.Folder, offset), FileOpenMode.ReadWrite);
-        var chunk = new byte[Math.Min(ChunkBytes, segment.Size - position)];
-        var readPosition = position;
-        while (readPosition < segment.Size)
+    public static void SaveCopyOfTail(IDisk disk, Segment segment, int position, long offset) =>
+        CopyTail(disk, segment, position, FindUnusedPath(disk, segment.Folder, offset));
+
+    /// <summary>Copies a segment from a torn write on.</summary>
+    /// <returns>False if the copy would be too large, or a shortage has prevented it. No file is left then.</returns>
+    public static bool TrySaveTornTail(IDisk disk, Segment segment, int position, long offset) =>
+        TryWriteFiles(disk, paths =>
         {
-            var bytesRead = segment.File.Read(readPosition, chunk);
-            if (bytesRead <= 0)
-            {
-                break;
-            }
-
-            copy.Write(readPosition - position, chunk.AsSpan(0, bytesRead));
-            readPosition += bytesRead;
-        }
-
-        copy.Sync();
-    }
-
-    /// <summary>Copies consecutive segments, from the batch on that holds an offset.</summary>
-    /// <returns>False if the copy would be too large, or a shortage has left it incomplete.</returns>
-    public static bool TrySaveCopyFrom(IDisk disk, Segment[] segments, long offset)
-    {
-        try
-        {
-            var first = segments[0];
-            first.TryLocate(offset, first.Size, out var position, out _);
-            if (!HasSpaceFor(disk, first.Folder, segments.Sum(segment => (long)segment.Size) - position))
+            if (segment.Size - position > GetSpaceForTornWrites(disk, segment.Folder))
             {
                 return false;
             }
 
-            SaveCopyOfTail(disk, first, position, offset);
-            foreach (var segment in segments.Skip(1).Where(segment => segment.Size > 0))
-            {
-                SaveCopyOfTail(disk, segment, position: 0, segment.BaseOffset);
-            }
-
-            disk.SyncFolder(first.Folder);
+            paths.Add(FindUnusedPath(disk, segment.Folder, offset));
+            CopyTail(disk, segment, position, paths[^1]);
             return true;
-        }
-        catch (Exception error) when (error.IsShortage())
+        });
+
+    /// <summary>Copies consecutive segments, from the batch on that holds an offset.</summary>
+    /// <returns>False if the copy would be too large, or a shortage has prevented it. No file is left then.</returns>
+    public static bool TrySaveCopyFrom(IDisk disk, Segment[] segments, long offset) => TryWriteFiles(disk, paths =>
+    {
+        var first = segments[0];
+        first.TryLocate(offset, first.Size, out var position, out _);
+        var bytes = segments.Sum(segment => (long)segment.Size) - position;
+        if (bytes > GetSpaceForOptionalCopy(disk, first.Folder))
         {
             return false;
         }
-    }
+
+        paths.Add(FindUnusedPath(disk, first.Folder, offset));
+        CopyTail(disk, first, position, paths[^1]);
+        foreach (var segment in segments.Skip(1).Where(segment => segment.Size > 0))
+        {
+            paths.Add(FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
+            CopyTail(disk, segment, position: 0, paths[^1]);
+        }
+
+        disk.SyncFolder(first.Folder);
+        return true;
+    });
 
     /// <summary>Renames a whole segment's file. The caller deletes its indexes.</summary>
     public static void SetSegmentAside(IDisk disk, Segment segment) =>
@@ -88,6 +82,54 @@ internal static class DamagedFiles
                 disk.DeleteFile(path);
             }
         }
+    }
+
+    /// <summary>A copy that the log can do without may take 256 MiB, and at most a tenth of the free space.</summary>
+    private static long GetSpaceForOptionalCopy(IDisk disk, string folder)
+    {
+        var (total, usable) = disk.Space(folder);
+        // Some network file systems report no size.
+        return total == 0 ? MaxOptionalBytes : Math.Min(MaxOptionalBytes, usable / 10);
+    }
+
+    /// <param name="write">Adds each path to the list before it creates the file.</param>
+    /// <returns>The function's result. False after a shortage, and the listed files are then deleted.</returns>
+    private static bool TryWriteFiles(IDisk disk, Func<List<string>, bool> write)
+    {
+        var paths = new List<string>();
+        try
+        {
+            return write(paths);
+        }
+        catch (Exception error) when (error.IsShortage())
+        {
+            foreach (var path in paths.Where(disk.FileExists))
+            {
+                disk.DeleteFile(path);
+            }
+
+            return false;
+        }
+    }
+
+    private static void CopyTail(IDisk disk, Segment segment, int position, string path)
+    {
+        using var copy = disk.Open(path, FileOpenMode.ReadWrite);
+        var chunk = new byte[Math.Min(ChunkBytes, segment.Size - position)];
+        var readPosition = position;
+        while (readPosition < segment.Size)
+        {
+            var bytesRead = segment.File.Read(readPosition, chunk);
+            if (bytesRead <= 0)
+            {
+                break;
+            }
+
+            copy.Write(readPosition - position, chunk.AsSpan(0, bytesRead));
+            readPosition += bytesRead;
+        }
+
+        copy.Sync();
     }
 
     private static string FindUnusedPath(IDisk disk, string folder, long offset)

@@ -110,6 +110,64 @@ public sealed partial class DamageRepairTests
         Assert.Empty(ReadDamagedFiles(cluster.DiskOf(1)));
     }
 
+    [Fact]
+    public async Task A_segment_of_zeros_after_a_torn_batch_is_neither_reported_nor_kept()
+    {
+        await using var cluster = Start(NoScrubbing);
+        await CrashWithBadBatchAsync(cluster, badBatch: 29);
+        var disk = cluster.DiskOf(1);
+        var folder = Path.GetDirectoryName(GetLastSegmentPath(cluster, 1, Unreplicated))!;
+        WriteZeros(disk, LogFiles.Path(folder, 30, LogFiles.LogSuffix), bytes: 1000);
+
+        var node = await StartSoleReplicaAsync(cluster);
+
+        Assert.Empty(node.Host.Repairs.Damage);
+        Assert.Empty(ReadDamagedFiles(disk));
+    }
+
+    [Fact]
+    public async Task Recovery_keeps_no_more_batches_when_earlier_copies_take_a_tenth_of_the_free_space()
+    {
+        const int earlierBytes = 100_000;
+        await using var cluster = Start(NoScrubbing);
+        await CrashWithBadBatchAsync(cluster, badBatch: 2);
+        var disk = cluster.DiskOf(1);
+        var folder = Path.GetDirectoryName(GetLastSegmentPath(cluster, 1, Unreplicated))!;
+        WriteZeros(disk, LogFiles.Path(folder, 1, LogFiles.LogSuffix + LogFiles.DamagedSuffix), earlierBytes);
+        disk.CapacityBytes = disk.UsedBytes + (9 * earlierBytes);
+
+        var node = await StartSoleReplicaAsync(cluster);
+
+        Assert.Equal(2, Assert.Single(node.Host.Repairs.Damage).Range.From);
+        Assert.Equal(earlierBytes, ReadDamagedFiles(disk).Length);
+    }
+
+    [Fact]
+    public async Task A_shortage_during_the_copy_of_cut_batches_leaves_no_file_and_does_not_fail_recovery()
+    {
+        await using var cluster = Start(NoScrubbing);
+        await CrashWithBadBatchAsync(cluster, badBatch: 28);
+        var disk = cluster.DiskOf(1);
+        FailSyncsOfDamagedFiles(disk);
+
+        var node = await StartSoleReplicaAsync(cluster);
+
+        Assert.Equal(28, Assert.Single(node.Host.Repairs.Damage).Range.From);
+        Assert.Empty(ReadDamagedFiles(disk));
+    }
+
+    [Fact]
+    public async Task A_shortage_during_the_copy_before_a_truncation_leaves_no_file()
+    {
+        await using var cluster = Start(NoScrubbing);
+        await FillAsync(cluster, Orders);
+        FailSyncsOfDamagedFiles(cluster.DiskOf(1));
+
+        Assert.False(cluster.Nodes[1].Find(Orders)!.Log.TrySaveCopyFrom(2));
+
+        Assert.Empty(ReadDamagedFiles(cluster.DiskOf(1)));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -167,6 +225,21 @@ public sealed partial class DamageRepairTests
         ForgetCheckpoints(cluster.DiskOf(1));
         return bytes;
     }
+
+    private static void WriteZeros(FaultyDisk disk, string path, int bytes)
+    {
+        using var file = disk.Open(path, FileOpenMode.ReadWrite);
+        file.Write(0, new byte[bytes]);
+        file.Sync();
+    }
+
+    private static void FailSyncsOfDamagedFiles(FaultyDisk disk) => disk.Fault = (operation, path) =>
+    {
+        if (operation == DiskOperation.Sync && Path.GetExtension(path) == LogFiles.DamagedSuffix)
+        {
+            throw DiskErrors.NoSpace();
+        }
+    };
 
     private static byte[] ReadDamagedFiles(FaultyDisk disk) =>
     [
