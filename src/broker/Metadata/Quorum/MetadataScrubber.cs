@@ -25,7 +25,7 @@ public static class MetadataScrubber
         }
 
         // The first read takes no lock, because a large snapshot would hold up the quorum.
-        if (log.FindDamagedSnapshot() is { } snapshot)
+        if (log.FindDamagedSnapshot(replica.NewestSnapshot) is { } snapshot)
         {
             replica.CheckFiles(() => log.VerifySnapshot(snapshot));
         }

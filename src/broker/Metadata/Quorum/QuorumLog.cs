@@ -274,9 +274,22 @@ public sealed class QuorumLog : IDisposable
     }
 
     /// <summary>Reads the newest snapshot. Blocks on the disk. May run concurrently with the writer.</summary>
-    /// <returns>Null if it is intact, or there is none.</returns>
-    internal SnapshotId? FindDamagedSnapshot() =>
-        _history.Snapshots.All() is [.., var newest] && !_history.Snapshots.IsIntact(newest, out _) ? newest : null;
+    /// <param name="expected">The newest snapshot that the replica has written or fetched; null if none.</param>
+    /// <returns>The snapshot if it is damaged or deleted. Null if it is intact, or there is none.</returns>
+    internal SnapshotId? FindDamagedSnapshot(SnapshotId? expected)
+    {
+        if (_history.Snapshots.All() is not [.., var newest])
+        {
+            return expected;
+        }
+
+        if (expected is { } known && newest < known)
+        {
+            return known;
+        }
+
+        return _history.Snapshots.IsIntact(newest, out _) ? null : newest;
+    }
 
     /// <summary>Checks again what a scrubber has found. Damaged indexes are left to the next start.</summary>
     /// <exception cref="MetadataDamagedException">Records cannot be read, or their file is deleted.</exception>

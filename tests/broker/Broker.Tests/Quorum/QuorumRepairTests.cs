@@ -104,6 +104,25 @@ public sealed class QuorumRepairTests : IAsyncLifetime
         Assert.IsType<MetadataDamagedException>(leader.Log.Failure);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task The_scrubber_stops_a_replica_whose_newest_snapshot_is_deleted(int snapshots)
+    {
+        var leader = await QuorumNode.WaitForLeaderAsync(_nodes);
+        for (var round = 0; round < snapshots; round++)
+        {
+            await leader.AppendAsync($"topic-{round}");
+            leader.Log!.WriteSnapshot(leader.Store.Current);
+        }
+
+        File.Delete(Directory.GetFiles(FolderOf(leader), "*.checkpoint").Max(StringComparer.Ordinal)!);
+        using var scrubber = leader.StartScrubber();
+
+        await leader.WhenAsync(() => leader.Log!.Failure is not null, "the scrubber to miss the snapshot");
+        Assert.IsType<MetadataDamagedException>(leader.Log!.Failure);
+    }
+
     private async Task<(QuorumNode Leader, QuorumNode Follower, QuorumNode Lagging)> CommitWithOneFollowerStoppedAsync()
     {
         var leader = await QuorumNode.WaitForLeaderAsync(_nodes);

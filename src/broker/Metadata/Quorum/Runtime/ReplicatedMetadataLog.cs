@@ -174,6 +174,18 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         Random random) =>
         new(configuration, log, transport, environment, random);
 
+    /// <summary>The newest snapshot that this replica has written, fetched or found at its start.</summary>
+    internal SnapshotId? NewestSnapshot
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _machine.Log.Snapshot;
+            }
+        }
+    }
+
     /// <summary>
     /// Completes when the role, the epoch, the leader or the voters have changed, or when this replica has failed.
     /// </summary>
