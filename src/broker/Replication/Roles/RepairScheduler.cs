@@ -76,7 +76,8 @@ internal sealed class RepairScheduler(
 
         // The takeover reports a lost end that the checkpoints show.
         var isSoleReplicaWithoutLostEnd = registration.Replicas.Length == 1 && ReplicaRepairs.FindLostEnd(log) is null;
-        if (isSoleReplicaWithoutLostEnd)
+        // A mirror fetches the records that recovery has cut again.
+        if (isSoleReplicaWithoutLostEnd && role.Mirror is null)
         {
             ReportBatchesCutByRecovery();
         }

@@ -99,6 +99,19 @@ public sealed partial class DamageRepairTests
     }
 
     [Fact]
+    public async Task The_batches_that_recovery_cuts_off_a_mirrored_topic_are_not_reported()
+    {
+        await using var cluster = Start(NoScrubbing);
+        await CrashWithBadBatchAsync(cluster, badBatch: 28);
+        cluster.Controller.MarkAsMirrored(Unreplicated.Topic);
+
+        var node = await StartSoleReplicaAsync(cluster);
+
+        Assert.True(node.Find(Unreplicated)!.Log.Recovery.HasCutLaterBatches);
+        Assert.Empty(node.Host.Repairs.Damage);
+    }
+
+    [Fact]
     public async Task A_torn_last_batch_is_not_reported()
     {
         await using var cluster = Start(NoScrubbing);

@@ -5,6 +5,7 @@ using Milena.Model;
 using Milena.Protocol;
 using Milena.Settings;
 using Milena.Support;
+using Milena.Wire;
 
 namespace Milena.Broker.Tests.Replication;
 
@@ -110,6 +111,15 @@ internal sealed class TestController
                 Value = value,
             },
         ]);
+
+    /// <summary>Makes a topic a mirror's read-only copy. Nothing fetches its records.</summary>
+    public void MarkAsMirrored(string name)
+    {
+        var topic = new MirroredTopic(
+            Image.FindTopic(name)!.Id, "mirror", Guid.NewGuid(), MirrorState.Following, Epoch: 0, IsForced: false,
+            IsPaused: false);
+        Commit([.. MirrorRecords.Write(Image, topic)]);
+    }
 
     public void DeleteTopic(string name) => Commit([new RemoveTopicRecord { TopicId = Image.FindTopic(name)!.Id }]);
 
