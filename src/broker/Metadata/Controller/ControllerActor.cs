@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Akka.Actor;
 using Akka.Event;
 using Milena.Metadata.Controller.Balancing;
@@ -90,11 +89,11 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         });
         Receive<BalanceLeaders>(_ => RunPeriodicDecision(ElectLeadersDecision.Balance));
         Receive<SweepTokens>(_ => RunPeriodicDecision(TokenDecisions.Sweep));
-        var startedAt = Stopwatch.GetTimestamp();
+        var startedAt = context.Time.GetTimestamp();
         var balancer = new Balancer(
-            () => Stopwatch.GetElapsedTime(startedAt),
+            () => context.Time.GetElapsedTime(startedAt),
             message => BalancerEvents.Progress(context.Logger, message, epoch));
-        var leaderRestorer = new PreferredLeaderRestorer(() => Stopwatch.GetElapsedTime(startedAt));
+        var leaderRestorer = new PreferredLeaderRestorer(() => context.Time.GetElapsedTime(startedAt));
         Receive<BalanceReplicas>(_ =>
         {
             RunPeriodicDecision(leaderRestorer.Reconcile);

@@ -25,6 +25,9 @@ public sealed class ControllerClient
     /// </summary>
     public FailureTimeouts Timeouts { get; init; } = FailureTimeouts.Default;
 
+    /// <summary>The clock of the requests' timeouts.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>The controller, while it runs on this node.</summary>
     public IActorRef? Controller
     {
@@ -59,7 +62,7 @@ public sealed class ControllerClient
         where TResponse : IResponseMessage
     {
         var decision = TrySendToLocalController(request) ?? SendToAnotherNode(request);
-        return (TResponse)await decision.WaitAsync(timeout);
+        return (TResponse)await decision.WaitAsync(timeout, Time);
     }
 
     /// <returns>

@@ -55,7 +55,7 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
     /// </summary>
     public IReadOnlyCollection<string> ServiceTopics { get; init; } = [];
 
-    /// <summary>The clock by which delegation tokens expire.</summary>
+    /// <summary>The clock by which delegation tokens expire, and by which the balancer waits.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>For messages to the operator. Errors go to Akka's own log.</summary>
