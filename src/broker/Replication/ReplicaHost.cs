@@ -19,7 +19,6 @@ public sealed class ReplicaHost : IDisposable
     private readonly ILogger _logger;
     private readonly DirectoryCordons _cordons;
     private readonly MoveRequests _moveRequests;
-    private readonly LogCompaction _compaction;
     private readonly long _startedAt;
 
     /// <param name="controller">Decides on the in-sync replicas of the partitions that this broker leads.</param>
@@ -71,10 +70,10 @@ public sealed class ReplicaHost : IDisposable
         Moves = new ReplicaMoves(
             Metadata, Directory, Logs, directories, DiskSpace, Assignments, Settings, time, logger);
         _moveRequests = new MoveRequests(Metadata, Directory, directories, _cordons, Lost, Moves);
-        _compaction = new LogCompaction(directories, metadata, configs, GetSlowestFollowerOffset, time, logger);
+        Compaction = new LogCompaction(directories, metadata, configs, GetSlowestFollowerOffset, time, logger);
         var peers = new PeerReplicas(Metadata, Settings, connector, time);
         Repairs = new ReplicaRepairs(repair ?? RepairSettings.Default, Metadata, Directory, Logs, peers, time, logger);
-        KeyIndexes = new KeyIndexMaintenance(time, logger);
+        KeyIndexes = new KeyIndexMaintenance(directories.Threads, time, logger);
         Lease = new LeaderLease(Metadata, Contact, Settings.Timeouts, time);
         metadata.Observe(change => Lease.ObserveMetadata(change.Image));
         Keys = new KeyRequests(KeyIndexes, Lease, time);
@@ -137,6 +136,8 @@ public sealed class ReplicaHost : IDisposable
 
     /// <summary>Reads and conditional appends by key.</summary>
     public KeyRequests Keys { get; }
+
+    internal LogCompaction Compaction { get; }
 
     internal KeyIndexMaintenance KeyIndexes { get; }
 
@@ -228,7 +229,7 @@ public sealed class ReplicaHost : IDisposable
 
         // Measure before clients connect, so that their writes cannot fill the disk.
         DiskSpace.Measure();
-        _compaction.Start();
+        Compaction.Start();
         Repairs.Scrubber.Start();
         Tiers?.Start();
     }
@@ -308,7 +309,7 @@ public sealed class ReplicaHost : IDisposable
     public void Dispose()
     {
         StopCommunication();
-        _compaction.Dispose();
+        Compaction.Dispose();
         KeyIndexes.Dispose();
         Tiers?.Dispose();
         Moves.Dispose();

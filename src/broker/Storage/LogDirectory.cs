@@ -361,6 +361,9 @@ public sealed partial class LogDirectory : IDisposable
     /// <inheritdoc cref="DirectoryCheckpoints.PersistCleanedOffsets"/>
     internal void PersistCleanedOffsets() => GuardDiskAccess(_checkpoints.PersistCleanedOffsets);
 
+    /// <summary>The clock of this directory's logs.</summary>
+    public TimeProvider Clock => _environment.Clock;
+
     /// <summary>
     /// Closes every log, writes the checkpoints and the clean-shutdown marker if no log has failed, and unlocks the
     /// directory.
@@ -553,7 +556,7 @@ public sealed partial class LogDirectory : IDisposable
     }
 
     /// <exception cref="LogIOException">The first one that an action threw. The other actions still run.</exception>
-    private static void RunInParallel<T>(IEnumerable<T> items, int threads, Action<T> action)
+    private void RunInParallel<T>(IEnumerable<T> items, int threads, Action<T> action)
     {
         var failures = new ConcurrentQueue<LogIOException>();
         var pendingItems = new ConcurrentQueue<T>(items);
@@ -576,8 +579,7 @@ public sealed partial class LogDirectory : IDisposable
         var workers = new Task[Math.Min(pendingItems.Count, Math.Max(1, threads))];
         for (var i = 0; i < workers.Length; i++)
         {
-            workers[i] = Task.Factory.StartNew(
-                ProcessItems, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            workers[i] = _environment.Threads.RunOnOwnThread(ProcessItems);
         }
 
         Task.WaitAll(workers);

@@ -34,6 +34,8 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
 {
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
+    public IThreadFactory Threads { get; init; } = SystemThreads.Instance;
+
     /// <summary>
     /// Runs slow work in the background: deleting the files of old segments, evicting records from the page cache. The
     /// default runs it at once, on the calling thread.

@@ -68,7 +68,10 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         /// Threads for reading logs. After a failover many coordinators may wait for the disk at once, which must not
         /// block the shared thread pool.
         /// </summary>
-        internal DiskThreads Readers { get; } = new("coordinator-log", MaxReaders);
+        public IDiskThreads Readers { get; init; } = CreateReaders(SystemThreads.Instance);
+
+        public static IDiskThreads CreateReaders(IThreadFactory threads) =>
+            threads.CreatePool("coordinator-log", MaxReaders);
     }
 
     private enum State

@@ -27,6 +27,8 @@ internal sealed class GroupCoordinatorsService(
 
     public string Name => ServiceName;
 
+    public Func<Guid> NewMemberId { get; init; } = Guid.NewGuid;
+
     /// <summary>The logs must be loaded first, because a coordinator replays its partition's log.</summary>
     public IReadOnlyList<string> After => [PartitionLogsService.ServiceName];
 
@@ -45,12 +47,13 @@ internal sealed class GroupCoordinatorsService(
         var codec = (CompressionCodec)settings.GetInt("offsets.topic.compression.codec");
         return new CoordinatorActor.Kind(
             TopicNames.ConsumerOffsets,
-            () => new GroupCoordinator(groupSettings, Guid.NewGuid, () => metadata.Current),
+            () => new GroupCoordinator(groupSettings, NewMemberId, () => metadata.Current),
             codec,
             replicas.Contact,
             replicas.RecordTime)
         {
             Calls = new ShareStateCalls(shares, replicas.Time),
+            Readers = CoordinatorActor.Kind.CreateReaders(replicas.LogDirectories.Threads),
         };
     }
 

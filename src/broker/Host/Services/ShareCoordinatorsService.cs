@@ -39,6 +39,7 @@ internal sealed class ShareCoordinatorsService(
             replicas.RecordTime)
         {
             Calls = new ShareLogCalls(replicas, metadata),
+            Readers = CoordinatorActor.Kind.CreateReaders(replicas.LogDirectories.Threads),
         };
         var manager = system.ActorOf(CoordinatorManager.Props(kind, replicas.Directory, coordinators), ServiceName);
         metadata.Observe(change => NotifyTopicsDeleted(manager, change.DeletedTopics));

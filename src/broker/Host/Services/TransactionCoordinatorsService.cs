@@ -41,7 +41,10 @@ internal sealed class TransactionCoordinatorsService(
             CompressionCodec.None,
             replicas.Contact,
             replicas.RecordTime)
-        { Calls = markers };
+        {
+            Calls = markers,
+            Readers = CoordinatorActor.Kind.CreateReaders(replicas.LogDirectories.Threads),
+        };
         system.ActorOf(CoordinatorManager.Props(kind, replicas.Directory, coordinators), ServiceName);
         return Task.CompletedTask;
     }

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
 using Milena.Platform;
+using Milena.Storage;
 
 namespace Milena.Metadata.Snapshots;
 
@@ -39,6 +40,8 @@ public sealed class SnapshotGenerator : IAsyncDisposable
         _timer = time.CreateTimer(_ => Check(), null, CheckInterval, CheckInterval);
     }
 
+    public IThreadFactory Threads { get; init; } = SystemThreads.Instance;
+
     /// <summary>
     /// Starts a snapshot if one is due; called after a commit and by a timer. Does not block, because the metadata
     /// log's thread calls it.
@@ -49,7 +52,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
         {
             if (!_stopped && _writing.IsCompleted && _schedule.IsDue(_clock.Now, _log.BytesSinceSnapshot))
             {
-                _writing = OwnThreads.Run(WriteSnapshot);
+                _writing = Threads.RunOnOwnThread(WriteSnapshot);
             }
         }
     }

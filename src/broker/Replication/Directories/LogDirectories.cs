@@ -9,20 +9,25 @@ namespace Milena.Replication;
 /// This node's log directories: which one holds a replica's log or gets a new log, and which have failed.
 /// </summary>
 /// <remarks>Safe for several threads.</remarks>
-public sealed class LogDirectories : IDiskErrorSink, IDisposable
+public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDisposable
 {
     private readonly ConcurrentDictionary<string, Exception> _failuresByPath = new();
     private readonly ConcurrentDictionary<TopicPartition, Guid> _preferredDirectories = new();
     private readonly Lock _placementLock = new();
-    private readonly DiskThreads _creatingThreads = new("milena.create", max: 16);
-    private readonly DiskThreads _threads = new("milena.disk", max: 2);
-    private readonly DiskThreads _backgroundThreads = new("milena.aside", max: 4);
+    private readonly IDiskThreads _creatingThreads = threads.CreatePool("milena.create", maxThreads: 16);
+    private readonly IDiskThreads _threads = threads.CreatePool("milena.disk", maxThreads: 2);
+    private readonly IDiskThreads _backgroundThreads = threads.CreatePool("milena.aside", maxThreads: 4);
     private ImmutableArray<LogDirectory> _all = [];
 
     /// <summary>
     /// Striped locks, indexed by the partition's hash. Only one thread at a time may open or delete a partition's log.
     /// </summary>
     private readonly Lock[] _partitionLocks = [.. Enumerable.Range(0, 256).Select(_ => new Lock())];
+
+    public LogDirectories()
+        : this(SystemThreads.Instance)
+    {
+    }
 
     /// <summary>
     /// Raised once for each directory that fails, with its path. Runs on the thread that met the error, so handlers
@@ -40,6 +45,9 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     /// thread that hit the shortage, so handlers must not block.
     /// </summary>
     public event Action<TopicPartition>? Interrupted;
+
+    /// <summary>Provides the threads of all work that blocks on these directories.</summary>
+    public IThreadFactory Threads => threads;
 
     /// <summary>The directories that could be opened at the start, including those that have failed since.</summary>
     public ImmutableArray<LogDirectory> All => _all;

@@ -1,9 +1,11 @@
+using Milena.Storage;
+
 namespace Milena.Replication;
 
 /// <summary>A thread that runs the steps of the moves assigned to it, one at a time.</summary>
-internal sealed class MoveThread(int number) : IDisposable
+internal sealed class MoveThread(IThreadFactory threads, int number) : IDisposable
 {
-    private readonly WorkThread _thread = new($"milena.move-{number}");
+    private readonly IWorkThread _thread = threads.StartWorkThread($"milena.move-{number}");
     private int _moves;
 
     /// <summary>The number of unfinished moves assigned to this thread.</summary>

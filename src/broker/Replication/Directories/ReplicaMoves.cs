@@ -58,7 +58,8 @@ internal sealed class ReplicaMoves : IDisposable
         _logger = logger;
         Quota = new ReplicationQuota(time, settings.MoveQuotaWindows, settings.MoveQuotaWindow);
         var threads = settings.MoveThreads ?? directories.Paths.Count();
-        _threads = [.. Enumerable.Range(0, Math.Max(1, threads)).Select(number => new MoveThread(number))];
+        _threads =
+            [.. Enumerable.Range(0, Math.Max(1, threads)).Select(number => new MoveThread(directories.Threads, number))];
     }
 
     /// <summary>Limits the bytes copied (<c>replica.alter.log.dirs.io.max.bytes.per.second</c>).</summary>

@@ -9,7 +9,7 @@ namespace Milena.Replication;
 /// current too.
 /// </summary>
 /// <remarks>Without a topic that has an index, there is no timer and no thread.</remarks>
-internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : IDisposable
+internal sealed class KeyIndexMaintenance(IThreadFactory threads, TimeProvider time, ILogger logger) : IDisposable
 {
     /// <summary>The entries that all indexes together keep in memory, at about 80 bytes each.</summary>
     private const int TotalEntries = 1 << 19;
@@ -22,12 +22,12 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     private static readonly TimeSpan MergeBackoff = TimeSpan.FromMinutes(1);
 
     private readonly ConcurrentDictionary<Replica, Work> _replicas = new();
-    private readonly DiskThreads _advanceThreads = new("key-index", max: 2);
+    private readonly IDiskThreads _advanceThreads = threads.CreatePool("key-index", maxThreads: 2);
 
     /// <summary>
     /// Separate from the other threads: a merge can take many seconds, and flushes must not wait for it.
     /// </summary>
-    private readonly DiskThreads _mergeThreads = new("key-index-merge", max: 1);
+    private readonly IDiskThreads _mergeThreads = threads.CreatePool("key-index-merge", maxThreads: 1);
     private readonly CancellationTokenSource _stopped = new();
     private readonly Lock _lock = new();
     private ITimer? _timer;

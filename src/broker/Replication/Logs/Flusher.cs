@@ -11,16 +11,16 @@ namespace Milena.Replication;
 /// producers wait for have several threads, because a disk syncs several files almost as fast as one, and never queue
 /// behind the flush of a whole segment. Thread-safe.
 /// </remarks>
-internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
+internal sealed class Flusher(IThreadFactory threads, TimeProvider time, ShortageWarnings shortages) : IDisposable
 {
     private const int MaxConcurrentSyncs = 8;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly FlushQueue _recordFlushes =
-        new(new DiskThreads("milena.sync", MaxConcurrentSyncs), log => log.FlushRecords(), shortages);
+        new(threads.CreatePool("milena.sync", MaxConcurrentSyncs), log => log.FlushRecords(), time, shortages);
     private readonly FlushQueue _fullFlushes =
-        new(new DiskThreads("milena.flush", max: 1), log => log.Flush(), shortages);
+        new(threads.CreatePool("milena.flush", maxThreads: 1), log => log.Flush(), time, shortages);
 
     /// <summary>Queues <see cref="Log.FlushRecords"/>.</summary>
     /// <returns><inheritdoc cref="FlushAsync" path="/returns"/></returns>
@@ -43,7 +43,8 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
     /// <summary>
     /// Merges repeated requests for a queued log into one flush, which covers all appends until it starts.
     /// </summary>
-    private sealed class FlushQueue(DiskThreads threads, Action<Log> flush, ShortageWarnings shortages) : IDisposable
+    private sealed class FlushQueue(
+        IDiskThreads threads, Action<Log> flush, TimeProvider time, ShortageWarnings shortages) : IDisposable
     {
         private readonly Lock _gate = new();
         private readonly Dictionary<Log, Task> _queued = [];
@@ -92,7 +93,7 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
                     return;
                 }
 
-                await Task.Delay(RetryDelay).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, time).ConfigureAwait(false);
             }
         }
 

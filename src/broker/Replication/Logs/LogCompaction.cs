@@ -57,6 +57,9 @@ public sealed class LogCompaction : IDisposable
         });
     }
 
+    /// <inheritdoc cref="LogCleaner.CleanNext"/>
+    internal bool CleanNext() => _cleaner.CleanNext();
+
     /// <summary>Call it before the logs are closed.</summary>
     public void Dispose() => _cleaner.Dispose();
 

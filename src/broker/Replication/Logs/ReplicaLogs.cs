@@ -24,14 +24,14 @@ public sealed class ReplicaLogs(
 {
     private static readonly HashSet<string> NoPaths = [];
 
-    private readonly Dictionary<string, Flusher> _flushers =
-        directories.All.ToDictionary(directory => directory.FullPath, _ => new Flusher(shortages));
+    private readonly Dictionary<string, Flusher> _flushers = directories.All.ToDictionary(
+        directory => directory.FullPath, directory => new Flusher(directories.Threads, directory.Clock, shortages));
 
     /// <summary>
     /// Truncations have their own thread, so that they do not queue behind flushes: a follower cannot change its role
     /// until its log is truncated.
     /// </summary>
-    private readonly WorkThread _truncationThread = new("milena.truncate");
+    private readonly IWorkThread _truncationThread = directories.Threads.StartWorkThread("milena.truncate");
 
     /// <summary>
     /// The expected end offsets of the logs that were missing at the start, until new logs replace them.
@@ -43,6 +43,9 @@ public sealed class ReplicaLogs(
     /// moment, because its replica is deleted or has moved.
     /// </summary>
     public IEnumerable<Log> All => directories.All.SelectMany(directory => directory.Logs.Values);
+
+    /// <inheritdoc cref="LogDirectories.Threads"/>
+    internal IThreadFactory Threads => directories.Threads;
 
     /// <inheritdoc cref="LoadedLogs.Load" path="/summary"/>
     internal void Load(int threads)

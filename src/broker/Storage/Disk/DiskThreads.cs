@@ -10,7 +10,7 @@ namespace Milena.Storage;
 /// </remarks>
 /// <param name="name">The name of each thread.</param>
 /// <param name="max">The maximum number of threads.</param>
-public sealed class DiskThreads(string name, int max)
+public sealed class DiskThreads(string name, int max) : IDiskThreads
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StartRetryDelay = TimeSpan.FromMilliseconds(100);
@@ -22,10 +22,6 @@ public sealed class DiskThreads(string name, int max)
     private bool _isStopping;
     private bool _isStartPostponed;
 
-    /// <returns>
-    /// A task that completes when <paramref name="action"/> has run. After <see cref="Stop"/>, the action is not run
-    /// and the task never completes. Continuations run on the thread pool.
-    /// </returns>
     public Task RunAsync(Action action)
     {
         var task = new Task(action, TaskCreationOptions.RunContinuationsAsynchronously);
@@ -43,10 +39,6 @@ public sealed class DiskThreads(string name, int max)
         return task;
     }
 
-    /// <summary>
-    /// Waits until the queued actions have run. No later one runs, so that the caller may close the files that they
-    /// use.
-    /// </summary>
     public void Stop()
     {
         lock (_gate)

@@ -293,7 +293,8 @@ public sealed class KeyIndexTests
         {
             Leadership = new Leadership(1, 0, IsLeader: true, false),
         };
-        using var maintenance = new KeyIndexMaintenance(TimeProvider.System, NullLogger.Instance);
+        using var maintenance =
+            new KeyIndexMaintenance(SystemThreads.Instance, TimeProvider.System, NullLogger.Instance);
         var requests = new KeyRequests(maintenance, new LoneLeader(), TimeProvider.System);
         List<CompactedLog.Written> records = [], page = [];
         for (var rebuilds = 0; ; page.Clear())

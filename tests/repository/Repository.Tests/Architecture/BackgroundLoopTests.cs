@@ -15,7 +15,7 @@ public sealed class BackgroundLoopTests
         ["Threading: LoopThreads.RunOfferedLoops"] = "It runs continuations and mailboxes, which hand their exceptions to their callers and supervisors.",
         ["Threading: LoopWatchdog.WatchLoops"] = "Only starting a thread can fail, and it tries that again.",
         ["Storage: DiskThreads.RunQueuedTasks"] = "It only runs tasks, and each task hands its exception to the caller that awaits it.",
-        ["Replication: WorkThread.RunQueuedActions"] = "An exception ends the process with its trace. To go on would skip a flush or a truncation.",
+        ["Storage: WorkThread.RunQueuedActions"] = "An exception ends the process with its trace. To go on would skip a flush or a truncation.",
         ["Coordinators: MarkerDelivery.SendQueuedBatchesAsync"] = "It hands each failure to the transactions that wait for it, and these try again.",
         ["Broker: ShareStateWriter.RunWriteLoopAsync"] = "It hands each failure to the consumers that wait for it, and ends its share partition.",
         ["Akka.Persistence: OldDeletionCheck.FindTraceOfSnapshotAsync"] = "It hands its failure to the recoveries that await it, and the next one searches again.",

@@ -1,14 +1,15 @@
 using Milena.Metadata.Log;
 using Milena.Metadata.Snapshots;
 using Milena.Model;
-using Milena.Platform;
+using Milena.Storage;
 
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
 /// The only thread that calls the listener. It delivers committed batches and leadership changes in order.
 /// </summary>
-internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener, Action<Exception> failed)
+internal sealed class CommittedFeed(
+    QuorumLog log, IMetadataLogListener listener, IThreadFactory threads, Action<Exception> failed)
 {
     private const int ChunkBytes = 1 << 20;
 
@@ -23,21 +24,15 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
         public sealed record BecameLeader(int Epoch) : Event;
 
         public sealed record LostLeadership(Exception? Cause) : Event;
-
-        public sealed record Stop : Event;
     }
 
     private readonly Lock _lock = new();
     private readonly LinkedList<Event> _events = [];
-    private readonly SemaphoreSlim _workAvailable = new(0);
+    private readonly IWorkThread _thread = threads.StartWorkThread("milena.metadata");
     private long _deliveredEndOffset;
     private long _queuedSnapshotEndOffset;
     private long _bytesSinceSnapshot;
-    private Task _running = Task.CompletedTask;
-
-    public void Start() =>
-        _running = SupervisedLoop.Ends(StopAfterFailure)
-            .StartThread("milena.metadata", RunDeliveryLoop, CancellationToken.None);
+    private bool _hasFailed;
 
     public void EnqueueHighWatermark(long highWatermark) => EnqueueEvent(new Event.Decided(highWatermark));
 
@@ -62,11 +57,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
     public void LostLeadership(Exception? cause) => EnqueueEvent(new Event.LostLeadership(cause));
 
     /// <summary>Completes when all earlier events have been delivered.</summary>
-    public Task StopAsync()
-    {
-        EnqueueEvent(new Event.Stop());
-        return _running;
-    }
+    public Task StopAsync() => _thread.StopAsync();
 
     private void EnqueueEvent(Event next)
     {
@@ -82,34 +73,38 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
             _events.AddLast(next);
         }
 
-        _workAvailable.Release();
+        _thread.Enqueue(DeliverNextEvent);
     }
 
     /// <summary>Stops the replica: the image must not skip a record that could not be read or applied.</summary>
     private void StopAfterFailure(Exception cause)
     {
+        _hasFailed = true;
         failed(cause);
         listener.LostLeadership(cause);
     }
 
-    private void RunDeliveryLoop()
+    private void DeliverNextEvent()
     {
-        while (true)
+        Event next;
+        lock (_lock)
         {
-            _workAvailable.Wait();
-            Event next;
-            lock (_lock)
-            {
-                next = _events.First!.Value;
-                _events.RemoveFirst();
-            }
+            next = _events.First!.Value;
+            _events.RemoveFirst();
+        }
 
-            if (next is Event.Stop)
-            {
-                return;
-            }
+        if (_hasFailed)
+        {
+            return;
+        }
 
+        try
+        {
             NotifyListener(next);
+        }
+        catch (Exception error)
+        {
+            StopAfterFailure(error);
         }
     }
 

@@ -1,4 +1,5 @@
 using Milena.Platform;
+using Milena.Storage;
 
 namespace Milena.Metadata.Quorum;
 
@@ -7,7 +8,7 @@ namespace Milena.Metadata.Quorum;
 /// </summary>
 /// <remarks>
 /// Requests that arrive during a write are merged. A write that fails for a temporary shortage of resources is retried,
-/// so it only appears slow. Any other failure ends the thread.
+/// so it only appears slow. After any other failure nothing more is written.
 /// </remarks>
 internal sealed class QuorumDisk(
     QuorumLog log, Action<long> electionWritten, Action<int, long> flushed, Action<Exception> failed)
@@ -21,16 +22,18 @@ internal sealed class QuorumDisk(
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
-    private readonly SemaphoreSlim _workAvailable = new(0);
     private (long Version, ElectionState State)? _pendingElection;
     private (int Generation, long EndOffset)? _pendingFlush;
     private (int Generation, long EndOffset)? _activeFlush;
     private LogExtent? _extent;
     private volatile bool _stopping;
-    private Task _running = Task.CompletedTask;
+    private volatile IWorkThread? _thread;
 
-    public void Start() =>
-        _running = SupervisedLoop.Ends(failed).StartThread("milena.quorum-disk", RunWriteLoop, CancellationToken.None);
+    public void Start(IThreadFactory threads)
+    {
+        _thread = threads.StartWorkThread("milena.quorum-disk");
+        _thread.Enqueue(WritePending);
+    }
 
     public void Write(long version, ElectionState state)
     {
@@ -39,7 +42,7 @@ internal sealed class QuorumDisk(
             _pendingElection = (version, state);
         }
 
-        _workAvailable.Release();
+        _thread?.Enqueue(WritePending);
     }
 
     /// <param name="endOffset">The current end of the log in that generation.</param>
@@ -58,7 +61,7 @@ internal sealed class QuorumDisk(
             _extent = extent;
         }
 
-        _workAvailable.Release();
+        _thread?.Enqueue(WritePending);
     }
 
     /// <summary>Stops after the current operation. Pending requests are dropped.</summary>
@@ -69,32 +72,35 @@ internal sealed class QuorumDisk(
             _stopping = true;
         }
 
-        _workAvailable.Release();
-        return _running;
+        return _thread?.StopAsync() ?? Task.CompletedTask;
     }
 
-    private void RunWriteLoop()
+    private void WritePending()
     {
-        while (true)
+        (long Version, ElectionState State)? election;
+        LogExtent? extent;
+        lock (_lock)
         {
-            _workAvailable.Wait();
-            (long Version, ElectionState State)? election;
-            LogExtent? extent;
-            lock (_lock)
+            if (_stopping)
             {
-                if (_stopping)
-                {
-                    return;
-                }
-
-                election = _pendingElection;
-                _pendingElection = null;
-                _activeFlush = _pendingFlush;
-                _pendingFlush = null;
-                extent = _extent;
+                return;
             }
 
+            election = _pendingElection;
+            _pendingElection = null;
+            _activeFlush = _pendingFlush;
+            _pendingFlush = null;
+            extent = _extent;
+        }
+
+        try
+        {
             WriteAndFlush(election, extent);
+        }
+        catch (Exception error)
+        {
+            _stopping = true;
+            failed(error);
         }
     }
 

@@ -203,14 +203,13 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
     public void Start(IMetadataLogListener listener)
     {
-        _feed = new CommittedFeed(_log, listener, StopAfterFailure);
+        _feed = new CommittedFeed(_log, listener, _environment.Threads, StopAfterFailure);
         if (_log.TakeRestored() is { } restored)
         {
             _feed.EnqueueSnapshot(restored);
         }
 
-        _feed.Start();
-        _disk.Start();
+        _disk.Start(_environment.Threads);
         _transport.Serve(RequestAsync);
         DriveMachine(machine => machine.Tick(NowMs));
     }
@@ -550,7 +549,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             case QuorumOutput.FreezeSnapshot:
                 var part = _incomingSnapshot!;
                 _incomingSnapshot = null;
-                _freezing = OwnThreads.Run(() => FreezeFetchedSnapshot(part));
+                _freezing = _environment.Threads.RunOnOwnThread(() => FreezeFetchedSnapshot(part));
                 break;
             case QuorumOutput.ReplaceLog replace:
                 QuorumEvents.GoesOnFromSnapshot(

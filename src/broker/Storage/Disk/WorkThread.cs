@@ -1,15 +1,16 @@
-namespace Milena.Replication;
+namespace Milena.Storage;
 
 /// <summary>A dedicated thread for blocking disk work. It runs the queued actions one at a time.</summary>
 /// <remarks>
 /// The actions must not throw. The thread waits on a monitor: a <c>BlockingCollection</c> yields the processor many
 /// times before it sleeps, which delays the next action by many time slices on a busy machine.
 /// </remarks>
-internal sealed class WorkThread : IDisposable
+public sealed class WorkThread : IWorkThread
 {
     private readonly object _gate = new();
     private readonly Queue<Action> _queue = new();
     private readonly Thread _thread;
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isStopping;
 
     public WorkThread(string name)
@@ -18,7 +19,6 @@ internal sealed class WorkThread : IDisposable
         _thread.Start();
     }
 
-    /// <returns>False if the node is stopping: the action is not run.</returns>
     public bool Enqueue(Action action)
     {
         lock (_gate)
@@ -34,8 +34,7 @@ internal sealed class WorkThread : IDisposable
         }
     }
 
-    /// <summary>Waits until the queued actions have run.</summary>
-    public void Dispose()
+    public Task StopAsync()
     {
         lock (_gate)
         {
@@ -43,6 +42,12 @@ internal sealed class WorkThread : IDisposable
             Monitor.Pulse(_gate);
         }
 
+        return _ended.Task;
+    }
+
+    public void Dispose()
+    {
+        _ = StopAsync();
         _thread.Join();
     }
 
@@ -52,6 +57,8 @@ internal sealed class WorkThread : IDisposable
         {
             action();
         }
+
+        _ended.SetResult();
     }
 
     /// <returns>Null when the node is stopping and nothing is left.</returns>
