@@ -49,7 +49,7 @@ public sealed class ReplicaRepairs : IDisposable
     private readonly ReplicaMetadata _metadata;
     private readonly ReplicaDirectory _replicas;
     private readonly ILogger _logger;
-    private readonly WorkThread _thread = new("milena.repair");
+    private readonly IWorkThread _thread;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentQueue<(ReplicaId Id, DamagedRange Range, DamageKind Kind)> _lostRanges = new();
     private long _repairedSegmentCount;
@@ -67,6 +67,7 @@ public sealed class ReplicaRepairs : IDisposable
         _metadata = metadata;
         _replicas = replicas;
         _logger = logger;
+        _thread = logs.Threads.StartWorkThread("milena.repair");
         Peers = peers;
         Scrubber = new LogScrubber(() => logs.All, settings.Scrub, time, logger);
         foreach (var partition in settings.AcceptsLoss)

@@ -5,7 +5,7 @@ namespace Milena.Storage;
 /// The actions must not throw. The thread waits on a monitor: a <c>BlockingCollection</c> yields the processor many
 /// times before it sleeps, which delays the next action by many time slices on a busy machine.
 /// </remarks>
-public sealed class WorkThread : IWorkThread
+internal sealed class WorkThread : IWorkThread
 {
     private readonly object _gate = new();
     private readonly Queue<Action> _queue = new();
