@@ -20,6 +20,8 @@ public enum DiskOperation
 /// </remarks>
 public sealed class FaultyDisk(DiskRules rules) : IDisk
 {
+    private const int MaxOpenFiles = 1_000;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<string, FaultyFile> _files = new(StringComparer.FromComparison(rules.Comparison));
     private readonly HashSet<string> _folders = new(StringComparer.FromComparison(rules.Comparison));
@@ -33,7 +35,7 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
     {
     }
 
-    public OpenFiles OpenFiles { get; set; } = new(max: 1_000);
+    public OpenFiles OpenFiles { get; set; } = new(MaxOpenFiles);
 
     /// <summary>
     /// Whether a crash can undo file creations, renames and deletions since the last folder sync. As in a journaling
@@ -109,6 +111,17 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
 
             _locked.Clear();
             _openFiles.Clear();
+        }
+    }
+
+    /// <summary>The process is killed: its locks and handles are gone, and its unsynced writes stay.</summary>
+    public void ForgetProcess()
+    {
+        lock (_lock)
+        {
+            _locked.Clear();
+            _openFiles.Clear();
+            OpenFiles = new OpenFiles(MaxOpenFiles);
         }
     }
 

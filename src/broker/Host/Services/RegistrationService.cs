@@ -5,6 +5,7 @@ using Milena.Metadata.Image;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Security.Authentication;
+using Milena.Settings;
 
 namespace Milena.Host.Services;
 
@@ -84,11 +85,11 @@ internal sealed class RegistrationService(
             Rack = configuration.Kafka.Find("broker.rack"),
             LogDirs = [.. node.Directories.Logs.OnlineIds],
             Listeners = [.. listeners, clusterListener],
-            Features = [.. GetSupportedFeatures()],
+            Features = [.. GetSupportedFeatures(configuration.Kafka)],
         };
     }
 
-    private IEnumerable<BrokerRegistrationRequest.Feature> GetSupportedFeatures()
+    public static IEnumerable<BrokerRegistrationRequest.Feature> GetSupportedFeatures(StaticSettings settings)
     {
         foreach (var feature in Features.Supported)
         {
@@ -100,7 +101,7 @@ internal sealed class RegistrationService(
             };
         }
 
-        if (node.Configuration.Kafka.Find(DelegationTokens.KeySetting) is { Length: > 0 })
+        if (settings.Find(DelegationTokens.KeySetting) is { Length: > 0 })
         {
             yield return CreateOnOffFeature(TokenDecisions.Feature);
         }

@@ -1,0 +1,43 @@
+using Milena.Support;
+
+namespace Milena.Broker.Tests.BrokerSimulation;
+
+/// <summary>Runs <see cref="SimulatorProgram"/>. The README beside this file explains it.</summary>
+[Trait("Set", "Full")]
+public sealed class BrokerSimulationTests
+{
+    private static readonly TimeSpan NightlyTimeout = TimeSpan.FromMinutes(30);
+
+    [Fact]
+    public async Task No_seed_breaks_a_guarantee_and_a_seed_replays_in_another_process()
+    {
+        var seeds = TestProfile.Seeds(usual: 12, nightly: 600).Select(seed => $"{seed}").ToArray();
+
+        var all = await RunSimulatorAsync(seeds);
+        Assert.True(all.ExitCode == 0, all.Text);
+
+        // In the opposite order, so that a seed's hash cannot depend on the seeds before it.
+        var replayed = await RunSimulatorAsync(seeds[^1], seeds[^2]);
+        var results = all.Output.Split(Environment.NewLine, StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(seeds.Length, results.Length);
+        Assert.Equal(
+            [results[^1], results[^2]],
+            replayed.Output.Split(Environment.NewLine, StringSplitOptions.RemoveEmptyEntries));
+    }
+
+    [Theory]
+    [InlineData(SimulatorProgram.RealTimerOption, "Simulated code started a real timer.")]
+    [InlineData(SimulatorProgram.RealThreadOption, "Simulated code started the real thread 'escaped'.")]
+    public async Task An_escape_fails_the_seed_and_prints_its_command(string option, string message)
+    {
+        var result = await RunSimulatorAsync("7", option);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains(message, result.Output, StringComparison.Ordinal);
+        Assert.Contains($"dotnet {SimulatorProgram.AssemblyPath} 7 --trace", result.Output, StringComparison.Ordinal);
+    }
+
+    private static Task<ProgramResult> RunSimulatorAsync(params string[] arguments) => ExternalProgram.RunAsync(
+        new("dotnet", [SimulatorProgram.AssemblyPath, .. arguments]),
+        timeout: TestProfile.IsNightly ? NightlyTimeout : null);
+}

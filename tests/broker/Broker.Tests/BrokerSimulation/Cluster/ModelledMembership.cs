@@ -1,0 +1,119 @@
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Metadata.Quorum;
+using Milena.Protocol;
+using Milena.Replication;
+
+namespace Milena.Broker.Tests.BrokerSimulation;
+
+/// <summary>
+/// In place of Akka.Cluster and the membership actor. The quorum's leader has a broker fenced whose process has ended,
+/// or whose heartbeats and quorum traffic have both stopped. No node is ever downed.
+/// </summary>
+internal sealed class ModelledMembership(
+    SimulatedCluster cluster,
+    SimulatedProcess process,
+    MetadataReplica metadata,
+    ControllerContact contact,
+    ModelledRemoting remoting)
+{
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan FencingTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Dictionary<int, TimeSpan> _lastHeartbeats = [];
+    private readonly HashSet<(int BrokerId, long Epoch)> _deadBrokers = [];
+    private readonly HashSet<int> _fencing = [];
+
+    private int NodeId => process.Machine.Id;
+
+    public void Start()
+    {
+        process.Repeat(TickInterval, OnTick);
+        process.Repeat(metadata.Controller.Timeouts.HeartbeatInterval, () => NotifyPeers(peer => peer.OnHeartbeat));
+
+        // A killed process breaks its connections, and its machine refuses new ones.
+        process.Killed += () => NotifyPeers(peer => peer.OnProcessEnded);
+    }
+
+    public bool IsReachable(BrokerRegistration broker)
+    {
+        if (broker.Id == NodeId)
+        {
+            return true;
+        }
+
+        return _lastHeartbeats.TryGetValue(broker.Id, out var last)
+            && process.Loop.Now - last < metadata.Controller.Timeouts.Session;
+    }
+
+    private void NotifyPeers(Func<ModelledMembership, Action<int>> selectHandler)
+    {
+        var peers = cluster.RunningBrokers.Where(
+            peer => peer.Process != process && cluster.Network.IsOpenBothWays(process.Machine, peer.Process.Machine));
+        foreach (var peer in peers)
+        {
+            var handler = selectHandler(peer.Membership);
+            cluster.Network.TrySendPacket(
+                process.Machine, peer.Process.Machine, () => peer.Process.Post(() => handler(NodeId)));
+        }
+    }
+
+    private void OnHeartbeat(int brokerId) => _lastHeartbeats[brokerId] = process.Loop.Now;
+
+    private void OnProcessEnded(int brokerId)
+    {
+        var isStillDown = cluster.NodeOf(brokerId).Process is null;
+        if (isStillDown && metadata.Store.Current.Brokers.TryGetValue(brokerId, out var broker))
+        {
+            _deadBrokers.Add((brokerId, broker.Epoch));
+        }
+    }
+
+    private void OnTick()
+    {
+        var status = metadata.Quorum.Status;
+        if (status.CaughtUpMs is { } caughtUpMs)
+        {
+            var age = TimeSpan.FromMilliseconds(status.AtMs - caughtUpMs);
+            contact.ObserveCommitted(status.HighWatermark, process.Clock.GetTimestamp() - age.Ticks);
+        }
+
+        contact.Observe(status.HasLeaderContact);
+        var isLeader = status.LeaderId == NodeId;
+        remoting.SetRemoteController(isLeader ? null : status.LeaderId);
+        if (isLeader)
+        {
+            FenceAbsentBrokers(status);
+        }
+    }
+
+    private void FenceAbsentBrokers(QuorumStatus status)
+    {
+        foreach (var broker in metadata.Store.Current.Brokers.Values.Where(broker => !broker.Fenced))
+        {
+            var isSilent = !IsReachable(broker)
+                && !status.HasContactWith(broker.Id, metadata.Controller.Timeouts.QuorumSilence);
+            var isAbsent = isSilent || _deadBrokers.Contains((broker.Id, broker.Epoch));
+            if (isAbsent && _fencing.Add(broker.Id))
+            {
+                process.Spawn(() => FenceBrokerAsync(broker));
+            }
+        }
+    }
+
+    private async Task FenceBrokerAsync(BrokerRegistration broker)
+    {
+        var request = new BrokerHeartbeatRequest { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, WantFence = true };
+        try
+        {
+            var response = await metadata.Controller.RequestAsync<BrokerHeartbeatResponse>(request, FencingTimeout);
+            process.Log($"Has fenced broker {broker.Id}: {response.ErrorCode}");
+        }
+        catch (Exception error) when (ControllerClient.IsNoResponse(error))
+        {
+            process.Log($"Could not fence broker {broker.Id} yet: {error.Message}");
+        }
+
+        _fencing.Remove(broker.Id);
+    }
+}

@@ -1,0 +1,157 @@
+namespace Milena.Broker.Tests.BrokerSimulation;
+
+internal enum FaultKind
+{
+    Delay,
+    Loss,
+    Isolation,
+    OneWayCut,
+    Pause,
+    Crash,
+    CleanRestart,
+    PowerCut,
+    PowerCutOfAll,
+    SlowDisk,
+    FullDisk,
+    Damage,
+    ClockStep,
+    Reassignment,
+    LeaderElection,
+    VoterChange,
+}
+
+/// <summary>Starts overlapping faults at random, but none that the cluster does not promise to survive.</summary>
+/// <remarks>Most seeds use only some kinds, so that each kind meets the others often.</remarks>
+internal sealed class FaultSchedule
+{
+    /// <summary>Most durations are short: timeouts of one to three seconds decide what a fault causes.</summary>
+    private static readonly TimeSpan[] MaxDurations =
+        [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(12)];
+
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(3);
+
+    private readonly SimulatedCluster _cluster;
+    private readonly NetworkFaults _network;
+    private readonly NodeFaults _nodes;
+    private readonly AdminChanges _admin;
+    private readonly FaultKind[] _kinds;
+
+    /// <summary>The nodes whose process or disk has a fault now. A node has one such fault at a time.</summary>
+    private readonly HashSet<SimulatedNode> _busyNodes = [];
+
+    public FaultSchedule(SimulatedCluster cluster)
+    {
+        _cluster = cluster;
+        _network = new NetworkFaults(cluster);
+        _nodes = new NodeFaults(cluster);
+        _admin = new AdminChanges(cluster);
+        var allKinds = Enum.GetValues<FaultKind>();
+        _kinds = Random.PickSeveral(allKinds, Random.Next(3, allKinds.Length + 1));
+    }
+
+    /// <summary>The faults that were started.</summary>
+    public int FaultCount { get; private set; }
+
+    private SimulatedProcess World => _cluster.World;
+
+    private Random Random => World.Random;
+
+    /// <summary>Starts faults for that long.</summary>
+    /// <returns>The faults, of which the last ones are still running.</returns>
+    public async Task<List<Task>> StartFaultsAsync(TimeSpan period)
+    {
+        List<Task> faults = [];
+        var end = World.Loop.Now + period;
+        while (World.Loop.Now < end)
+        {
+            var kind = Random.Pick(_kinds);
+            var node = PickNode();
+            var duration = Random.NextDuration(Random.Pick(MaxDurations));
+            if (FindFault(kind, node, duration) is { } fault)
+            {
+                FaultCount++;
+                World.Log($"FAULT {kind}, node {node.Id}, {duration.TotalSeconds:0.00} s");
+                faults.Add(World.ReportFailureOfAsync(fault));
+            }
+
+            await World.DelayUpToAsync(MaxInterval);
+        }
+
+        return faults;
+    }
+
+    private SimulatedNode PickNode()
+    {
+        const double controllerShare = 0.25;
+        if (_cluster.NewestQuorumStatus?.LeaderId is { } controllerId && Random.Chance(controllerShare))
+        {
+            return _cluster.NodeOf(controllerId);
+        }
+
+        return Random.Pick(_cluster.Nodes);
+    }
+
+    /// <returns>Null if the cluster's state does not allow the fault now.</returns>
+    private Func<Task>? FindFault(FaultKind kind, SimulatedNode node, TimeSpan duration) => kind switch
+    {
+        FaultKind.Delay => () => _network.DelayPacketsAsync(duration),
+        FaultKind.Loss => () => _network.LosePacketsAsync(duration),
+        FaultKind.Isolation => () => _network.IsolateNodeAsync(node, duration),
+        FaultKind.OneWayCut => () => _network.CutOneWayAsync(node, duration),
+        FaultKind.ClockStep => () => _nodes.StepWallClockAsync(node, duration),
+        FaultKind.LeaderElection => _admin.ElectPreferredLeadersAsync,
+        FaultKind.Reassignment when !_cluster.NewestImage.TopicsById.IsEmpty => _admin.ReassignPartitionAsync,
+        FaultKind.VoterChange when _cluster.NewestQuorumStatus is { } quorum =>
+            () => _admin.ChangeVoterAsync(node.AsVoter, quorum.Voters),
+        FaultKind.Pause when node.Process is { } process =>
+            OnIdleNodes([node], () => _nodes.PauseProcessAsync(process, duration)),
+        FaultKind.SlowDisk when node.Broker is { } broker =>
+            OnIdleNodes([node], () => _nodes.SlowDownDiskAsync(broker, duration)),
+        FaultKind.Crash => OnIdleNodes([node], () => _nodes.CrashAsync(node, duration)),
+        FaultKind.CleanRestart => OnIdleNodes([node], () => _nodes.RestartCleanlyAsync(node, duration)),
+        FaultKind.FullDisk => OnIdleNodes([node], () => _nodes.FillDiskAsync(node, duration)),
+        FaultKind.PowerCut when _cluster.HasDurableAcks =>
+            OnIdleNodes([node], () => _nodes.CutPowerAsync(node, duration)),
+        FaultKind.PowerCutOfAll when _cluster.HasDurableAcks =>
+            OnIdleNodes(_cluster.Nodes, () => CutPowerOfAllAsync(duration)),
+        FaultKind.PowerCut => WithFullRedundancy(() => _nodes.CutPowerAsync(node, duration)),
+        FaultKind.Damage => WithFullRedundancy(() => _nodes.DamageFileAsync(node, duration)),
+        _ => null,
+    };
+
+    private Task CutPowerOfAllAsync(TimeSpan maxDowntime) =>
+        Task.WhenAll(_cluster.Nodes.Select(node => _nodes.CutPowerAsync(node, Random.NextDuration(maxDowntime))));
+
+    private Func<Task>? OnIdleNodes(IReadOnlyList<SimulatedNode> nodes, Func<Task> fault)
+    {
+        if (_busyNodes.Overlaps(nodes))
+        {
+            return null;
+        }
+
+        return async () =>
+        {
+            _busyNodes.UnionWith(nodes);
+            await fault();
+            _busyNodes.ExceptWith(nodes);
+        };
+    }
+
+    /// <summary>
+    /// For a fault that destroys one copy of acknowledged records. No other node's process or disk fails until that
+    /// copy is restored.
+    /// </summary>
+    private Func<Task>? WithFullRedundancy(Func<Task> fault)
+    {
+        if (_cluster.FindMissingRedundancy() is not null)
+        {
+            return null;
+        }
+
+        return OnIdleNodes(_cluster.Nodes, async () =>
+        {
+            await fault();
+            await World.WaitUntilAsync(() => _cluster.FindMissingRedundancy() is null);
+        });
+    }
+}

@@ -1,0 +1,112 @@
+namespace Milena.Broker.Tests.BrokerSimulation;
+
+/// <summary>One run: starts a cluster and its workloads, injects faults, and checks the recovered cluster.</summary>
+internal sealed class Scenario(SimulationLoop loop)
+{
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FaultPeriod = TimeSpan.FromSeconds(40);
+
+    /// <summary>The bound on progress: no phase without new faults may take longer.</summary>
+    private static readonly TimeSpan MaxPhaseDuration = TimeSpan.FromSeconds(60);
+
+    private FaultSchedule? _faults;
+
+    public int FaultCount => _faults?.FaultCount ?? 0;
+
+    public async Task RunAsync()
+    {
+        var cluster = new SimulatedCluster(loop);
+        loop.World.Log($"{cluster.Nodes.Count} brokers; durable acknowledgements: {cluster.HasDurableAcks}");
+        foreach (var node in cluster.Nodes)
+        {
+            node.StartProcess();
+        }
+
+        await WaitForNoProblemAsync("the start", cluster.FindMissingRedundancy);
+        var creating = CreateWorkloadsAsync(cluster);
+        await AwaitPhaseAsync("the creation of topics", creating, cluster.FindMissingRedundancy);
+        var workloads = await creating;
+        var running = workloads.ToDictionary(
+            workload => workload, workload => loop.World.ReportFailureOfAsync(workload.RunAsync));
+        await loop.World.DelayAsync(WarmUp);
+
+        _faults = new FaultSchedule(cluster);
+        var lastFaults = await _faults.StartFaultsAsync(FaultPeriod);
+        await AwaitPhaseAsync("the end of the faults", Task.WhenAll(lastFaults), cluster.FindMissingRedundancy);
+        cluster.HaveFaultsEnded = true;
+        await AwaitPhaseAsync("the last operations", Task.WhenAll(running.Values), DescribeRunningWorkloads);
+        await WaitForNoProblemAsync("the recovery", () => ReplicaComparison.FindUnfinishedWork(cluster));
+
+        ReplicaComparison.CheckEqualContents(cluster);
+        foreach (var workload in workloads)
+        {
+            await AwaitPhaseAsync("the last reads", workload.CheckAsync(), () => workload.GetType().Name);
+        }
+
+        string DescribeRunningWorkloads()
+        {
+            var names = running.Where(pair => !pair.Value.IsCompleted).Select(pair => pair.Key.GetType().Name);
+            return $"{string.Join(", ", names)}; {cluster.FindMissingRedundancy() ?? "all replicas are in sync"}";
+        }
+    }
+
+    /// <summary>Creates the plain workload and a random choice of the others.</summary>
+    private async Task<List<IWorkload>> CreateWorkloadsAsync(SimulatedCluster cluster)
+    {
+        var admin = new TopicAdmin(cluster.CreateClient("setup"));
+        var plain = await admin.CreateTopicAsync("plain", partitionCount: 2);
+        List<IWorkload> workloads = [.. plain.Select(partition => new PlainRecordsWorkload(cluster, partition))];
+        if (IsChosen())
+        {
+            workloads.Add(new TransactionWorkload(cluster, await admin.CreateTopicAsync("transactions", 2)));
+        }
+
+        if (IsChosen())
+        {
+            workloads.Add(new ConsumerGroupWorkload(cluster, plain));
+            workloads.Add(new ClassicGroupWorkload(cluster));
+        }
+
+        if (IsChosen())
+        {
+            var jobs = await admin.CreateTopicAsync("jobs", 1);
+            workloads.Add(new ShareGroupWorkload(cluster, jobs[0]));
+        }
+
+        if (IsChosen())
+        {
+            var keys = await admin.CreateTopicAsync("keys", 1, KeyWorkload.TopicConfigs);
+            workloads.Add(new KeyWorkload(cluster, keys[0]));
+        }
+
+        if (IsChosen())
+        {
+            var compacted = await admin.CreateTopicAsync("compacted", 1, CompactionWorkload.TopicConfigs);
+            workloads.Add(new CompactionWorkload(cluster, compacted[0]));
+        }
+
+        if (IsChosen())
+        {
+            workloads.Add(new RecreationWorkload(cluster));
+        }
+
+        return workloads;
+
+        bool IsChosen() => loop.Random.Chance(0.5);
+    }
+
+    private Task WaitForNoProblemAsync(string phase, Func<string?> findProblem) =>
+        AwaitPhaseAsync(phase, loop.World.WaitUntilAsync(() => findProblem() is null), findProblem);
+
+    private async Task AwaitPhaseAsync(string phase, Task work, Func<string?> describeProblem)
+    {
+        loop.World.Log($"PHASE {phase}");
+        if (await Task.WhenAny(work, loop.World.DelayAsync(MaxPhaseDuration)) != work)
+        {
+            throw new ViolationException(
+                $"No progress in {phase} for {MaxPhaseDuration.TotalSeconds} s: {describeProblem()}");
+        }
+
+        await work;
+    }
+}
