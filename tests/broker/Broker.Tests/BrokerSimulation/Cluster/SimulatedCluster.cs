@@ -12,7 +12,7 @@ internal sealed class SimulatedCluster
     private const int FirstVoterCount = 3;
     private const int FirstClientMachineId = 100;
 
-    private int _clientCount;
+    private readonly List<Machine> _clientMachines = [];
 
     public SimulatedCluster(SimulationLoop loop)
     {
@@ -34,6 +34,8 @@ internal sealed class SimulatedCluster
 
     public IReadOnlyList<SimulatedNode> Nodes { get; }
 
+    public IReadOnlyList<Machine> ClientMachines => _clientMachines;
+
     public VoterSet FirstVoters { get; }
 
     /// <summary>Once this is true, each workload does one more operation and ends.</summary>
@@ -54,8 +56,8 @@ internal sealed class SimulatedCluster
 
     public SimulatedClient CreateClient(string name)
     {
-        var machine = new Machine(FirstClientMachineId + _clientCount);
-        _clientCount++;
+        var machine = new Machine(FirstClientMachineId + _clientMachines.Count);
+        _clientMachines.Add(machine);
         return new SimulatedClient(this, new SimulatedProcess(World.Loop, machine, name));
     }
 

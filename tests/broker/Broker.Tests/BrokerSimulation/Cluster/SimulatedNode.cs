@@ -27,10 +27,8 @@ internal sealed class SimulatedNode
         var quorumEndpoint = new QuorumEndpoint("CONTROLLER", HostName, QuorumPort);
         AsVoter = new Voter(new ReplicaKey(id, Uuid.New(cluster.World.Random)), [quorumEndpoint]);
         _disks = [DataDisk, MetadataDisk];
-        foreach (var disk in _disks)
-        {
-            disk.Fault = (_, _) => OnDiskOperation();
-        }
+        MetadataDisk.Fault = (_, _) => OnDiskOperation();
+        DataDisk.Fault = (operation, _) => OnDataDiskOperation(operation);
     }
 
     public Machine Machine { get; }
@@ -47,7 +45,10 @@ internal sealed class SimulatedNode
 
     public FaultyDisk MetadataDisk { get; } = new(DiskRules.Of("linux"));
 
-    public bool IsDiskFull => DataDisk.CapacityBytes < long.MaxValue;
+    /// <summary>The share of the writes to <see cref="DataDisk"/> that find no space.</summary>
+    public double FailingWriteShare { get; set; }
+
+    public bool IsDiskFull => DataDisk.CapacityBytes < long.MaxValue || FailingWriteShare > 0;
 
     /// <summary>Null while the node is down.</summary>
     public SimulatedProcess? Process { get; private set; }
@@ -137,6 +138,15 @@ internal sealed class SimulatedNode
         catch (Exception error) when (error.GetBaseException() is IOException)
         {
             EndProcess(process, $"It cannot start: {error}");
+        }
+    }
+
+    private void OnDataDiskOperation(DiskOperation operation)
+    {
+        OnDiskOperation();
+        if (operation == DiskOperation.Write && _cluster.World.Random.Chance(FailingWriteShare))
+        {
+            throw DiskErrors.NoSpace();
         }
     }
 

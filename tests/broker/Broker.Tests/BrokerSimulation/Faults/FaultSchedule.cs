@@ -6,13 +6,16 @@ internal enum FaultKind
     Loss,
     Isolation,
     OneWayCut,
+    ClientCut,
     Pause,
     Crash,
     CleanRestart,
+    CleanRestartOfAll,
     PowerCut,
     PowerCutOfAll,
     SlowDisk,
     FullDisk,
+    FailingWrites,
     Damage,
     ClockStep,
     Reassignment,
@@ -28,7 +31,7 @@ internal sealed class FaultSchedule
     private static readonly TimeSpan[] MaxDurations =
         [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(12)];
 
-    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan[] MaxIntervals = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3)];
 
     private readonly SimulatedCluster _cluster;
     private readonly NetworkFaults _network;
@@ -61,6 +64,7 @@ internal sealed class FaultSchedule
     public async Task<List<Task>> StartFaultsAsync(TimeSpan period)
     {
         List<Task> faults = [];
+        var maxInterval = Random.Pick(MaxIntervals);
         var end = World.Loop.Now + period;
         while (World.Loop.Now < end)
         {
@@ -74,7 +78,7 @@ internal sealed class FaultSchedule
                 faults.Add(World.ReportFailureOfAsync(fault));
             }
 
-            await World.DelayUpToAsync(MaxInterval);
+            await World.DelayUpToAsync(maxInterval);
         }
 
         return faults;
@@ -96,8 +100,9 @@ internal sealed class FaultSchedule
     {
         FaultKind.Delay => () => _network.DelayPacketsAsync(duration),
         FaultKind.Loss => () => _network.LosePacketsAsync(duration),
-        FaultKind.Isolation => () => _network.IsolateNodeAsync(node, duration),
-        FaultKind.OneWayCut => () => _network.CutOneWayAsync(node, duration),
+        FaultKind.Isolation => () => _network.IsolateNodeAsync(node.Machine, duration),
+        FaultKind.OneWayCut => () => _network.CutOneWayAsync(node.Machine, duration),
+        FaultKind.ClientCut => () => _network.CutClientsOneWayAsync(node.Machine, duration),
         FaultKind.ClockStep => () => _nodes.StepWallClockAsync(node, duration),
         FaultKind.LeaderElection => _admin.ElectPreferredLeadersAsync,
         FaultKind.Reassignment when !_cluster.NewestImage.TopicsById.IsEmpty => _admin.ReassignPartitionAsync,
@@ -109,18 +114,20 @@ internal sealed class FaultSchedule
             OnIdleNodes([node], () => _nodes.SlowDownDiskAsync(broker, duration)),
         FaultKind.Crash => OnIdleNodes([node], () => _nodes.CrashAsync(node, duration)),
         FaultKind.CleanRestart => OnIdleNodes([node], () => _nodes.RestartCleanlyAsync(node, duration)),
+        FaultKind.CleanRestartOfAll => OnAllIdleNodes(_nodes.RestartCleanlyAsync, duration),
+        FaultKind.FailingWrites => OnIdleNodes([node], () => _nodes.FailSomeWritesAsync(node, duration)),
         FaultKind.FullDisk => OnIdleNodes([node], () => _nodes.FillDiskAsync(node, duration)),
         FaultKind.PowerCut when _cluster.HasDurableAcks =>
             OnIdleNodes([node], () => _nodes.CutPowerAsync(node, duration)),
-        FaultKind.PowerCutOfAll when _cluster.HasDurableAcks =>
-            OnIdleNodes(_cluster.Nodes, () => CutPowerOfAllAsync(duration)),
+        FaultKind.PowerCutOfAll when _cluster.HasDurableAcks => OnAllIdleNodes(_nodes.CutPowerAsync, duration),
         FaultKind.PowerCut => WithFullRedundancy(() => _nodes.CutPowerAsync(node, duration)),
         FaultKind.Damage => WithFullRedundancy(() => _nodes.DamageFileAsync(node, duration)),
         _ => null,
     };
 
-    private Task CutPowerOfAllAsync(TimeSpan maxDowntime) =>
-        Task.WhenAll(_cluster.Nodes.Select(node => _nodes.CutPowerAsync(node, Random.NextDuration(maxDowntime))));
+    private Func<Task>? OnAllIdleNodes(Func<SimulatedNode, TimeSpan, Task> fault, TimeSpan maxDuration) => OnIdleNodes(
+        _cluster.Nodes,
+        () => Task.WhenAll(_cluster.Nodes.Select(node => fault(node, Random.NextDuration(maxDuration)))));
 
     private Func<Task>? OnIdleNodes(IReadOnlyList<SimulatedNode> nodes, Func<Task> fault)
     {

@@ -24,25 +24,34 @@ internal sealed class NetworkFaults(SimulatedCluster cluster)
     }
 
     /// <summary>Cuts a node off from the other nodes. Clients still reach it, so they meet a replaced leader.</summary>
-    public Task IsolateNodeAsync(SimulatedNode node, TimeSpan duration) =>
+    public Task IsolateNodeAsync(Machine node, TimeSpan duration) =>
         CutLinksAsync([.. OthersOf(node).SelectMany(other => new[] { (node, other), (other, node) })], duration);
 
     /// <summary>Cuts one direction between a node and one or more others.</summary>
-    public Task CutOneWayAsync(SimulatedNode node, TimeSpan duration)
+    public Task CutOneWayAsync(Machine node, TimeSpan duration)
     {
         var random = cluster.World.Random;
-        var others = random.PickSeveral(OthersOf(node), random.Next(1, cluster.Nodes.Count));
-        var isOutgoing = random.Chance(0.5);
+        return CutOneWayAsync(node, random.PickSeveral(OthersOf(node), random.Next(1, cluster.Nodes.Count)), duration);
+    }
+
+    /// <summary>Holds back the clients' requests or the node's responses, so that requests are repeated.</summary>
+    public Task CutClientsOneWayAsync(Machine node, TimeSpan duration) =>
+        CutOneWayAsync(node, cluster.ClientMachines, duration);
+
+    private Task CutOneWayAsync(Machine node, IEnumerable<Machine> others, TimeSpan duration)
+    {
+        var isOutgoing = cluster.World.Random.Chance(0.5);
         return CutLinksAsync([.. others.Select(other => isOutgoing ? (node, other) : (other, node))], duration);
     }
 
-    private IEnumerable<SimulatedNode> OthersOf(SimulatedNode node) => cluster.Nodes.Where(other => other != node);
+    private IEnumerable<Machine> OthersOf(Machine node) =>
+        cluster.Nodes.Select(other => other.Machine).Where(other => other != node);
 
-    private async Task CutLinksAsync(List<(SimulatedNode From, SimulatedNode To)> links, TimeSpan duration)
+    private async Task CutLinksAsync(List<(Machine From, Machine To)> links, TimeSpan duration)
     {
         cluster.World.Log($"Cuts {string.Join(", ", links.Select(link => $"{link.From.Id}>{link.To.Id}"))}");
-        links.ForEach(link => Network.CutLink(link.From.Machine, link.To.Machine));
+        links.ForEach(link => Network.CutLink(link.From, link.To));
         await cluster.World.DelayAsync(duration);
-        links.ForEach(link => Network.RepairLink(link.From.Machine, link.To.Machine));
+        links.ForEach(link => Network.RepairLink(link.From, link.To));
     }
 }

@@ -7,6 +7,7 @@ internal sealed class NodeFaults(SimulatedCluster cluster)
 {
     private const int MaxOperationsBeforeCrash = 40;
     private const int MaxFreeBytes = 4000;
+    private const double MaxFailingWriteShare = 0.3;
 
     private static readonly TimeSpan MaxWaitForDiskOperation = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MinDowntime = TimeSpan.FromMilliseconds(50);
@@ -27,8 +28,54 @@ internal sealed class NodeFaults(SimulatedCluster cluster)
 
     public Task CutPowerAsync(SimulatedNode node, TimeSpan downtime) => EndProcessAsync(node, node.CutPower, downtime);
 
-    /// <param name="whileStopped">Runs after the broker has closed its files.</param>
-    public async Task RestartCleanlyAsync(SimulatedNode node, TimeSpan downtime, Action? whileStopped = null)
+    public Task RestartCleanlyAsync(SimulatedNode node, TimeSpan downtime) =>
+        StopAndRestartAsync(node, downtime, whileStopped: null);
+
+    public async Task SlowDownDiskAsync(SimulatedBroker broker, TimeSpan duration)
+    {
+        broker.Threads.MaxExtraLatency = World.Random.NextDuration(MaxDiskLatency);
+        await World.DelayAsync(duration);
+        broker.Threads.MaxExtraLatency = TimeSpan.Zero;
+    }
+
+    public async Task FillDiskAsync(SimulatedNode node, TimeSpan duration)
+    {
+        node.DataDisk.CapacityBytes = node.DataDisk.UsedBytes + World.Random.Next(MaxFreeBytes);
+        await World.DelayAsync(duration);
+        node.DataDisk.CapacityBytes = long.MaxValue;
+    }
+
+    /// <summary>A disk that other programs fill and free: single writes fail for lack of space.</summary>
+    public async Task FailSomeWritesAsync(SimulatedNode node, TimeSpan duration)
+    {
+        node.FailingWriteShare = World.Random.NextDouble() * MaxFailingWriteShare;
+        await World.DelayAsync(duration);
+        node.FailingWriteShare = 0;
+    }
+
+    public async Task StepWallClockAsync(SimulatedNode node, TimeSpan duration)
+    {
+        node.Machine.WallClockError = World.Random.NextDuration(2 * MaxClockError) - MaxClockError;
+        await World.DelayAsync(duration);
+        node.Machine.WallClockError = TimeSpan.Zero;
+    }
+
+    /// <summary>Damages a file of a partition while its broker is stopped. The scrubber runs after the start.</summary>
+    public async Task DamageFileAsync(SimulatedNode node, TimeSpan downtime)
+    {
+        await StopAndRestartAsync(node, downtime, () => DamageRandomFile(node));
+        await World.WaitUntilAsync(() => node.Broker is { IsServing: true });
+        var broker = node.Broker!;
+        var scrubbed = new TaskCompletionSource();
+        broker.Process.Post(() =>
+        {
+            broker.ScrubLogs();
+            World.Post(scrubbed.SetResult);
+        });
+        await scrubbed.Task;
+    }
+
+    private async Task StopAndRestartAsync(SimulatedNode node, TimeSpan downtime, Action? whileStopped)
     {
         if (node.Broker is not { IsServing: true } broker)
         {
@@ -47,42 +94,6 @@ internal sealed class NodeFaults(SimulatedCluster cluster)
         await stopped.Task;
         whileStopped?.Invoke();
         await World.DelayAsync(MinDowntime + downtime);
-    }
-
-    public async Task SlowDownDiskAsync(SimulatedBroker broker, TimeSpan duration)
-    {
-        broker.Threads.MaxExtraLatency = World.Random.NextDuration(MaxDiskLatency);
-        await World.DelayAsync(duration);
-        broker.Threads.MaxExtraLatency = TimeSpan.Zero;
-    }
-
-    public async Task FillDiskAsync(SimulatedNode node, TimeSpan duration)
-    {
-        node.DataDisk.CapacityBytes = node.DataDisk.UsedBytes + World.Random.Next(MaxFreeBytes);
-        await World.DelayAsync(duration);
-        node.DataDisk.CapacityBytes = long.MaxValue;
-    }
-
-    public async Task StepWallClockAsync(SimulatedNode node, TimeSpan duration)
-    {
-        node.Machine.WallClockError = World.Random.NextDuration(2 * MaxClockError) - MaxClockError;
-        await World.DelayAsync(duration);
-        node.Machine.WallClockError = TimeSpan.Zero;
-    }
-
-    /// <summary>Damages a file of a partition while its broker is stopped. The scrubber runs after the start.</summary>
-    public async Task DamageFileAsync(SimulatedNode node, TimeSpan downtime)
-    {
-        await RestartCleanlyAsync(node, downtime, () => DamageRandomFile(node));
-        await World.WaitUntilAsync(() => node.Broker is { IsServing: true });
-        var broker = node.Broker!;
-        var scrubbed = new TaskCompletionSource();
-        broker.Process.Post(() =>
-        {
-            broker.ScrubLogs();
-            World.Post(scrubbed.SetResult);
-        });
-        await scrubbed.Task;
     }
 
     private void DamageRandomFile(SimulatedNode node)
