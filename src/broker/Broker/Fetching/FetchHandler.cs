@@ -247,7 +247,9 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             return scope.Changed.WaitAsync(wait.Time, broker.Time, connectionClosed);
         }
 
-        return Task.Delay(wait.Time, broker.Time, connectionClosed);
+        // .NET does not wait for a part of a millisecond, so the caller would spin until the fetch's deadline.
+        var minDelay = TimeSpan.FromMilliseconds(1);
+        return Task.Delay(wait.Time < minDelay ? minDelay : wait.Time, broker.Time, connectionClosed);
     }
 
     private FetchResponse BuildResponse(in FetchPlan plan, in FetchLimits limits, FetchReadResult result)

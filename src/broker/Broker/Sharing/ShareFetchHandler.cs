@@ -166,8 +166,10 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
                 }
 
                 var woken = acknowledged is null ? changed.Woken : Task.WhenAny(changed.Woken, acknowledged);
+                // Round up, because .NET does not wait for a part of a millisecond, and this loop would spin.
+                var wholeMs = TimeSpan.FromMilliseconds(Math.Ceiling(remaining.TotalMilliseconds));
                 // The loop checks once more, whatever ended the wait.
-                await woken.WaitAsync(remaining, broker.Time, connection.Closed)
+                await woken.WaitAsync(wholeMs, broker.Time, connection.Closed)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

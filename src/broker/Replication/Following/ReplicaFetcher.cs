@@ -205,7 +205,9 @@ internal sealed class ReplicaFetcher
             }
             else
             {
-                await changed.WaitAsync(timeout, _context.Time, _stopped.Token).ConfigureAwait(false);
+                // Round up, because .NET does not wait for a part of a millisecond, and the fetch loop would spin.
+                var wholeMs = TimeSpan.FromMilliseconds(Math.Ceiling(timeout.TotalMilliseconds));
+                await changed.WaitAsync(wholeMs, _context.Time, _stopped.Token).ConfigureAwait(false);
             }
         }
         catch (TimeoutException)
