@@ -5,26 +5,19 @@ internal sealed class ProcessClock(SimulatedProcess process) : TimeProvider
 {
     private static readonly DateTimeOffset WallClockAtStart = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private static readonly TimeSpan UptimeAtStart = TimeSpan.FromDays(1);
-    private static readonly TimeSpan ReadDuration = TimeSpan.FromMicroseconds(1);
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    public override long GetTimestamp() => (UptimeAtStart + ReadSimulatedTime()).Ticks;
+    public override long GetTimestamp() => (UptimeAtStart + process.Loop.ReadClock()).Ticks;
 
     public override DateTimeOffset GetUtcNow() =>
-        WallClockAtStart + ReadSimulatedTime() + process.Machine.WallClockError;
+        WallClockAtStart + process.Loop.ReadClock() + process.Machine.WallClockError;
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         var timer = new ProcessTimer(process, callback, state);
         timer.Change(dueTime, period);
         return timer;
-    }
-
-    private TimeSpan ReadSimulatedTime()
-    {
-        process.Loop.SpendTime(ReadDuration);
-        return process.Loop.Now;
     }
 
     private sealed class ProcessTimer(SimulatedProcess process, TimerCallback callback, object? state) : ITimer

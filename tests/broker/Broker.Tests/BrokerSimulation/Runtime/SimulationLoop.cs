@@ -12,6 +12,9 @@ internal sealed class SimulationLoop
     /// <summary>The share of the steps that wait for a processor, as behind a preempted thread.</summary>
     private const double StallShare = 0.002;
 
+    private const int MaxClockReadsInStep = 700;
+
+    private static readonly TimeSpan ClockReadDuration = TimeSpan.FromMicroseconds(1);
     private static readonly TimeSpan MaxUsualDelay = TimeSpan.FromMicroseconds(40);
     private static readonly TimeSpan MaxStall = TimeSpan.FromMilliseconds(30);
 
@@ -20,6 +23,7 @@ internal sealed class SimulationLoop
     private readonly EscapeDetector _escapes = new();
     private long _scheduledCount;
     private long _stepCount;
+    private int _clockReadsInStep;
 
     public SimulationLoop(int seed, TraceLevel traceLevel)
     {
@@ -80,8 +84,18 @@ internal sealed class SimulationLoop
         _steps.Enqueue(new Step(owner, work), (due, _scheduledCount));
     }
 
-    /// <summary>Lets time pass within a step, so that a loop that only watches the clock ends.</summary>
-    public void SpendTime(TimeSpan duration) => Now += duration;
+    /// <summary>Reading takes time, so that a loop that only watches the clock ends. It fails the run.</summary>
+    public TimeSpan ReadClock()
+    {
+        _clockReadsInStep++;
+        if (_clockReadsInStep == MaxClockReadsInStep)
+        {
+            CurrentProcess.Fail($"A loop spins on the clock:{Environment.NewLine}{Environment.StackTrace}");
+        }
+
+        Now += ClockReadDuration;
+        return Now;
+    }
 
     public void Fail(string violation) => Failure ??= violation;
 
@@ -111,6 +125,7 @@ internal sealed class SimulationLoop
     private void RunStep(Step step)
     {
         _stepCount++;
+        _clockReadsInStep = 0;
         CurrentProcess = step.Owner;
         Trace.AddStep(Now, step.Owner, step.Work);
         _escapes.MarkExecutionContext();
