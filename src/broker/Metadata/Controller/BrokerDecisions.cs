@@ -40,6 +40,13 @@ public static class RegisterBrokerDecision
             return Decision.Reject(new BrokerRegistrationResponse { ErrorCode = error });
         }
 
+        // A retry, or a request that its own retry has overtaken. A second epoch would count as an unclean restart, and
+        // a broker that already runs would take it for another process and end.
+        if (FindSameIncarnation(image, request) is { } registered)
+        {
+            return new Decision([], new BrokerRegistrationResponse { BrokerEpoch = registered.Epoch });
+        }
+
         var records = new List<IMessage> { CreateRegistrationRecord(request, nextOffset) };
         if (image.Features.IsEmpty)
         {
@@ -80,6 +87,13 @@ public static class RegisterBrokerDecision
             SecurityProtocol = endPoint.SecurityProtocol,
         })],
         };
+
+    private static BrokerRegistration? FindSameIncarnation(MetadataImage image, BrokerRegistrationRequest request)
+    {
+        var registered = image.Brokers.GetValueOrDefault(request.BrokerId);
+        var isSame = request.IncarnationId != Guid.Empty && registered?.IncarnationId == request.IncarnationId;
+        return isSame ? registered : null;
+    }
 
     private static Decision UpdateEndpoints(BrokerRegistration running, BrokerRegistrationRequest request)
     {

@@ -21,6 +21,17 @@ public sealed class BrokerAndProducerIdTests
     }
 
     [Fact]
+    public void A_repeated_registration_gets_the_same_epoch_and_changes_nothing()
+    {
+        var image = Images.Of([.. Register(MetadataImage.Empty, Request()).Records]);
+
+        var repeated = RegisterBrokerDecision.Decide(image, Request(), Decisions.Context(), nextOffset: 50, "cluster");
+
+        Assert.Equal((ErrorCode.None, 42L), (Response(repeated).ErrorCode, Response(repeated).BrokerEpoch));
+        Assert.Empty(repeated.Records);
+    }
+
+    [Fact]
     public void A_new_cluster_enables_eligible_leader_replicas_and_a_cluster_wide_min_insync_replicas()
     {
         var context = Decisions.Context(new StaticSettings([new("min.insync.replicas", "2")]));
