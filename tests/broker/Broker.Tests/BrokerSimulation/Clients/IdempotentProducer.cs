@@ -9,6 +9,9 @@ internal sealed class IdempotentProducer(SimulatedClient client, SimulatedPartit
     private const int MaxInFlight = 5;
     private const int MaxBatchRecords = 3;
 
+    /// <summary>How long after a rejection a leader reports no gap in the sequence.</summary>
+    private static readonly TimeSpan SequenceGapGrace = TimeSpan.FromSeconds(5);
+
     private readonly BrokerRoute _leader = client.RouteToLeader(partition);
     private InitProducerIdResponse? _identity;
     private int _nextSequence;
@@ -71,6 +74,7 @@ internal sealed class IdempotentProducer(SimulatedClient client, SimulatedPartit
             return ErrorCode.NetworkException;
         }
 
+        var sentAt = client.Process.Loop.Now;
         var responses =
             pending.ConvertAll(batch => connection.TryRequestAsync(batch.Request, BrokerRoute.RequestTimeout));
         foreach (var pendingResponse in responses)
@@ -83,6 +87,7 @@ internal sealed class IdempotentProducer(SimulatedClient client, SimulatedPartit
             var result = SimulatedPartition.ResultOf(response);
             if (BrokerRoute.IsRetriable(result.ErrorCode))
             {
+                await CheckNoGapIsReportedAsync(responses, sentAt);
                 return result.ErrorCode;
             }
 
@@ -103,6 +108,22 @@ internal sealed class IdempotentProducer(SimulatedClient client, SimulatedPartit
         }
 
         return ErrorCode.None;
+    }
+
+    /// <summary>
+    /// The batches behind a rejected one must be retriable too. After a sequence error, librdkafka sends its batches
+    /// under a new epoch, and duplicates records.
+    /// </summary>
+    private async Task CheckNoGapIsReportedAsync(List<Task<IResponseMessage?>> responses, TimeSpan sentAt)
+    {
+        var errors = (await Task.WhenAll(responses)).OfType<ProduceResponse>()
+            .Select(response => SimulatedPartition.ResultOf(response).ErrorCode)
+            .ToList();
+        var isWithinGrace = client.Process.Loop.Now - sentAt < SequenceGapGrace;
+        if (isWithinGrace && errors.Contains(ErrorCode.OutOfOrderSequenceNumber))
+        {
+            throw new ViolationException($"{partition} responds to pipelined batches with {string.Join(", ", errors)}.");
+        }
     }
 
     private sealed record PendingBatch(RecordContent[] Records, ProduceRequest Request);

@@ -15,12 +15,16 @@ internal sealed class SimulationLoop
     private const int MaxClockReadsInStep = 700;
 
     private static readonly TimeSpan ClockReadDuration = TimeSpan.FromMicroseconds(1);
-    private static readonly TimeSpan MaxUsualDelay = TimeSpan.FromMicroseconds(40);
-    private static readonly TimeSpan MaxStall = TimeSpan.FromMilliseconds(30);
+    private static readonly TimeSpan MaxStall = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How long a step waits on idle and on busy machines. Long waits widen the windows of races.</summary>
+    private static readonly TimeSpan[] MaxUsualDelays =
+        [TimeSpan.FromMicroseconds(40), TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(8)];
 
     private readonly PriorityQueue<Step, (TimeSpan Due, long Number)> _steps = new();
     private readonly CapturedThreadPool _threadPool = new();
     private readonly EscapeDetector _escapes = new();
+    private readonly TimeSpan _maxUsualDelay;
     private long _scheduledCount;
     private long _stepCount;
     private int _clockReadsInStep;
@@ -29,6 +33,7 @@ internal sealed class SimulationLoop
     {
         Seed = seed;
         Random = new Random(seed);
+        _maxUsualDelay = Random.Pick(MaxUsualDelays);
         Trace = new SimulationTrace(traceLevel);
         World = new SimulatedProcess(this, new Machine(id: 0), "world");
         CurrentProcess = World;
@@ -78,7 +83,7 @@ internal sealed class SimulationLoop
     /// <param name="work">An <see cref="Action"/>, or a work item of the thread pool.</param>
     public void Schedule(SimulatedProcess owner, TimeSpan delay, object work)
     {
-        var maxDelay = Random.Chance(StallShare) ? MaxStall : MaxUsualDelay;
+        var maxDelay = Random.Chance(StallShare) ? MaxStall : _maxUsualDelay;
         var due = Now + delay + Random.NextDuration(maxDelay);
         _scheduledCount++;
         _steps.Enqueue(new Step(owner, work), (due, _scheduledCount));
