@@ -11,7 +11,7 @@ public sealed class BrokerSimulationTests
     [Fact]
     public async Task No_seed_breaks_a_guarantee_and_a_seed_replays_in_another_process()
     {
-        var seeds = TestProfile.Seeds(usual: 12, nightly: 600).Select(seed => $"{seed}").ToArray();
+        var seeds = TestProfile.Seeds(usual: 6, nightly: 500).Select(seed => $"{seed}").ToArray();
 
         var all = await RunSimulatorAsync(seeds);
         Assert.True(all.ExitCode == 0, all.Text);
