@@ -55,9 +55,6 @@ public sealed class FailureTimeouts
         var sessionMs = ReadClampedMs(sessionName, minSessionMs, minSessionMs, Math.Max(minSessionMs, MaxMs));
         Session = Ms(sessionMs);
         ControllerContact = Ms(isLengthened ? sessionMs - detectionMs : maxElectionLength);
-        // By default, this is four times the interval between a node's quorum requests, and ends before the heartbeats'
-        // timeout.
-        QuorumSilence = Ms(isLengthened ? sessionMs : BuiltInFetchMs);
     }
 
     public static FailureTimeouts Default { get; } = new(StaticSettings.Defaults);
@@ -65,7 +62,7 @@ public sealed class FailureTimeouts
     /// <summary>A quorum follower starts an election if it gets no fetch response for this long.</summary>
     public TimeSpan QuorumFetch { get; }
 
-    /// <summary>The quorum leader resigns if it receives no fetches from a majority for this long.</summary>
+    /// <summary>The quorum leader stops serving if it receives no fetches from a majority for this long.</summary>
     public TimeSpan CheckQuorum => QuorumFetch * 1.5;
 
     public TimeSpan QuorumElection { get; }
@@ -80,11 +77,8 @@ public sealed class FailureTimeouts
     /// <summary>The interval of Akka's heartbeats.</summary>
     public TimeSpan HeartbeatInterval { get; }
 
-    /// <summary>How long Akka's heartbeats may pause before a node is unreachable.</summary>
+    /// <summary>How long Akka's heartbeats and a broker's quorum requests may pause before it is fenced.</summary>
     public TimeSpan Session { get; }
-
-    /// <summary>How long an unreachable broker must also have sent no quorum request, before it is fenced.</summary>
-    public TimeSpan QuorumSilence { get; }
 
     /// <summary>How long a broker keeps accepting records after it has lost contact with the quorum leader.</summary>
     public TimeSpan ControllerContact { get; }

@@ -83,6 +83,8 @@ internal sealed class MetadataReplica : IMetadataLogListener
         var context = new ControllerContext(_node.Configuration.Kafka, _process.Random, () => Uuid.New(_process.Random))
         {
             IsReachable = _isReachable,
+            IsPresent = broker =>
+                _isReachable!(broker) || Quorum.Status.HasContactWith(broker.Id, Controller.Timeouts.QuorumFetch),
             IsVoter = id => Quorum.Status.Voters.Find(id) is not null,
             Time = _process.Clock,
             Logger = _logger,

@@ -1,3 +1,4 @@
+using Milena.Host.Membership;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
@@ -23,6 +24,7 @@ internal sealed class ModelledMembership(
     private readonly Dictionary<int, TimeSpan> _lastHeartbeats = [];
     private readonly HashSet<(int BrokerId, long Epoch)> _deadBrokers = [];
     private readonly HashSet<int> _fencing = [];
+    private readonly BrokerSilences _silences = new(metadata.Controller.Timeouts);
 
     private int NodeId => process.Machine.Id;
 
@@ -42,8 +44,9 @@ internal sealed class ModelledMembership(
             return true;
         }
 
+        var timeouts = metadata.Controller.Timeouts;
         return _lastHeartbeats.TryGetValue(broker.Id, out var last)
-            && process.Loop.Now - last < metadata.Controller.Timeouts.Session;
+            && process.Loop.Now - last < timeouts.HeartbeatInterval + timeouts.Session;
     }
 
     private void NotifyPeers(Func<ModelledMembership, Action<int>> selectHandler)
@@ -81,7 +84,7 @@ internal sealed class ModelledMembership(
         contact.Observe(status.HasLeaderContact);
         var isLeader = status.LeaderId == NodeId;
         remoting.SetRemoteController(isLeader ? null : status.LeaderId);
-        if (isLeader)
+        if (isLeader && status.HasLeaderContact)
         {
             FenceAbsentBrokers(status);
         }
@@ -89,10 +92,11 @@ internal sealed class ModelledMembership(
 
     private void FenceAbsentBrokers(QuorumStatus status)
     {
-        foreach (var broker in metadata.Store.Current.Brokers.Values.Where(broker => !broker.Fenced))
+        var others = metadata.Store.Current.Brokers.Values.Where(broker => !broker.Fenced && broker.Id != NodeId).ToList();
+        _silences.Observe(status, others.Select(broker => broker.Id).ToHashSet());
+        foreach (var broker in others)
         {
-            var isSilent = !IsReachable(broker)
-                && !status.HasContactWith(broker.Id, metadata.Controller.Timeouts.QuorumSilence);
+            var isSilent = !IsReachable(broker) && _silences.FindOverdueTime(broker.Id, () => true) is not null;
             var isAbsent = isSilent || _deadBrokers.Contains((broker.Id, broker.Epoch));
             if (isAbsent && _fencing.Add(broker.Id))
             {

@@ -22,8 +22,7 @@ public sealed class FailureTimeoutsTests
         var timeouts = FailureTimeouts.Default;
         var second = TimeSpan.FromSeconds(1);
         Assert.Equal(new QuorumSettings(), QuorumSettings.From(timeouts));
-        Assert.Equal(
-            (second * 1.5, second, second), (timeouts.Session, timeouts.QuorumSilence, timeouts.ControllerContact));
+        Assert.Equal((second * 1.5, second), (timeouts.Session, timeouts.ControllerContact));
         Assert.Equal((second, second), (timeouts.ForSilence(second), timeouts.ForResponse(second)));
         Assert.Empty(timeouts.Corrections);
     }
@@ -83,9 +82,7 @@ public sealed class FailureTimeoutsTests
                 // The quorum leader is the last node to notice a network partition. When the partition begins, a
                 // follower's last fetch may already be FetchMaxWaitMs old.
                 var stopsMs = quorum.CheckQuorumTimeoutMs + timeouts.ControllerContact.TotalMilliseconds;
-                Assert.True(
-                    stopsMs + quorum.FetchMaxWaitMs < Math.Min(sessionMs, timeouts.QuorumSilence.TotalMilliseconds),
-                    scenario);
+                Assert.True(stopsMs + quorum.FetchMaxWaitMs < sessionMs, scenario);
             }
         }
     }
