@@ -23,8 +23,12 @@ internal sealed class SequenceGapGrace(ReplicaHost host)
 
     public void Start() => _endMs = host.NowMs + DurationMs;
 
-    /// <summary>Whether the log's error is a sequence gap within the grace period.</summary>
-    public bool Covers(ErrorCode error) => error == ErrorCode.OutOfOrderSequenceNumber && IsActive;
+    /// <summary>
+    /// Whether the log's error is a sequence gap within the grace period, or at a leader that may have been replaced.
+    /// Its successor may have the missing batches.
+    /// </summary>
+    public bool Covers(ErrorCode error) =>
+        error == ErrorCode.OutOfOrderSequenceNumber && (IsActive || !host.Contact.IsRecent);
 
     /// <summary>
     /// Whether the batch is within the grace period and has a gap that the log cannot see. The log accepts any first

@@ -48,6 +48,15 @@ public sealed class ProducerFailoverTests
     }
 
     [Fact]
+    public async Task A_sequence_gap_at_a_leader_that_has_stalled_returns_NotLeaderOrFollower()
+    {
+        await using var cluster = await StartWithNewLeaderAsync();
+        cluster.Nodes[1].Host.Contact.Observe(hasLeaderContact: true);
+        _time.Advance(GracePeriod);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await AppendAsync(cluster, sequence: 2));
+    }
+
+    [Fact]
     [Trait("Set", "Full")]
     public async Task A_sequence_gap_after_NotEnoughReplicas_returns_NotLeaderOrFollower()
     {
