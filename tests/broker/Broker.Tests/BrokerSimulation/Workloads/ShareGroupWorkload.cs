@@ -4,9 +4,12 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.BrokerSimulation;
 
 /// <summary>
-/// Two members of a share group that take jobs from one partition. Each job must be delivered, and no job's
-/// acceptance may be confirmed twice.
+/// Two members of a share group that take jobs from one partition. Each job must be delivered, and never again
+/// once its acceptance is confirmed.
 /// </summary>
+/// <remarks>
+/// Two members may both get a confirmation: as in Kafka, a late acknowledgement of a finished record succeeds.
+/// </remarks>
 internal sealed class ShareGroupWorkload(SimulatedCluster cluster, SimulatedPartition partition) : IWorkload
 {
     private const string GroupId = "workers";
@@ -109,6 +112,7 @@ internal sealed class ShareGroupWorkload(SimulatedCluster cluster, SimulatedPart
         var epoch = 0;
         while (!IsDone)
         {
+            HashSet<long> acceptedBefore = [.. _accepted];
             var fetched = await leader.TrySendAsync(CreateFetch(memberId, epoch), ErrorOf, SessionErrors);
             epoch++;
             if (fetched is null || ErrorOf(fetched) != ErrorCode.None)
@@ -119,7 +123,7 @@ internal sealed class ShareGroupWorkload(SimulatedCluster cluster, SimulatedPart
             var ranges = fetched.Responses.SelectMany(topic => topic.Partitions)
                 .SelectMany(result => result.AcquiredRecords)
                 .ToList();
-            _delivered.UnionWith(ranges.SelectMany(OffsetsOf));
+            RecordDelivery(ranges.SelectMany(OffsetsOf), acceptedBefore);
             await _client.Process.DelayUpToAsync(MaxPause);
             if (ranges.Count == 0)
             {
@@ -134,18 +138,20 @@ internal sealed class ShareGroupWorkload(SimulatedCluster cluster, SimulatedPart
                 return;
             }
 
-            RecordAcceptance(ranges.SelectMany(OffsetsOf));
+            _accepted.UnionWith(ranges.SelectMany(OffsetsOf));
         }
     }
 
-    private void RecordAcceptance(IEnumerable<long> offsets)
+    private void RecordDelivery(IEnumerable<long> offsets, HashSet<long> acceptedBefore)
     {
         foreach (var offset in offsets)
         {
-            if (!_accepted.Add(offset))
+            if (acceptedBefore.Contains(offset))
             {
-                throw new ViolationException($"The acceptance of offset {offset} of {partition} was confirmed twice.");
+                throw new ViolationException($"Offset {offset} of {partition} was delivered after its acceptance.");
             }
+
+            _delivered.Add(offset);
         }
     }
 
