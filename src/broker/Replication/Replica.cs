@@ -86,7 +86,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     /// </summary>
     internal ImmutableArray<FormerLeader> FormerLeaders { get; set; } = [];
 
-    /// <summary>Whether the metadata listed this replica in the ISR when it last gave it the role of a follower.</summary>
+    /// <summary>Whether this replica's latest role as a follower lists it in the ISR.</summary>
     internal bool FollowsInIsr
     {
         get => Volatile.Read(ref _followsInIsr);

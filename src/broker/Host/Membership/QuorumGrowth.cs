@@ -210,7 +210,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>Every node asks, and the response lists every node. So nodes ask often only when it can change.</summary>
+    /// <summary>Every node asks, and the response lists every node. So nodes ask rarely at rest.</summary>
     private bool IsQueryDue(QuorumStatus status) =>
         status.Replaced.Count > 0
         || _time.GetElapsedTime(_votersChangedAt) < ReplacementWindow

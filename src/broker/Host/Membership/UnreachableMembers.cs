@@ -33,7 +33,8 @@ internal sealed class UnreachableMembers(
     /// A follower cannot tell whether the other node or the link to it has failed. It therefore waits until the leader
     /// has fenced that node. Otherwise two followers that lose only each other would down each other.
     /// </remarks>
-    public void DownAsFollower(Presence presence) => DownOverdue(presence, mayDownSilent: address => !IsServing(address));
+    public void DownAsFollower(Presence presence) =>
+        DownOverdue(presence, mayDownSilent: address => !IsServing(address));
 
     /// <summary>Resets all timeouts. They run only while this node is allowed to down other nodes.</summary>
     public void ForgetAll() => _unreachableSince.Clear();

@@ -113,7 +113,7 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
     public long MajorityFetchMs(VoterSet voters, ReplicaKey self, long nowMs) => FindValueReachedByMajority(
         voters, voter => voter == self ? nowMs : GetContactMs(voter));
 
-    /// <remarks>Looks only now and then: a look after every fetch would cost the square of the number of nodes.</remarks>
+    /// <remarks>Runs once a second: after every fetch, it would cost the square of the number of nodes.</remarks>
     public void RemoveSilentObservers(VoterSet voters, long beforeMs)
     {
         if (beforeMs < _nextObserverCheckMs)

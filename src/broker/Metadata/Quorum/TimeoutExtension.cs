@@ -25,7 +25,7 @@ internal sealed class TimeoutExtension(QuorumSettings settings, long startMs)
 
     private int MaxStepMs => settings.FetchTimeoutMs / 2;
 
-    /// <summary>Records how much later than planned a message or a timer came. Punctual ones shorten the extension.</summary>
+    /// <summary>Records how late a message or a timer came. Punctual ones shorten the extension.</summary>
     public void RecordDelay(long delayMs, long nowMs) =>
         Add(Math.Clamp(delayMs - NormalDelayMs, 0, MaxStepMs), nowMs);
 

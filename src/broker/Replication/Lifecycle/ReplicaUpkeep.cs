@@ -181,7 +181,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>Whether a broker is in the ISR of a partition that this broker leads. Others may well be silent.</summary>
+    /// <summary>Whether a broker is in the ISR of a partition that this broker leads.</summary>
     private bool IsInSyncFollower(int brokerId)
     {
         var image = _host.Metadata.Current;

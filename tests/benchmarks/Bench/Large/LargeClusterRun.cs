@@ -40,7 +40,8 @@ internal sealed class LargeClusterRun(BenchOptions options, TextWriter output, C
         await output.WriteLineAsync($"All {load.VerifyRecords()} records are there, once and in order.");
         if (_counts.Restarts > 0)
         {
-            throw new BenchException($"Nodes have restarted by themselves {_counts.Restarts} times.", BenchException.Failed);
+            throw new BenchException(
+                $"Nodes have restarted by themselves {_counts.Restarts} times.", BenchException.Failed);
         }
     }
 
@@ -88,7 +89,9 @@ internal sealed class LargeClusterRun(BenchOptions options, TextWriter output, C
         var mebibytes = cluster.Running.Average(node => node.MemoryBytes) / (1 << 20);
         var before = _counts;
         _counts = new Counts(
-            cluster.ReadQuorum().LeaderEpoch, cluster.CountLogLines(FencingMessage), cluster.CountLogLines(RestartMessage));
+            cluster.ReadQuorum().LeaderEpoch,
+            cluster.CountLogLines(FencingMessage),
+            cluster.CountLogLines(RestartMessage));
         var waits = _load?.TakeWaits() ?? [];
         WriteRow(
             name,

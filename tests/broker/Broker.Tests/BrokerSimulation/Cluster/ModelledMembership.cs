@@ -92,7 +92,9 @@ internal sealed class ModelledMembership(
 
     private void FenceAbsentBrokers(QuorumStatus status)
     {
-        var others = metadata.Store.Current.Brokers.Values.Where(broker => !broker.Fenced && broker.Id != NodeId).ToList();
+        var others = metadata.Store.Current.Brokers.Values
+            .Where(broker => !broker.Fenced && broker.Id != NodeId)
+            .ToList();
         _silences.Observe(status, others.Select(broker => broker.Id).ToHashSet());
         foreach (var broker in others)
         {
