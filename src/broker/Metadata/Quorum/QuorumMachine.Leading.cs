@@ -224,8 +224,9 @@ public sealed partial class QuorumMachine
             _extension.RecordDelay(_now - GetMajorityFetchMs(_now) - _settings.FetchMaxWaitMs, _now);
         }
 
-        // After a silence, a fetch may be an old one that the network or a socket's buffer has kept.
-        var isConfirmation = HasLeaderContactAt(_now);
+        // After a silence in which the voters may have elected another leader, a fetch may be an old one that the
+        // network or a socket's buffer has kept.
+        var isConfirmation = _now - GetMajorityFetchMs(_now) < _settings.FetchTimeoutMs;
         var isTracked = false;
         if (replica.Id >= 0)
         {

@@ -85,6 +85,17 @@ public sealed class SlowQuorumTests
     }
 
     [Fact]
+    public void A_fetch_that_arrives_after_the_voters_may_have_timed_out_extends_no_lease()
+    {
+        var leader = new MachineFixture().LeadAndCommit();
+        var machine = leader.Machine;
+        var lastContactMs = leader.NowMs;
+        leader.StallMs(leader.Settings.FetchTimeoutMs);
+        leader.Ask<FetchResponse>(Fetch(2, machine.Epoch, machine.Log.EndOffset, machine.Epoch));
+        Assert.Equal(lastContactMs, machine.CaughtUpMs(leader.NowMs));
+    }
+
+    [Fact]
     public void A_stalled_leader_without_a_majority_resigns()
     {
         var leader = new MachineFixture().LeadAndCommit();
