@@ -213,10 +213,14 @@ internal sealed class FollowerAppends(
             if (MayLackCompactedRecords(offset, isFailback, losesRecords))
             {
                 log.TruncateFullyAndStartAt(log.LogStartOffset);
+                return;
             }
-            else
+
+            log.TruncateTo(offset);
+            // The cleaner may have replaced a segment between the check and the cut. After the cut, its pass fails.
+            if (losesRecords && MayLackCompactedRecords(log.LogEndOffset, isFailback, losesRecords))
             {
-                log.TruncateTo(offset);
+                log.TruncateFullyAndStartAt(log.LogStartOffset);
             }
         });
 
