@@ -102,6 +102,12 @@ internal sealed class NodeFaults(SimulatedCluster cluster)
             .Where(path => Path.GetDirectoryName(path) != BrokerSettings.DataPath)
             .ToList();
         var segments = partitionFiles.FindAll(path => path.EndsWith(".log", StringComparison.Ordinal));
+        if (segments.Count == 0)
+        {
+            World.Log($"Broker {node.Id} has no log to damage");
+            return;
+        }
+
         var path = World.Random.Pick(World.Random.Chance(0.5) ? segments : partitionFiles);
         World.Log($"On broker {node.Id}: {FileDamage.Apply(node.DataDisk, path, World.Random)}");
     }
