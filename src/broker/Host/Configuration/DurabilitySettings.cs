@@ -68,8 +68,15 @@ public static class DurabilitySettings
 
     private static bool HasOffsets(string loss) => loss.Contains(':', StringComparison.Ordinal);
 
-    private static TopicPartition ParsePartition(string name) =>
-        TopicPartition.TryParse(name, out var partition) ? partition : throw CreateAcceptLossError(name);
+    private static TopicPartition ParsePartition(string name)
+    {
+        if (!TopicPartition.TryParse(name, out var partition))
+        {
+            throw CreateAcceptLossError(name);
+        }
+
+        return partition;
+    }
 
     private static AcceptedLoss ParseRange(string text)
     {
