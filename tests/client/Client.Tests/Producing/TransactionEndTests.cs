@@ -62,13 +62,13 @@ public sealed class TransactionEndTests
         await using var client = Connect(time);
         await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id" });
         var transaction = await producer.BeginTransactionAsync(_deadline);
-        var rejected = PostAsync(producer, 1, topic: "none");
-        var written = PostAsync(producer, 2);
+        // The good record comes first: once the other has failed, the transaction takes no more.
+        await PostAsync(producer, 1);
+        var rejected = PostAsync(producer, 2, topic: "none");
         Assert.Equal(
             ErrorCode.TransactionAbortable,
             (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(_deadline))).Code);
         await Assert.ThrowsAsync<ClientException>(() => rejected);
-        await written;
         await transaction.AbortAsync(_deadline);
         await using var next = await producer.BeginTransactionAsync(_deadline);
         await next.CommitAsync(_deadline);
