@@ -242,14 +242,15 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
 
     private Task WaitForNextAttemptAsync(IFetchScope scope, Wait wait, CancellationToken connectionClosed)
     {
-        if (wait.EndsOnChange)
-        {
-            return scope.Changed.WaitAsync(wait.Time, broker.Time, connectionClosed);
-        }
-
         // .NET does not wait for a part of a millisecond, so the caller would spin until the fetch's deadline.
         var minDelay = TimeSpan.FromMilliseconds(1);
-        return Task.Delay(wait.Time < minDelay ? minDelay : wait.Time, broker.Time, connectionClosed);
+        var delay = wait.Time < minDelay ? minDelay : wait.Time;
+        if (wait.EndsOnChange)
+        {
+            return scope.Changed.WaitAsync(delay, broker.Time, connectionClosed);
+        }
+
+        return Task.Delay(delay, broker.Time, connectionClosed);
     }
 
     private FetchResponse BuildResponse(in FetchPlan plan, in FetchLimits limits, FetchReadResult result)
