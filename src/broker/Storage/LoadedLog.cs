@@ -1,0 +1,29 @@
+namespace Milena.Storage;
+
+internal sealed record LoadedLog(
+    IReadOnlyList<Segment> Segments,
+    ProducerStates Producers,
+    LeaderEpochs LeaderEpochs,
+    long LogStartOffset,
+    long LogEndOffset,
+    long RecoveryPoint,
+    RecoveryReport Report)
+{
+    /// <inheritdoc cref="LogSummary.GapsBelow"/>
+    public long GapsBelow { get; init; }
+
+    /// <inheritdoc cref="Log.MayBeIncomplete"/>
+    public bool MayBeIncomplete { get; init; }
+
+    /// <inheritdoc cref="Log.HasRebuiltEpochs"/>
+    public bool HasRebuiltEpochs { get; init; }
+
+    /// <summary>
+    /// Whether recovery rebuilt a transaction index that no longer matches its checksum in the
+    /// <see cref="LogSummary"/>.
+    /// </summary>
+    public bool HasStaleSummary { get; init; }
+
+    /// <summary><see cref="Log.ExpectedEndOffset"/> if the log ends below it; else 0.</summary>
+    public long ExpectedEndOffset { get; init; }
+}
