@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
@@ -16,14 +17,30 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
     public const string FoldersKey = "milena.connect.files.folders";
     public const string StrictKey = "milena.connect.files.strict";
 
-    /// <summary>Linux's limit on symbolic links in a path. A longer chain counts as a loop.</summary>
-    private const int MaxLinks = 40;
+    private const string LenientNote = $"The connector runs only while {StrictKey} is false.";
+
+    internal bool IsStrict => isStrict;
 
     /// <summary>Checks settings that a user sends.</summary>
-    /// <param name="isStored">Whether the stored connector already has this setting's value.</param>
+    /// <param name="stored">The settings of the stored connector of this name and class; null for none.</param>
     internal IEnumerable<ConfigProblem> FindProblems(
-        Connector connector, IReadOnlyDictionary<string, string?> settings, Func<string, bool> isStored) =>
-        FindForbiddenPaths(connector, settings).Where(problem => isStrict || !isStored(problem.Name));
+        Connector connector,
+        IReadOnlyDictionary<string, string?> settings,
+        IReadOnlyDictionary<string, string?>? stored)
+    {
+        var forbiddenFiles = FindForbiddenFiles(connector, settings);
+        if (!isStrict && stored is not null)
+        {
+            // Compare the files too: another setting, such as the dialect, can turn an unchanged URL into a path.
+            var keptFiles = FindForbiddenFiles(connector, stored)
+                .Where(file => stored.GetValueOrDefault(file.Name) == settings.GetValueOrDefault(file.Name));
+            forbiddenFiles = forbiddenFiles.Except(keptFiles);
+        }
+
+        return forbiddenFiles
+            .DistinctBy(file => file.Name)
+            .Select(file => new ConfigProblem(file.Name, DescribeForbiddenFile(file)));
+    }
 
     /// <summary>
     /// Checks a connector or task at startup, because its settings may have reached the config topic unvalidated.
@@ -32,54 +49,39 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
     /// <exception cref="ConfigException">A path is outside, and the worker is strict.</exception>
     internal string? CheckStart(Connector connector, IReadOnlyDictionary<string, string?> settings)
     {
-        if (FindForbiddenPaths(connector, settings).FirstOrDefault() is not { } problem)
+        if (FindForbiddenFiles(connector, settings).FirstOrDefault() is not { } file)
         {
             return null;
         }
 
         if (isStrict)
         {
-            throw new ConfigException(problem.Message);
+            throw new ConfigException(DescribeForbiddenFile(file));
         }
 
-        return $"{problem.Message} The connector runs only while {StrictKey} is false.";
+        return $"{DescribeForbiddenFile(file)} {LenientNote}";
     }
 
-    /// <summary>Follows the symbolic links in an absolute path, whose end need not exist.</summary>
-    /// <returns>Null for a loop of links.</returns>
-    private static string? ResolveLinks(string path, int linksLeft = MaxLinks)
+    /// <summary>Checks a path that a running plug-in is about to use.</summary>
+    /// <inheritdoc cref="IPluginContext.CheckPath" path="/exception"/>
+    internal void CheckUse(string path, IPluginContext plugin)
     {
-        var resolvedPath = Path.GetPathRoot(path)!;
-        var names = path[resolvedPath.Length..].Split(
-            [Path.DirectorySeparatorChar, Path.AltDirectorySeparatorChar], StringSplitOptions.RemoveEmptyEntries);
-        foreach (var (index, name) in names.Index())
+        if (RealPaths.IsWithinAny(path, folders))
         {
-            // One name at a time, because ".." in a link's target applies after the links before it.
-            var next = Path.GetFullPath(Path.Join(resolvedPath, name));
-            if (new FileInfo(next).LinkTarget is { } target)
-            {
-                if (linksLeft == 0)
-                {
-                    return null;
-                }
-
-                var remainingNames = names[(index + 1)..];
-                return ResolveLinks(Path.Combine([resolvedPath, target, .. remainingNames]), linksLeft - 1);
-            }
-
-            resolvedPath = next;
+            return;
         }
 
-        return resolvedPath;
+        // The text omits the path, so that it stays the same from file to file, and names no target of a link.
+        var problem = DescribeForbiddenFile(new ConfigFile("A file, or the target of a link,", path));
+        if (isStrict)
+        {
+            throw new UnauthorizedAccessException(problem);
+        }
+
+        plugin.ReportStatus("allowed folders", $"{problem} {LenientNote}");
     }
 
-    private static bool IsWithin(string path, string folder)
-    {
-        var relative = Path.GetRelativePath(folder, path);
-        return !Path.IsPathRooted(relative) && relative.Split(Path.DirectorySeparatorChar)[0] != "..";
-    }
-
-    private IEnumerable<ConfigProblem> FindForbiddenPaths(
+    private IEnumerable<ConfigFile> FindForbiddenFiles(
         Connector connector, IReadOnlyDictionary<string, string?> settings)
     {
         var files = connector.Config
@@ -94,10 +96,7 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
             files = files.Concat(connector.FindFiles(connector.Config.Parse(settings)));
         }
 
-        return files
-            .Where(file => file.Path is null || !IsAllowed(file.Path))
-            .DistinctBy(file => file.Name)
-            .Select(file => new ConfigProblem(file.Name, DescribeForbiddenFile(file)));
+        return files.Where(file => file.Path is null || !RealPaths.IsWithinAny(file.Path, folders));
 
         IEnumerable<string> GetPaths(ConfigKey key)
         {
@@ -121,34 +120,5 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
         }
 
         return $"{problem} {FoldersKey} allows {string.Join(", ", folders)}.";
-    }
-
-    private bool IsAllowed(string path)
-    {
-        try
-        {
-            // .NET resolves ".." before following symbolic links, while native drivers resolve it afterwards. The two
-            // can reach different files, so both interpretations must be allowed.
-            var managedPath = Path.GetFullPath(path);
-            var nativePath = Path.Combine(Environment.CurrentDirectory, path);
-            return IsInAllowedFolder(managedPath) && IsInAllowedFolder(nativePath);
-        }
-        catch (Exception e) when (e is ArgumentException or IOException or UnauthorizedAccessException)
-        {
-            // A path that cannot be examined is not known to be inside.
-            return false;
-        }
-    }
-
-    private bool IsInAllowedFolder(string absolutePath)
-    {
-        if (ResolveLinks(absolutePath) is not { } resolvedPath)
-        {
-            return false;
-        }
-
-        return folders
-            .Select(folder => ResolveLinks(Path.GetFullPath(folder)))
-            .Any(folder => folder is not null && IsWithin(resolvedPath, folder));
     }
 }

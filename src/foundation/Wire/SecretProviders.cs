@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Milena.Platform;
 using Milena.TextFiles;
 
 namespace Milena.Wire;
@@ -35,10 +36,11 @@ public sealed partial class SecretProviders
             var prefix = $"{Setting}.{name}";
             var type = setting($"{prefix}.class")
                 ?? throw new FormatException($"{Setting} names {name}, and {prefix}.class is missing.");
+            var pathsSetting = $"{prefix}.param.allowed.paths";
             _byName[name] = type[(type.LastIndexOf('.') + 1)..] switch
             {
-                "FileConfigProvider" => RestrictToAllowedPaths($"{prefix}.param.allowed.paths", setting, ReadProperty),
-                "DirectoryConfigProvider" => RestrictToAllowedPaths($"{prefix}.param.allowed.paths", setting, ReadFile),
+                "FileConfigProvider" => RestrictToAllowedPaths(pathsSetting, setting, (path, _) => path, ReadProperty),
+                "DirectoryConfigProvider" => RestrictToAllowedPaths(pathsSetting, setting, Path.Combine, ReadFile),
                 "EnvVarConfigProvider" => CreateEnvironmentProvider($"{prefix}.param.allowlist.pattern", setting),
                 _ => throw new FormatException(
                     $"'{type}' is no value for {prefix}.class: it takes FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider."),
@@ -54,6 +56,9 @@ public sealed partial class SecretProviders
     /// </summary>
     public bool KeepsBackslashes { get; init; }
 
+    /// <summary>Whether a file must be within <c>allowed.paths</c> after its symbolic links are resolved too.</summary>
+    public bool ConfinesLinks { get; init; }
+
     /// <summary>
     /// Replaces the references in a value with their secrets. References to unknown providers are left unchanged.
     /// </summary>
@@ -66,8 +71,12 @@ public sealed partial class SecretProviders
     private static string[] SplitList(string? list) =>
         (list ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    private static Func<string, string, string?> RestrictToAllowedPaths(
-        string name, Func<string, string?> setting, Func<string, string, string?> read)
+    /// <param name="getFile">Returns the file that a path and a key name.</param>
+    private Func<string, string, string?> RestrictToAllowedPaths(
+        string name,
+        Func<string, string?> setting,
+        Func<string, string, string> getFile,
+        Func<string, string, string?> read)
     {
         var allowedFolders = SplitList(setting(name)).Select(AsFolder).ToList();
         return (path, key) =>
@@ -82,6 +91,11 @@ public sealed partial class SecretProviders
             if (!isAllowed)
             {
                 throw new UnauthorizedAccessException($"The path {path} is not among those that {name} allows.");
+            }
+
+            if (ConfinesLinks && allowedFolders.Count > 0 && !RealPaths.IsWithinAny(getFile(path, key), allowedFolders))
+            {
+                throw new UnauthorizedAccessException($"A link leads out of the paths that {name} allows.");
             }
 
             return read(path, key);

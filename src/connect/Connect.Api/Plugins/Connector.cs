@@ -182,6 +182,15 @@ public interface IPluginContext
     void ReportDropped(string position, string cause, long count = 1)
     {
     }
+
+    /// <summary>
+    /// Checks that a path leads into the folders to which a secured worker confines connectors. The worker checks the
+    /// settings at the start. Call this before each later use of a file, because others may have put a link there.
+    /// </summary>
+    /// <exception cref="UnauthorizedAccessException">The path may not be used.</exception>
+    void CheckPath(string path)
+    {
+    }
 }
 
 /// <summary>What the worker offers a connector.</summary>

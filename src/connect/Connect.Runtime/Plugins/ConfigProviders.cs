@@ -12,12 +12,15 @@ internal sealed class ConfigProviders
     private readonly SecretProviders _providers;
 
     /// <param name="warn">Receives a sentence about each file that is not in Unicode.</param>
+    /// <param name="confinesLinks">See <see cref="SecretProviders.ConfinesLinks"/>.</param>
     /// <exception cref="ConfigException">A provider's class is unknown.</exception>
-    public ConfigProviders(IReadOnlyDictionary<string, string?> workerSettings, Action<string> warn) =>
+    public ConfigProviders(
+        IReadOnlyDictionary<string, string?> workerSettings, Action<string> warn, bool confinesLinks = false) =>
         _providers = TranslateFormatErrors(
             () => new SecretProviders(name => workerSettings.GetValueOrDefault(name), warn)
             {
                 KeepsBackslashes = true,
+                ConfinesLinks = confinesLinks,
             });
 
     /// <summary>

@@ -66,8 +66,8 @@ internal static class Validation
                 .ToList();
             if (dependencies.Folders is { } folders)
             {
-                problems.AddRange(
-                    folders.FindProblems(connector, resolved, name => IsStored(name, settings, plugin, dependencies)));
+                var stored = FindStoredSettings(settings, resolved, plugin, dependencies);
+                problems.AddRange(folders.FindProblems(connector, resolved, stored));
             }
 
             if (connector is SourceConnector source
@@ -161,20 +161,35 @@ internal static class Validation
     }
 
     /// <summary>
-    /// Whether the stored connector already has the same value for a setting, and the same class. Without the class
-    /// check, a user could turn a source into a sink and write to a path that the source only read.
+    /// The settings of the stored connector, if it has the same class. Without the class check, a user could turn a
+    /// source into a sink and write to a path that the source only read.
     /// </summary>
-    private static bool IsStored(
-        string setting, IReadOnlyDictionary<string, string?> settings, Plugin plugin, WorkerDependencies dependencies)
+    /// <returns>Only unchanged references to secrets are resolved, because a replaced secret may be gone.</returns>
+    private static Dictionary<string, string?>? FindStoredSettings(
+        IReadOnlyDictionary<string, string?> settings,
+        IReadOnlyDictionary<string, string?> resolved,
+        Plugin plugin,
+        WorkerDependencies dependencies)
     {
         var stored = dependencies.FindStored(settings.GetValueOrDefault(ConnectorSettings.Name) ?? "")?.Settings;
-        if (stored is null || stored.GetValueOrDefault(setting) != settings.GetValueOrDefault(setting))
+        if (stored is null)
         {
-            return false;
+            return null;
         }
 
         var storedPlugin = dependencies.Plugins.FindConnector(stored.GetValueOrDefault(ConnectorSettings.Class) ?? "");
-        return storedPlugin?.ClassName == plugin.ClassName;
+        if (storedPlugin?.ClassName != plugin.ClassName)
+        {
+            return null;
+        }
+
+        var storedSettings = stored.ToDictionary();
+        foreach (var (name, _) in stored.Intersect(settings))
+        {
+            storedSettings[name] = resolved[name];
+        }
+
+        return storedSettings;
     }
 
     private static void AddError(

@@ -86,6 +86,8 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     public virtual void ReportDropped(string position, string cause, long count = 1) =>
         Drops.Add(new DropCause(cause, Position: position), count);
 
+    public void CheckPath(string path) => Setup.Parts.Folders?.CheckUse(path, this);
+
     /// <inheritdoc cref="FailureTracker.Set"/>
     public void SetFailure(string subject, string? reason, TimeSpan? timeout = null) =>
         Setup.Parts.Failures?.Set(new JobId(Setup.Connector, Setup.Index), subject, reason, timeout);

@@ -65,6 +65,8 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     public void ReportDropped(string position, string cause, long count = 1) =>
         _drops.Add(new DropCause(cause, Position: position), count);
 
+    public void CheckPath(string path) => _dependencies.Folders?.CheckUse(path, this);
+
     public void RequestNewTasks() => _newTasks.Release();
 
     public void Fail(Exception cause) => _failed.TrySetException(cause);

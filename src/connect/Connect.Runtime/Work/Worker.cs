@@ -63,7 +63,10 @@ internal sealed partial class Worker : IAsyncDisposable
 
         // Throws for an invalid setting, so that the worker fails at its start.
         _ = ExactlyOnce.IsEnabled(options.Settings);
-        var providers = new ConfigProviders(options.Settings, sentence => SecretIsInvalid(_logger, sentence));
+        var providers = new ConfigProviders(
+            options.Settings,
+            sentence => SecretIsInvalid(_logger, sentence),
+            confinesLinks: options.Folders is { IsStrict: true });
         Store = new ConnectStore(client, options, _logger);
         _publisher = new StatusPublisher(Store, address, time, _logger);
         _drops = new JobDrops(_publisher, Store, time);

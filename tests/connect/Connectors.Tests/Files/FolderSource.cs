@@ -32,6 +32,9 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
     /// <summary>The clock for the tasks. A change takes effect at the next start.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
+    /// <summary>Stands in for the check of a secured worker.</summary>
+    public Action<string> OnCheckPath { get; set; } = _ => { };
+
     public string ConnectorName => "shop";
 
     public ILogger Logger => NullLogger.Instance;
@@ -151,6 +154,8 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
 
     public void ReportDropped(string position, string cause, long count = 1) =>
         Dropped.Enqueue((position, cause, count));
+
+    public void CheckPath(string path) => OnCheckPath(path);
 
     public void RequestNewTasks()
     {

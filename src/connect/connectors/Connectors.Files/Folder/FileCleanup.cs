@@ -1,9 +1,10 @@
 using System.Globalization;
+using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
 /// <summary>Moves or deletes files that have been read, and moves rejected files to the error folder.</summary>
-internal sealed class FileCleanup(SpoolSettings settings)
+internal sealed class FileCleanup(SpoolSettings settings, IPluginContext context)
 {
     /// <exception cref="IOException">The file cannot be moved or deleted.</exception>
     /// <exception cref="UnauthorizedAccessException">The file may not be moved or deleted.</exception>
@@ -12,6 +13,7 @@ internal sealed class FileCleanup(SpoolSettings settings)
         switch (settings.Cleanup)
         {
             case CleanupPolicy.DELETE:
+                context.CheckPath(Path.GetDirectoryName(file.Path)!);
                 File.Delete(file.Path);
                 RemoveEmptyFolders(file);
                 break;
@@ -48,8 +50,9 @@ internal sealed class FileCleanup(SpoolSettings settings)
             EnsureWritable(settings.Input);
         }
 
-        static void EnsureWritable(string folder)
+        void EnsureWritable(string folder)
         {
+            context.CheckPath(folder);
             Directory.CreateDirectory(folder);
             using var _ = File.Create(
                 Path.Combine(folder, $".milena-{Guid.NewGuid():N}.tmp"), bufferSize: 1, FileOptions.DeleteOnClose);
@@ -59,6 +62,8 @@ internal sealed class FileCleanup(SpoolSettings settings)
     private void MoveToFolder(FoundFile file, string folder)
     {
         var destination = Path.Combine(folder, file.Name.Replace('/', Path.DirectorySeparatorChar));
+        context.CheckPath(Path.GetDirectoryName(file.Path)!);
+        context.CheckPath(Path.GetDirectoryName(destination)!);
         Directory.CreateDirectory(Path.GetDirectoryName(destination)!);
         if (File.Exists(destination))
         {

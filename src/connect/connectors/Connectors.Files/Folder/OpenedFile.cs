@@ -20,14 +20,9 @@ internal sealed class OpenedFile : IDisposable
 
     /// <exception cref="IOException">The file cannot be read, or is gone.</exception>
     /// <exception cref="UnauthorizedAccessException">The file may not be read.</exception>
-    public OpenedFile(FoundFile found)
+    public OpenedFile(FoundFile found, IPluginContext context)
     {
-        _handle = File.OpenHandle(
-            found.Path,
-            FileMode.Open,
-            FileAccess.Read,
-            FileShare.ReadWrite | FileShare.Delete,
-            FileOptions.SequentialScan);
+        _handle = context.OpenFile(found.Path, options: FileOptions.SequentialScan);
         Found = found with { Length = RandomAccess.GetLength(_handle), Modified = File.GetLastWriteTimeUtc(_handle) };
     }
 

@@ -55,7 +55,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         _format = createFormat(config, _settings);
         _format.Start(context);
         _folder = new InputFolder(_settings, _format.Endings);
-        _cleanup = new FileCleanup(_settings);
+        _cleanup = new FileCleanup(_settings, context);
         _notes = new FileNotes(context);
         return Task.CompletedTask;
     }
@@ -119,6 +119,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         var startTimestamp = Stopwatch.GetTimestamp();
         try
         {
+            _context.CheckPath(_settings.Input);
             if (!_isCleanupPrepared && !_context.IsPreview && Directory.Exists(_settings.Input))
             {
                 _cleanup.Prepare();
@@ -185,8 +186,11 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             return null;
         }
 
+        _context.CheckPath(_settings.Error);
+
         // A folder that cannot be listed must not stop the reading of new files.
         var options = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = true };
+        options.AttributesToSkip |= FileAttributes.ReparsePoint;
         return Path.GetFileName(Directory.EnumerateFiles(_settings.Error, "*", options).FirstOrDefault());
     }
 
@@ -220,7 +224,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         var offset = _states.FindOffset(found.Name);
         try
         {
-            file = new OpenedFile(found);
+            file = new OpenedFile(found, _context);
             var partition = new Dictionary<string, object?> { [FileOffset.PartitionKey] = found.Name };
             offset ??= FileOffset.Read(await _context.FindOffsetAsync(partition, cancellation));
             if (IsCleanupOverdue(file, offset))

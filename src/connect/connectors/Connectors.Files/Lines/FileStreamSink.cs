@@ -54,7 +54,7 @@ internal sealed class FileStreamSinkTask : SinkTask
         var path = Path.GetFullPath(config.GetString(FileStreamSinkConnector.File));
         _mutex = LocksByPath.GetOrAdd(path, _ => new Lock());
         _file = new FileStream(
-            path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            context.OpenFile(path, FileMode.OpenOrCreate, FileAccess.Write), FileAccess.Write, bufferSize: 0);
         lock (_mutex)
         {
             if (EndsWithinLine(path))

@@ -103,7 +103,7 @@ internal sealed class FileStreamSourceTask : SourceTask
     /// <summary>Opens the path again, because a new file may have replaced the one that is open.</summary>
     private List<SourceRecord> ReopenAndReadBatch()
     {
-        var file = RotatedFiles.OpenShared(_path);
+        var file = RotatedFiles.OpenShared(_path, _context);
         if (file is null)
         {
             ReportStatusUntilOpened($"{_path} is not there yet.");
@@ -206,7 +206,7 @@ internal sealed class FileStreamSourceTask : SourceTask
 
         foreach (var generation in Enumerable.Reverse(generations))
         {
-            var file = RotatedFiles.OpenShared(generation.FullName);
+            var file = RotatedFiles.OpenShared(generation.FullName, _context);
             if (file is not null && BeginsWithReadBytes(file))
             {
                 SwitchToFile(file);

@@ -1,3 +1,5 @@
+using Milena.Connect.Api;
+
 namespace Milena.Connectors.Files;
 
 /// <summary>Finds the earlier generations of a log file, such as <c>app.log.1</c> or <c>app.log-20260131</c>.</summary>
@@ -17,12 +19,11 @@ internal static class RotatedFiles
 
     /// <summary>Opens a file so that its writer can still append to it, rename it and delete it.</summary>
     /// <returns>Null if the file is missing.</returns>
-    public static FileStream? OpenShared(string path)
+    public static FileStream? OpenShared(string path, IPluginContext context)
     {
         try
         {
-            return new FileStream(
-                path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            return new FileStream(context.OpenFile(path), FileAccess.Read, bufferSize: 0);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
