@@ -29,8 +29,7 @@ public static class MirrorDecisions
         {
             MirrorAction.Start => StartMirror(image, mirror, request),
             _ when mirror is null => Reject(ErrorCode.ResourceNotFound, $"There is no mirror '{request.Mirror}'."),
-            MirrorAction.Change =>
-                ValidateAndStoreMirror(image, mirror with { Settings = SettingsAfter(mirror, request) }),
+            MirrorAction.Change => ChangeMirror(image, mirror, request),
             MirrorAction.Stop => StopMirror(image, mirror, deleteTopics: request.IsFinal),
             MirrorAction.Pause or MirrorAction.Resume or MirrorAction.Switch or MirrorAction.Return
                 or MirrorAction.SetAside => DecideTopicAction(image, mirror, request, context),
@@ -122,6 +121,17 @@ public static class MirrorDecisions
 
         return ValidateAndStoreMirror(
             image, new MirrorImage(request.Mirror, settings, request.SourceClusterId, IsPaused: false));
+    }
+
+    private static Decision ChangeMirror(MetadataImage image, MirrorImage mirror, AlterMirrorRequest request)
+    {
+        var settings = SettingsAfter(mirror, request);
+        if (MirrorCredentials.FindExposure(mirror.Settings, settings, request) is { } problem)
+        {
+            return Reject(ErrorCode.InvalidConfig, problem);
+        }
+
+        return ValidateAndStoreMirror(image, mirror with { Settings = settings });
     }
 
     private static Decision ValidateAndStoreMirror(MetadataImage image, MirrorImage mirror)

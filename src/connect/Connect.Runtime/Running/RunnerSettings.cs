@@ -219,11 +219,12 @@ internal static class RunnerSettings
         var converterSettings = settings
             .Where(setting => setting.Key == name || setting.Key.StartsWith($"{name}.", StringComparison.Ordinal))
             .ToDictionary();
-        return new SettingCheck(
-            name,
-            () => new RecordConverters(
-                dependencies.Plugins, dependencies.Schemas, converterSettings, dependencies.WorkerSettings)
-                .Dispose());
+        return new SettingCheck(name, () =>
+        {
+            RegistrySettings.CheckInheritedCredentials(name, converterSettings, dependencies.WorkerSettings);
+            using var _ = new RecordConverters(
+                dependencies.Plugins, dependencies.Schemas, converterSettings, dependencies.WorkerSettings);
+        });
     }
 
     private static string? FindOverrideInMessage(string message, IReadOnlyDictionary<string, string?> settings) =>

@@ -96,6 +96,30 @@ internal sealed class RegistrySettings
         },
     ];
 
+    /// <summary>Keeps a connector from sending its worker's credentials to a registry of its own choice.</summary>
+    /// <param name="converter">Such as <c>value.converter</c>.</param>
+    /// <exception cref="ConfigException">The connector has another URL, and inherits the credentials.</exception>
+    public static void CheckInheritedCredentials(
+        string converter, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+    {
+        var urlSetting = $"{converter}.{Url}";
+        var url = connector.GetValueOrDefault(urlSetting);
+        var inheritsSettings = connector.GetValueOrDefault(converter) is null;
+        if (!inheritsSettings || string.IsNullOrEmpty(url) || url == worker.GetValueOrDefault(urlSetting))
+        {
+            return;
+        }
+
+        foreach (var secret in new[] { $"{converter}.{User}", $"{converter}.{Token}" })
+        {
+            if (!string.IsNullOrEmpty(worker.GetValueOrDefault(secret)) && !connector.ContainsKey(secret))
+            {
+                throw new ConfigException(
+                    $"{urlSetting} would get the worker's {secret}. Set that too, to an empty text if none is needed.");
+            }
+        }
+    }
+
     /// <param name="name">The name of the record or message; null if the schema has none.</param>
     /// <exception cref="DataException">The strategy needs a name.</exception>
     public string GetSubject(string topic, string? name) => _strategy switch

@@ -23,6 +23,39 @@ public sealed class MirrorStateTests
         Assert.Equal(ErrorCode.None, Start());
     }
 
+    [Theory]
+    [InlineData("bootstrap.servers", "source:9092,other:9092")]
+    [InlineData("security.protocol", "SASL_PLAINTEXT")]
+    [InlineData("sasl.mechanism", "PLAIN")]
+    [InlineData("ssl.endpoint.identification.algorithm", "")]
+    [InlineData("ssl.truststore.location", "other.pem")]
+    [InlineData("sasl.oauthbearer.token.endpoint.url", "https://other/token")]
+    public void A_stored_password_goes_to_a_new_recipient_only_if_it_is_given_again(string name, string value)
+    {
+        var password = ("sasl.password", "secret");
+        Start();
+        Assert.Equal(
+            ErrorCode.None,
+            Change(
+                ("security.protocol", "SASL_SSL"), ("sasl.mechanism", "SCRAM-SHA-512"), ("sasl.username", "ada"),
+                password));
+
+        Assert.Equal(ErrorCode.None, Change(("topics", "orders"), ("bootstrap.servers", "source:9092")));
+        Assert.Equal(ErrorCode.InvalidConfig, Change((name, value)));
+        Assert.Equal(ErrorCode.None, Change((name, value), password));
+
+        ErrorCode Change(params (string Name, string Value)[] changes) => AlterMirror(
+            MirrorAction.Change,
+            new()
+            {
+                Settings =
+                [
+                    .. changes.Select(
+                        change => new AlterMirrorRequest.Setting { Name = change.Name, Value = change.Value }),
+                ],
+            });
+    }
+
     [Fact]
     public void Stale_state_changes_are_rejected_and_a_forced_cutover_cannot_be_reverted()
     {
