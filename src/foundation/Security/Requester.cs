@@ -26,6 +26,13 @@ public sealed record Requester(Principal Principal, string Host)
         return $"{GroupsPrefix}{groups}/{Prefix}{Host}/{Principal}";
     }
 
+    /// <summary>Reads the result of <see cref="ToString"/>, as a service stores it with a user's work.</summary>
+    public static Requester FromText(string text)
+    {
+        var (principal, host) = Parse(text);
+        return new Requester(principal, host ?? "");
+    }
+
     /// <summary>
     /// Parses a principal alone, or the result of <see cref="ToString"/>, which includes the address and the groups.
     /// </summary>
