@@ -13,6 +13,7 @@ namespace Milena.Connect.Modules;
 public sealed class ConnectModule(params string[] connectors) : NodeModule
 {
     private const string PluginPathKey = "milena.connect.plugin-path";
+    private const string StrictAclsKey = "milena.connect.acls.strict";
 
     private static readonly SettingSection WorkerSection = new("connect");
 
@@ -24,7 +25,7 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
     public override IReadOnlyList<string> Keys =>
-        [PluginPathKey, AllowedFolders.FoldersKey, AllowedFolders.StrictKey, .. HubSettings.Keys];
+        [PluginPathKey, AllowedFolders.FoldersKey, AllowedFolders.StrictKey, StrictAclsKey, .. HubSettings.Keys];
 
     public override IEnumerable<(string Alias, string Key)> Aliases => [("plugin.path", PluginPathKey)];
 
@@ -54,6 +55,7 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
         {
             FileFolders = SettingValues.Paths(given.Own.GetValueOrDefault(AllowedFolders.FoldersKey, "")),
             HasStrictFolders = given.Own.Flag(AllowedFolders.StrictKey, false),
+            HasStrictAcls = given.Own.Flag(StrictAclsKey, false),
         };
     }
 
@@ -78,6 +80,8 @@ public sealed record ConnectSettings(
     internal IReadOnlyList<string> FileFolders { get; init; } = [];
 
     internal bool HasStrictFolders { get; init; }
+
+    internal bool HasStrictAcls { get; init; }
 
     /// <summary>
     /// The config, offset and status topics, in that order. Without worker settings only constants are read, which

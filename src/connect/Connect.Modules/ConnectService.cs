@@ -8,6 +8,8 @@ using Milena.Data.Modules;
 using Milena.Host;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
+using Milena.Http;
+using Milena.Security;
 
 namespace Milena.Connect.Modules;
 
@@ -109,11 +111,15 @@ internal sealed class ConnectService(
             PluginPath = settings.PluginPath,
             LogLevel = level,
             Folders = settings.CreateAllowedFolders(Node.Http.HasLogins),
+            GetUserPermissions = settings.HasStrictAcls ? GetUserPermissions : null,
             FindCoordinatorProblem = Node.FindCoordinatorProblem,
             FindPackages = packages.FindAsync,
             Hub = CreateHubOptions(packages),
         };
     }
+
+    private HttpCaller GetUserPermissions(Requester user) =>
+        Node.Http.CallerOf(user) with { Request = ("Connect.connector", null) };
 
     private HubOptions? CreateHubOptions(NodePackages packages)
     {

@@ -1,5 +1,7 @@
 using System.Collections.ObjectModel;
 using Microsoft.Extensions.Logging;
+using Milena.Http;
+using Milena.Security;
 
 namespace Milena.Connect.Runtime;
 
@@ -148,6 +150,12 @@ public sealed record ConnectOptions
 
     /// <summary>Restricts the files that connectors may use; null for no restriction.</summary>
     public AllowedFolders? Folders { get; init; }
+
+    /// <summary>
+    /// Returns a user's permissions. If it is set, a connector uses only the topics that its owner may use, and only
+    /// readers of these topics see the texts of its status.
+    /// </summary>
+    public Func<Requester, HttpCaller>? GetUserPermissions { get; init; }
 
     /// <summary>
     /// Given a group ID, returns why the cluster currently cannot confirm the group's membership, or null if it can.

@@ -102,7 +102,7 @@ public sealed class ConnectServer : IAsyncDisposable
     {
         try
         {
-            await _connectors.CreateAsync(body, cancellation);
+            await _connectors.CreateAsync(body, caller: null, cancellation);
         }
         catch (RejectedException e)
         {

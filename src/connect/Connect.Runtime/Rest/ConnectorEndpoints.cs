@@ -72,8 +72,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
                 if (expanded.Contains("status"))
                 {
                     json.WritePropertyName("status");
-                    StateEndpoints.WriteConnectorStatus(
-                        json, worker, connector, withRates: StateEndpoints.WantsRates(context));
+                    StateEndpoints.WriteShownStatus(json, context, worker, connector);
                 }
 
                 json.WriteEndObject();
@@ -86,13 +85,14 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     public async Task CreateAsync(HttpContext context)
     {
         var body = await ConnectRequests.ReadBodyAsync(context);
-        var stored = await CreateAsync(body, context.RequestAborted);
+        var stored = await CreateAsync(body, context.Caller(), context.RequestAborted);
         await RespondWithConnectorAsync(context, stored);
     }
 
     /// <param name="body">A request body of <c>POST /connectors</c>.</param>
+    /// <param name="caller">Null without a login.</param>
     /// <exception cref="RejectedException">The connector exists, or its settings are wrong.</exception>
-    public async Task<Stored> CreateAsync(JsonElement body, CancellationToken cancellation)
+    public async Task<Stored> CreateAsync(JsonElement body, HttpCaller? caller, CancellationToken cancellation)
     {
         if (!body.TryGetProperty("config", out var config))
         {
@@ -108,7 +108,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
         name = name?.Trim() ?? "";
         var state = ReadInitialState(body);
-        var stored = await ValidateAndStoreAsync(name, _ => settings, state, mayExist: false, cancellation);
+        var stored = await ValidateAndStoreAsync(name, caller, _ => settings, state, mayExist: false, cancellation);
         return stored with { Warnings = [.. ConnectorKeys.CheckRequest(body), .. stored.Warnings] };
     }
 
@@ -291,7 +291,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         HttpContext context, Func<ConnectorConfig?, Dictionary<string, string?>> change)
     {
         var name = context.PathValue("connector")!;
-        var stored = await ValidateAndStoreAsync(name, change, initial: null, mayExist: true, context.RequestAborted);
+        var stored = await ValidateAndStoreAsync(
+            name, context.Caller(), change, initial: null, mayExist: true, context.RequestAborted);
         await RespondWithConnectorAsync(context, stored);
     }
 
@@ -299,6 +300,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     /// <param name="initial">The state of a new connector; null to start it at once.</param>
     private async Task<Stored> ValidateAndStoreAsync(
         string name,
+        HttpCaller? caller,
         Func<ConnectorConfig?, Dictionary<string, string?>> change,
         TargetState? initial,
         bool mayExist,
@@ -326,16 +328,31 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             // Validate outside the lock: a connector may call a server that does not respond, and changes to other
             // connectors must not wait for that.
             IReadOnlyList<ConfigProblem> warnings = [];
+            var owner = ConnectorOwner.Format(caller) ?? old?.Owner;
             if (!MirroredConnectors.ChangesOnlyToken(old, settings))
             {
                 warnings = await Validation.ThrowIfInvalidAsync(worker, name, settings, cancellation);
+                ThrowIfOwnerIsDenied(worker, owner, settings);
             }
 
             await ConnectRequests.CreateTopicsAsync(worker, cancellation);
-            if (await TryWriteConfigAsync(worker, name, settings, initial, old, cancellation) is { } written)
+            if (await TryWriteConfigAsync(worker, name, settings, owner, initial, old, cancellation) is { } written)
             {
                 return new Stored(worker, written, IsNew: old is null, warnings);
             }
+        }
+    }
+
+    private static void ThrowIfOwnerIsDenied(Worker worker, string? owner, Dictionary<string, string?> settings)
+    {
+        var isSink = ConnectRequests.GetConnectorType(worker, settings) == PluginKinds.NameOf(PluginKind.Sink);
+        try
+        {
+            worker.Dependencies.GetOwner(owner).CheckSettings(worker.Dependencies.Resolve(settings), isSink);
+        }
+        catch (OwnerDeniedException e)
+        {
+            throw new RejectedException(HttpAccess.Forbidden, e.Message, e);
         }
     }
 
@@ -344,6 +361,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         Worker worker,
         string name,
         Dictionary<string, string?> settings,
+        string? owner,
         TargetState? initial,
         ConnectorConfig? old,
         CancellationToken cancellation)
@@ -357,7 +375,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
                 return null;
             }
 
-            List<KeyValuePair<string, byte[]?>> records = [ConfigReplay.CreateConnectorRecord(name, settings)];
+            List<KeyValuePair<string, byte[]?>> records = [ConfigReplay.CreateConnectorRecord(name, settings, owner)];
             if (old is null)
             {
                 // Write the target state before the settings, so that a connector that is created as stopped runs no
@@ -375,7 +393,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
                 await worker.Store.WriteConfigsAsync(
                     [
                         ConfigReplay.CreateTargetRecord(name, first.Target),
-                        ConfigReplay.CreateConnectorRecord(name, first.Settings),
+                        ConfigReplay.CreateConnectorRecord(name, first.Settings, first.Owner),
                     ],
                     cancellation);
                 return null;

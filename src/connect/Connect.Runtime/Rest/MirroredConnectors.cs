@@ -18,8 +18,7 @@ internal static class MirroredConnectors
 
     /// <summary>Removes the mirror's token from a copy, before the copy starts or a user changes its offsets.</summary>
     /// <exception cref="RejectedException">The mirror has not released the copy.</exception>
-    public static async Task TakeOwnershipAsync(
-        Worker worker, ConnectorConfig connector, CancellationToken cancellation)
+    public static async Task TakeOwnershipAsync(HttpContext context, Worker worker, ConnectorConfig connector)
     {
         if (connector.Settings.GetValueOrDefault(Token) is not { } token)
         {
@@ -34,8 +33,10 @@ internal static class MirroredConnectors
                     + $"If the source is gone, take it as it is: milena connect apply {connector.Name} --unset {Token}");
         }
 
+        var owner = ConnectorOwner.Format(context.Caller()) ?? connector.Owner;
         await worker.Store.WriteConfigsAsync(
-            [ConfigReplay.CreateConnectorRecord(connector.Name, connector.Settings.Remove(Token))], cancellation);
+            [ConfigReplay.CreateConnectorRecord(connector.Name, connector.Settings.Remove(Token), owner)],
+            context.RequestAborted);
     }
 
     /// <summary>
@@ -48,7 +49,7 @@ internal static class MirroredConnectors
     {
         if (!ConnectRequests.ReadQueryFlag(context, "mirror"))
         {
-            return TakeOwnershipAsync(worker, connector, context.RequestAborted);
+            return TakeOwnershipAsync(context, worker, connector);
         }
 
         if (!connector.Settings.ContainsKey(Token))

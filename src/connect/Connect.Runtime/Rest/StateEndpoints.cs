@@ -12,7 +12,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         var (worker, connector) = await requests.GetConnectorAsync(context, name =>
             $"The connector {name} has no status: it does not exist, or has not started yet.");
         await ConnectRequests.RespondAsync(
-            context, json => WriteConnectorStatus(json, worker, connector, withRates: WantsRates(context)));
+            context, json => WriteShownStatus(json, context, worker, connector));
     }
 
     public async Task GetTaskAsync(HttpContext context)
@@ -21,10 +21,10 @@ internal sealed class StateEndpoints(ConnectRequests requests)
             $"The task {name}-{context.PathValue("task")} has no status: it does not exist, or has not started yet.";
         var (worker, connector) = await requests.GetConnectorAsync(context, DescribeUnknownTask);
         var task = ReadTaskIndex(context, connector, DescribeUnknownTask);
+        var status = MapStatus(
+            worker.Store.Statuses.Find(connector.Name, task), FindRedaction(context, worker, connector));
         await ConnectRequests.RespondAsync(
-            context,
-            json => WriteStatus(
-                json, task, worker.Store.Statuses.Find(connector.Name, task), FindUnconfirmed(worker, connector)));
+            context, json => WriteStatus(json, task, status, FindUnconfirmed(worker, connector)));
     }
 
     public async Task SetTargetAsync(HttpContext context, TargetState target)
@@ -33,7 +33,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         var isStopping = target == TargetState.Stopped;
         if (!isStopping)
         {
-            await MirroredConnectors.TakeOwnershipAsync(worker, connector, context.RequestAborted);
+            await MirroredConnectors.TakeOwnershipAsync(context, worker, connector);
         }
 
         await worker.Store.WriteConfigsAsync(
@@ -141,11 +141,23 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         await worker.Store.WriteStatusesAsync(records, cancellation);
     }
 
-    public static bool WantsRates(HttpContext context) => ConnectRequests.ReadQueryFlag(context, "rates");
+    /// <summary>Writes a connector's status as the client has asked for it, and may see it.</summary>
+    public static void WriteShownStatus(
+        Utf8JsonWriter json, HttpContext context, Worker worker, ConnectorConfig connector) =>
+        WriteConnectorStatus(
+            json,
+            worker,
+            connector,
+            FindRedaction(context, worker, connector),
+            withRates: ConnectRequests.ReadQueryFlag(context, "rates"));
+
+    private static Func<PluginStatus, PluginStatus>? FindRedaction(
+        HttpContext context, Worker worker, ConnectorConfig connector) =>
+        worker.ShowsStatusTexts(context.Caller(), connector) ? null : StatusRedaction.HideTexts;
 
     /// <param name="change">Maps a known status to the one to show; null shows it unchanged.</param>
     /// <param name="changeTasks">Whether <paramref name="change"/> is for the tasks too.</param>
-    public static void WriteConnectorStatus(
+    private static void WriteConnectorStatus(
         Utf8JsonWriter json,
         Worker worker,
         ConnectorConfig connector,

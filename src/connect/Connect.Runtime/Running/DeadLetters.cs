@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Milena.Client;
 using Milena.Connect.Api;
+using Milena.Security;
 
 namespace Milena.Connect.Runtime;
 
@@ -78,6 +79,7 @@ internal sealed class DeadLetters : IAsyncDisposable
     public async ValueTask AddAsync(
         ConsumedRecord<byte[], byte[]> record, RecordFailure failure, CancellationToken cancellation)
     {
+        _setup.Owner.Require(Operation.Write, Resource.Topic(_topic));
         if (!_topicExists)
         {
             await DeadLetterTopic.CreateIfMissingAsync(_setup, _topic, _replicas, cancellation);

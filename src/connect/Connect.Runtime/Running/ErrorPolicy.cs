@@ -114,7 +114,7 @@ internal sealed partial class ErrorPolicy
                 _task.SetFailure(FailureTracker.Records, e.Message);
                 await Task.Delay(GetRetryDelay(attempt, e), _time, cancellation);
             }
-            catch (Exception e) when (!cancellation.IsCancellationRequested)
+            catch (Exception e) when (e is not OwnerDeniedException && !cancellation.IsCancellationRequested)
             {
                 ClearFailure(attempt);
                 var failure = new RecordFailure(processing.Stage, processing.ClassName, e);

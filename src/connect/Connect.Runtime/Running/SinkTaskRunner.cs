@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Model;
+using Milena.Security;
 
 namespace Milena.Connect.Runtime;
 
@@ -226,6 +227,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             ConnectMetrics.CountRead(Setup, records.Count);
             foreach (var topic in records.Select(record => record.Topic).Distinct())
             {
+                Setup.Owner.Require(Operation.Read, Resource.Topic(topic));
                 Setup.Parts.UseTopic(Setup.Connector, topic);
             }
 

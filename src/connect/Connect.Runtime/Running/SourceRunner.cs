@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Connect.Api;
+using Milena.Security;
 
 namespace Milena.Connect.Runtime;
 
@@ -183,6 +184,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
             return null;
         }
 
+        // Before the converters, which may register a schema for the topic.
+        Setup.Owner.Require(Operation.Write, Resource.Topic(record.Topic));
         var headers = new List<KeyValuePair<string, byte[]?>>(record.Headers.Count);
         processing.Set(ErrorStage.HeaderConverter, _converters.HeaderClass);
         foreach (var header in record.Headers)

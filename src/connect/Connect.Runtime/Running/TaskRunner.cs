@@ -26,6 +26,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         // Check file paths here too, because tasks start from their stored settings even if their connector has failed.
         // Discard the warning, which the connector already shows.
         _ = setup.Parts.Folders?.CheckStart(connector, Settings);
+        setup.Owner.CheckSettings(Settings, isSink: connector is SinkConnector);
         var job = new JobId(setup.Connector, setup.Index);
         Logger = setup.Parts.Secrets.CreateRedactingLogger(job, setup.Parts.Logs.CreateLogger($"Milena.Connect.{job}"));
         _shutdownTimeout = WorkerTimes.ReadShutdownTimeout(setup.Parts.WorkerSettings);

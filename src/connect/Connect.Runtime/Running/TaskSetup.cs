@@ -20,6 +20,8 @@ internal sealed record TaskSetup(
     /// </summary>
     public long Version { get; init; }
 
+    public ConnectorOwner Owner { get; init; } = ConnectorOwner.Unrestricted;
+
     /// <summary>The connector's settings, overridden by those of this task.</summary>
     public IReadOnlyDictionary<string, string?> AllSettings { get; } =
         ConnectorSettings.Concat(Settings)
@@ -65,6 +67,9 @@ internal sealed record WorkerDependencies(
 
     /// <inheritdoc cref="ConnectOptions.Folders"/>
     public AllowedFolders? Folders { get; init; }
+
+    /// <summary>Returns the permissions of a <see cref="ConnectorConfig.Owner"/>.</summary>
+    public Func<string?, ConnectorOwner> GetOwner { get; init; } = _ => ConnectorOwner.Unrestricted;
 
     /// <summary>Finds a stored connector by its name.</summary>
     public Func<string, ConnectorConfig?> FindStored { get; init; } = _ => null;

@@ -12,7 +12,7 @@ namespace Milena.Connect.Runtime;
 /// <remarks>
 /// <code>
 /// Key                      Value
-/// connector-NAME           the connector's settings
+/// connector-NAME           the connector's settings, and its owner, which Kafka's workers ignore
 /// task-NAME-INDEX          a task's settings
 /// commit-NAME              the number of tasks
 /// target-state-NAME        started, paused or stopped
@@ -32,6 +32,7 @@ internal sealed class ConfigReplay
 
     private const string LoggerPrefix = "logger-cluster-";
     private const string FencingPrefix = "tasks-fencing-";
+    private const string OwnerMember = "owner";
     private const string FencingTasks = "task-count";
     private const string FencingVersion = "version";
 
@@ -61,14 +62,21 @@ internal sealed class ConfigReplay
     public bool IsLive { get; set; }
 
     public static KeyValuePair<string, byte[]?> CreateConnectorRecord(
-        string name, IReadOnlyDictionary<string, string?>? settings)
+        string name, IReadOnlyDictionary<string, string?>? settings, string? owner = null)
     {
         if (settings is null)
         {
             return CreateTombstone(ConnectorPrefix + name);
         }
 
-        return CreateRecord(ConnectorPrefix + name, json => WriteProperties(json, settings));
+        return CreateRecord(ConnectorPrefix + name, json =>
+        {
+            WriteProperties(json, settings);
+            if (owner is not null)
+            {
+                json.WriteString(OwnerMember, owner);
+            }
+        });
     }
 
     /// <param name="target">Null deletes the target state.</param>
@@ -239,8 +247,12 @@ internal sealed class ConfigReplay
         }
 
         var old = _connectors.GetValueOrDefault(name);
-        var connector =
-            (old ?? CreateEmptyConnector(name)) with { Settings = ReadProperties(settings), Version = offset };
+        var connector = (old ?? CreateEmptyConnector(name)) with
+        {
+            Settings = ReadProperties(settings),
+            Owner = settings.TryGetProperty(OwnerMember, out var owner) ? owner.GetString() : null,
+            Version = offset,
+        };
         if (old is null)
         {
             connector = connector with { AsCreated = connector };

@@ -24,6 +24,9 @@ internal sealed record ConnectorConfig(
     /// <summary>Grows with each change of <see cref="Settings"/>.</summary>
     public long Version { get; init; }
 
+    /// <summary>The user who last set the settings, from <see cref="ConnectorOwner.Format"/>; null for none.</summary>
+    public string? Owner { get; init; }
+
     /// <summary>Grows with each change of <see cref="Tasks"/>.</summary>
     public long TasksVersion { get; init; }
 

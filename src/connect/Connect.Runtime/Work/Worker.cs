@@ -3,8 +3,10 @@ using Akka;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Http;
 using Milena.Platform;
 using Milena.Schemas;
+using Milena.Security;
 
 namespace Milena.Connect.Runtime;
 
@@ -89,6 +91,7 @@ internal sealed partial class Worker : IAsyncDisposable
             Drops = _drops,
             Rates = _rates,
             Folders = options.Folders,
+            GetOwner = GetOwner,
             FindStored = name => Store.Connectors.GetValueOrDefault(name),
             Secrets = _publisher.Secrets,
             Committed = Store.NotifyCommitted,
@@ -125,6 +128,12 @@ internal sealed partial class Worker : IAsyncDisposable
 
         return sinkGroup is null ? null : _options.FindCoordinatorProblem(sinkGroup);
     }
+
+    /// <summary>Whether a client may see the texts of a connector's status, which may quote records.</summary>
+    public bool ShowsStatusTexts(HttpCaller? caller, ConnectorConfig connector) =>
+        caller is null
+        || _options.GetUserPermissions is null
+        || StatusRedaction.MaySeeTexts(caller, connector, Store.Statuses.ListTopics(connector.Name));
 
     private bool IsStandalone => _options.OffsetFile is not null;
 
@@ -181,6 +190,16 @@ internal sealed partial class Worker : IAsyncDisposable
         _rates.Dispose();
         await _publisher.DisposeAsync();
         await Store.DisposeAsync();
+    }
+
+    private ConnectorOwner GetOwner(string? owner)
+    {
+        if (owner is null || _options.GetUserPermissions is not { } getPermissions)
+        {
+            return ConnectorOwner.Unrestricted;
+        }
+
+        return new ConnectorOwner(getPermissions(Requester.FromText(owner)));
     }
 
     private PluginCatalog CreatePluginCatalog()

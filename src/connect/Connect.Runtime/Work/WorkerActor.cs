@@ -180,7 +180,8 @@ internal sealed partial class WorkerActor : ReceiveActor
                 _dependencies.Resolve(settings),
                 _dependencies)
             {
-                Version = connector.TasksVersion
+                Version = connector.TasksVersion,
+                Owner = _dependencies.GetOwner(connector.Owner),
             });
     }
 
