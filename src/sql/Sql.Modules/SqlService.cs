@@ -106,6 +106,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     private SqlOptions WithNodeSettings(SqlOptions options) => WithConnectWorker(options) with
     {
         NodesHandler = Node.Http.PeerHandler,
+        GetUserPermissions = settings.HasStrictAcls ? Node.Http.CallerOf : null,
         IdentitySlot = () => Node.IdentitySlot,
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
         ObserveTopicSettings = ObserveTopicSettings,
@@ -135,7 +136,12 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
 
         if (Node.EndpointOf("connect")?.Address is { } localWorkerUrl)
         {
-            return options with { ConnectUrl = localWorkerUrl, ConnectHandler = Node.Http.HandlerFor(Name) };
+            return options with
+            {
+                ConnectUrl = localWorkerUrl,
+                ConnectHandler = Node.Http.HandlerFor(Name),
+                CreateUserConnectHandler = Node.Http.HandlerFor,
+            };
         }
 
         if (Node.Configuration.Remote is { } remote && remote.UrlOf(RemoteSettings.ConnectUrl) is { } url)

@@ -1,5 +1,7 @@
+using Milena.Http;
 using Milena.Model;
 using Milena.Platform;
+using Milena.Security;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Running;
 
@@ -78,6 +80,18 @@ public sealed record SqlOptions
     public HttpMessageHandler? ConnectHandler { get; init; }
 
     /// <summary>
+    /// Creates a handler that calls the Connect worker as a user, who then owns the connectors that statements create.
+    /// Null if the worker takes only <see cref="ConnectHandler"/>.
+    /// </summary>
+    public Func<Requester, HttpMessageHandler?>? CreateUserConnectHandler { get; init; }
+
+    /// <summary>
+    /// Returns a user's permissions. If it is set, a persistent query runs only while its owner may use its topics, and
+    /// errors that may quote records reach only readers of these topics.
+    /// </summary>
+    public Func<Requester, HttpCaller>? GetUserPermissions { get; init; }
+
+    /// <summary>
     /// Creates the handler for requests to other nodes. Needed if the system does not trust their certificates.
     /// </summary>
     public Func<HttpMessageHandler>? NodesHandler { get; init; }
@@ -143,7 +157,11 @@ public sealed record SqlOptions
 
     /// <summary>Reads the processing log options; null if <see cref="Settings"/> does not enable the log.</summary>
     /// <exception cref="FormatException">A value is of the wrong kind.</exception>
-    internal ProcessingLogOptions? ReadProcessingLog() => ProcessingLogOptions.Of(Settings, ServiceId);
+    internal ProcessingLogOptions? ReadProcessingLog()
+    {
+        var log = ProcessingLogOptions.Of(Settings, ServiceId);
+        return log is null ? null : log with { HasCauses = log.HasRows || GetUserPermissions is null };
+    }
 
     /// <summary>The topic that stores all statements.</summary>
     public string CommandTopic => $"_confluent-ksql-{ServiceId}_command_topic";

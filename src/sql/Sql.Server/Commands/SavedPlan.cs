@@ -55,6 +55,7 @@ namespace Milena.Sql.Server.Commands;
 /// Null unless the kind is "recover". An older node waits there and keeps running the query, which holds a rebuild back
 /// until that node is upgraded.
 /// </param>
+/// <param name="Owner">See <see cref="Plan.Owner"/>. Older nodes ignore it.</param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
     string? Id = null,
@@ -77,7 +78,8 @@ internal sealed record SavedPlan(
     IReadOnlyDictionary<string, string>? Groups = null,
     SavedViewQuery? View = null,
     IReadOnlyDictionary<string, LogMark>? Logs = null,
-    SavedRecovery? Recovery = null)
+    SavedRecovery? Recovery = null,
+    string? Owner = null)
 {
     /// <summary>The name of the record header that holds the plan.</summary>
     public const string Header = "milena.plan";
@@ -85,8 +87,8 @@ internal sealed record SavedPlan(
     private const string ExactLiterals = "-with-exact-literals";
     private const string ResumeInNewGroups = "resume-in-new-groups";
 
-    public static byte[] Write(Change change) =>
-        JsonSerializer.SerializeToUtf8Bytes(FromChange(change), SavedPlanJson.Default.SavedPlan);
+    public static byte[] Write(Change change) => JsonSerializer.SerializeToUtf8Bytes(
+        FromChange(change) with { Owner = change.Owner }, SavedPlanJson.Default.SavedPlan);
 
     /// <param name="statement">The statement that the plan was made for. The query is taken from it.</param>
     /// <exception cref="JsonException">The plan is unreadable.</exception>
@@ -94,7 +96,7 @@ internal sealed record SavedPlan(
     public static Change Read(byte[] json, Statement statement)
     {
         var plan = JsonSerializer.Deserialize(json, SavedPlanJson.Default.SavedPlan)!;
-        return (plan.Change, statement) switch
+        Change change = (plan.Change, statement) switch
         {
             ("source", _) => new AddSource(plan.Sink!.ToSource(statement.Text), plan.OrReplace),
             ("query" or "replace" or $"query{ExactLiterals}" or $"replace{ExactLiterals}", CreateAs create) =>
@@ -118,6 +120,7 @@ internal sealed record SavedPlan(
                 throw new SqlException("The plan is that of a query, and the statement has none."),
             _ => throw new LaterVersionException(plan.Change),
         };
+        return change with { Owner = plan.Owner };
     }
 
     private static SavedPlan FromChange(Change change) => change switch

@@ -571,7 +571,8 @@ public sealed class StatementMirror(
             JsonSerializer.SerializeToUtf8Bytes(command, CommandJson.Default.Command),
             headers:
             [
-                new(SavedPlan.Header, SavedPlan.Write(change)),
+                // The source's users need not exist here, and a failover must not stop at their permissions.
+                new(SavedPlan.Header, SavedPlan.Write(change with { Owner = null })),
                 new(CommandRecord.OriginHeader, Encoding.UTF8.GetBytes(origin)),
             ],
             partition: 0,

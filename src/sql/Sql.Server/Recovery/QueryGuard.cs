@@ -31,6 +31,7 @@ internal sealed partial class QueryGuard(
     private readonly string _group = options.GroupOf(query);
     private readonly ChangeSignal _checkRequested = new();
     private readonly FileQueryTopics? _fileTopics = catalog.CanRecover ? null : new(options, logger);
+    private readonly QueryOwners _owners = new(options.GetUserPermissions);
     private volatile bool _isChecking = true;
     private volatile WorkHealth? _hold;
 
@@ -49,6 +50,11 @@ internal sealed partial class QueryGuard(
     {
         while (true)
         {
+            if (_owners.FindDenial(query) is { } denial)
+            {
+                throw new SqlException(denial);
+            }
+
             var hold = await FindHoldAsync(isRunning: false, cancellation);
             PublishStatus(hold, isChecking: hold is null);
             if (hold is not null)
@@ -268,8 +274,13 @@ internal sealed partial class QueryGuard(
             await Task.WhenAny(_checkRequested.Next(), Task.Delay(CheckInterval, cancellation));
             cancellation.ThrowIfCancellationRequested();
         }
-        while (await FindHoldAsync(isRunning: true, cancellation) is null && !await HasMismatchAsync(cancellation));
+        while (await MayContinueAsync(cancellation));
     }
+
+    private async Task<bool> MayContinueAsync(CancellationToken cancellation) =>
+        _owners.FindDenial(query) is null
+        && await FindHoldAsync(isRunning: true, cancellation) is null
+        && !await HasMismatchAsync(cancellation);
 
     private async Task<bool> HasMismatchAsync(CancellationToken cancellation)
     {

@@ -37,7 +37,7 @@ internal static class ProcessingEntries
             "kafkaStreamsThreadError",
         ];
 
-    public static byte[] CreateDeserializationError(string query, FailedRecord failed, bool hasRows)
+    public static byte[] CreateDeserializationError(string query, FailedRecord failed, Exception? cause, bool hasRows)
     {
         var record = failed.Record;
         var target = failed.IsOfKey ? "key" : "value";
@@ -47,7 +47,7 @@ internal static class ProcessingEntries
             ["target"] = target,
             ["errorMessage"] = $"The {target} of the record of {record.TopicPartition} at offset {record.Offset} cannot be read.",
             ["recordB64"] = hasRows && bytes is { Length: <= MaxRecordLength } ? Convert.ToBase64String(bytes) : null,
-            ["cause"] = ListCauses(failed.Error),
+            ["cause"] = ListCauses(cause),
             ["topic"] = record.Topic,
         });
     }
@@ -65,7 +65,7 @@ internal static class ProcessingEntries
     }
 
     /// <param name="node">The address of the node whose part of the query has failed.</param>
-    public static byte[] CreateQueryFailure(string query, string node, Exception error) =>
+    public static byte[] CreateQueryFailure(string query, string node, Exception? error) =>
         SerializeEntry(query, ThreadErrorType, new JsonObject
         {
             ["errorMessage"] = "The query has failed, and starts again.",

@@ -60,14 +60,18 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
     public void LogSetupFailure(Exception error) => NotSetUp(logger, options.Topic, error.Message);
 
     public void WriteDeserializationError(Plan query, FailedRecord failed) =>
-        WriteInBackground(ProcessingEntries.CreateDeserializationError(query.Id, failed, options.HasRows));
+        WriteInBackground(
+            ProcessingEntries.CreateDeserializationError(query.Id, failed, FilterCause(failed.Error), options.HasRows));
 
     public void WriteProcessingError(Plan query, string message, Exception? cause, object?[]? row) =>
         WriteInBackground(
-            ProcessingEntries.CreateProcessingError(query.Id, message, cause, options.HasRows ? row : null));
+            ProcessingEntries.CreateProcessingError(
+                query.Id, message, FilterCause(cause), options.HasRows ? row : null));
 
     public void WriteQueryFailure(Plan query, string node, Exception error) =>
-        WriteInBackground(ProcessingEntries.CreateQueryFailure(query.Id, node, error));
+        WriteInBackground(ProcessingEntries.CreateQueryFailure(query.Id, node, FilterCause(error)));
+
+    private Exception? FilterCause(Exception? cause) => options.HasCauses ? cause : null;
 
     private async Task CreateTopicIfMissingAsync(CancellationToken stopping)
     {

@@ -10,6 +10,9 @@ internal sealed record ProcessingLogOptions(
 {
     private const string Prefix = "ksql.logging.processing.";
 
+    /// <summary>Whether log entries include the messages of exceptions, which may quote values.</summary>
+    public bool HasCauses { get; init; } = true;
+
     /// <returns>Null if the settings do not enable the processing log.</returns>
     /// <exception cref="FormatException">A value is of the wrong kind.</exception>
     public static ProcessingLogOptions? Of(IReadOnlyDictionary<string, string> settings, string serviceId)

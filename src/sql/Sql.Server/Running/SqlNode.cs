@@ -189,10 +189,15 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Statement statement, Session session, UserPermissions rights, CancellationToken cancellation)
     {
         var catalog = Engine.Catalog;
-        var userView = new UserView(_queries, _topics, rights, catalog);
+        var userView = new UserView(_queries, _topics, rights, catalog)
+        {
+            ErrorsNeedRead = _options.GetUserPermissions is not null,
+        };
         rights.Check(statement, catalog, Engine.Settings);
-        var response = await new StatementResponses(userView, userView, _connect, GetSchemaRegistry(rights))
-            .RespondAsync(statement, rights.FilterVisible(catalog), Engine.Settings, session, cancellation);
+        using var userWorker = OpenUserWorker(statement, rights);
+        var response =
+            await new StatementResponses(userView, userView, userWorker ?? _connect, GetSchemaRegistry(rights))
+                .RespondAsync(statement, rights.FilterVisible(catalog), Engine.Settings, session, cancellation);
         if (statement is not Explain { Explained: Select { Expression: not null } select }
             || response is not QueryDescriptionEntity explained)
         {
@@ -371,6 +376,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             }
 
             change = await AddClusterStateAsync(change, before, cancellation);
+            change = new QueryOwners(_options.GetUserPermissions).AssignOwner(change, rights.Caller, before);
             var text = change is AddQuery { View: not null } view ? Command.PlaceholderFor(view.Sink) : statement.Text;
             var command = JsonSerializer.SerializeToUtf8Bytes(
                 Command.Of(text, settings, _options.Settings), CommandJson.Default.Command);
@@ -508,6 +514,19 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
 
         return change;
+    }
+
+    /// <returns>Null unless the worker must know the user, to store an owner or to hide the texts of a status.</returns>
+    private ConnectWorker? OpenUserWorker(Statement statement, UserPermissions rights)
+    {
+        if (statement is not (CreateConnector or DescribeConnector)
+            || rights.Caller is not { } user
+            || _options.CreateUserConnectHandler is not { } createHandler)
+        {
+            return null;
+        }
+
+        return new ConnectWorker(_options.ConnectUrl, _options.ConnectTimeout, createHandler(user.Requester));
     }
 
     private ISchemaRegistry GetSchemaRegistry(UserPermissions rights) =>

@@ -251,6 +251,9 @@ internal sealed class UserPermissions(HttpCaller? caller)
         };
     }
 
+    public bool MayReadSources(Plan query) =>
+        caller is null || query.Sources.All(source => caller.WouldAllow(Operation.Read, Resource.Topic(source.Topic)));
+
     public bool MaySeeSources(Plan query) => query.Sources.All(source => MaySee(source.Topic));
 
     /// <summary>

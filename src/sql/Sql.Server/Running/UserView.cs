@@ -10,6 +10,11 @@ internal sealed class UserView(IQueryView queries, ITopicView topics, UserPermis
     private const string HiddenCause =
         "The cause is hidden, because you may not describe all topics that the query reads.";
 
+    private const string HiddenError = "The cause is hidden, because you may not read all topics that the query reads.";
+
+    /// <summary>Whether errors, which may quote records, are only for users who may read the query's sources.</summary>
+    public bool ErrorsNeedRead { get; init; }
+
     public IReadOnlyList<Plan> PushQueries => [.. queries.PushQueries.Where(rights.MaySee)];
 
     public Task RefreshAsync(CancellationToken cancellation) => queries.RefreshAsync(cancellation);
@@ -26,6 +31,11 @@ internal sealed class UserView(IQueryView queries, ITopicView topics, UserPermis
             return null;
         }
 
+        if (ErrorsNeedRead && catalog.Queries.Any(plan => plan.Id == query && !rights.MayReadSources(plan)))
+        {
+            status = HideErrors(status, HiddenError);
+        }
+
         var hasHiddenSources = catalog.Queries.Any(plan => plan.Id == query && !rights.MaySeeSources(plan));
         if (!hasHiddenSources)
         {
@@ -38,8 +48,7 @@ internal sealed class UserView(IQueryView queries, ITopicView topics, UserPermis
             dropped = dropped with { Last = new(HiddenCause, Timestamp: last.Timestamp) };
         }
 
-        var errors = status.Errors.Select(error => error with { ErrorMessage = HiddenCause });
-        return status with { Errors = [.. errors], Dropped = dropped };
+        return HideErrors(status, HiddenCause) with { Dropped = dropped };
     }
 
     public async Task<ILookup<string, HostStatistic>> CountRecordsAsync(CancellationToken cancellation)
@@ -78,4 +87,7 @@ internal sealed class UserView(IQueryView queries, ITopicView topics, UserPermis
 
     public async Task<IReadOnlyList<TopicOffsets>> OffsetsOfAsync(string group, CancellationToken cancellation) =>
         [.. (await topics.OffsetsOfAsync(group, cancellation)).Where(offsets => rights.MaySee(offsets.KafkaTopic))];
+
+    private static QueryStatus HideErrors(QueryStatus status, string text) =>
+        status with { Errors = [.. status.Errors.Select(error => error with { ErrorMessage = text })] };
 }

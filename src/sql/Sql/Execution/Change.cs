@@ -10,6 +10,9 @@ internal abstract record Change
 {
     /// <summary>When the statement was written to the command topic; null if it was not read from there.</summary>
     public DateTimeOffset? WrittenAt { get; init; }
+
+    /// <summary>The new <see cref="Plan.Owner"/> of the query that the statement starts; null for none.</summary>
+    public string? Owner { get; init; }
 }
 
 /// <summary>CREATE STREAM or TABLE with columns.</summary>

@@ -488,6 +488,7 @@ internal sealed class Engine(
             Group = replaced?.Group ?? unusedGroup,
             Logs = replaced is null ? add.Logs : replaced.Logs,
             CreatedAt = replaced?.CreatedAt ?? add.WrittenAt,
+            Owner = add.Owner,
             IsTakenOver = replaced?.IsTakenOver ?? add is { Begins: null, IsPaused: false },
             Rebuild = replaced?.Rebuild,
             AlwaysRepartitions = alwaysRepartitions,
@@ -576,7 +577,12 @@ internal sealed class Engine(
         var targets = Queries.Where(query => change.Id is null || query.Id == change.Id);
         foreach (var query in targets.Where(query => query.IsPaused != change.IsPaused).ToList())
         {
-            var changed = query with { IsPaused = change.IsPaused, IsUnstartedCopy = false };
+            var changed = query with
+            {
+                IsPaused = change.IsPaused,
+                IsUnstartedCopy = false,
+                Owner = change.Owner ?? query.Owner,
+            };
             if (query.IsUnstartedCopy && change.NewGroups?.GetValueOrDefault(query.Id) is { } group)
             {
                 // An empty set of start offsets makes the query read every topic from the beginning.

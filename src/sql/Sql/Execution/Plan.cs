@@ -60,6 +60,9 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     /// <summary>When the query began its state in this cluster; null if that is unknown.</summary>
     public DateTimeOffset? CreatedAt { get; init; }
 
+    /// <summary>The user on whose permissions the query depends, in the server's form; null for none.</summary>
+    public string? Owner { get; init; }
+
     /// <summary>Whether ksqlDB has created the query in this cluster.</summary>
     public bool IsTakenOver { get; init; }
 
