@@ -5,7 +5,8 @@ using Milena.Schemas;
 namespace Milena.Data.Modules;
 
 /// <summary>Validates records for the broker against this node's copy of the schema registry.</summary>
-internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
+/// <param name="requiresEncryption">Whether a schema must encrypt what the newest of its subject encrypts.</param>
+internal sealed class RecordSchemas(SchemasService schemas, bool requiresEncryption) : IRecordSchemas
 {
     public string? FindProblem(
         SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
@@ -28,6 +29,12 @@ internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
                 mayPassLater = true;
                 var underSubject = subject is null ? "" : $" under the subject {subject}";
                 return $"The {part} names schema {FormatSchemaId(frame!)}, which is not registered{underSubject}.";
+            }
+
+            if (requiresEncryption && registry.FindLostEncryption(subject, frame!) is { } loss)
+            {
+                mayPassLater = true;
+                return $"The {part} names schema {FormatSchemaId(frame!)}. {loss}. Write with the newest version.";
             }
 
             if (demand.ChecksData && !IsValidForSchema(registry.Peek(frame!)!.Schema, header, data, isInHeader))

@@ -92,9 +92,11 @@ public sealed class SchemasService(NodeContext node) : INodeService
             if (_registry is null)
             {
                 _isUsed = true;
+                var settings = node.Configuration.SettingsOf<SchemasSettings>();
                 var options = new RegistryOptions
                 {
-                    SearchesContexts = node.Configuration.SettingsOf<SchemasSettings>().SearchesContexts,
+                    SearchesContexts = settings.SearchesContexts,
+                    RequiresUsedTags = settings.HasStrictEncryption,
                     IdentitySlot = () => node.IdentitySlot,
                 };
                 if (node.Find<Lazy<IRegistryMirrors>>()?.Value is { } mirrors)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -23,13 +24,19 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
 {
     private readonly ConditionalWeakTable<SchemaVersion, RegisteredSchema> _responses = [];
 
+    /// <summary>The results of <see cref="FindLostEncryption"/>, which is called for each record.</summary>
+    private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<(string, ContextId), string?>> _losses = [];
+
     public LocalRegistry(RegistryOptions? options = null, ILoggerFactory? logs = null)
     {
         options ??= new RegistryOptions();
         Log = new RegistryLog(options, (logs ?? NullLoggerFactory.Instance).CreateLogger("Milena.SchemaRegistry"));
         Keys = new KeyLog(Log, options);
         Compatibility = new Compatibility(Reader);
-        Registration = new Registration(Reader, Compatibility, ChooseNewId);
+        Registration = new Registration(Reader, Compatibility, ChooseNewId)
+        {
+            RequiresUsedTags = options.RequiresUsedTags,
+        };
     }
 
     internal RegistryLog Log { get; }
@@ -196,6 +203,27 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
             && versions.Exists(version => !version.Deleted && version.Subject == subject);
     }
 
+    /// <summary>Compares a record's schema with the newest version of a subject, in the state in memory.</summary>
+    /// <returns>A clause that says what the schema encrypts less; null if nothing, or if the subject lacks it.</returns>
+    /// <exception cref="RegistryException">A schema is registered, but cannot be parsed.</exception>
+    public string? FindLostEncryption(string subject, SchemaFrame frame)
+    {
+        var state = Log.State;
+        if (FindContextId(state, frame) is not { } id)
+        {
+            return null;
+        }
+
+        var losses = _losses.GetOrCreateValue(state);
+        if (!losses.TryGetValue((subject, id), out var loss))
+        {
+            loss = CompareEncryption(state, subject, id);
+            losses[(subject, id)] = loss;
+        }
+
+        return loss;
+    }
+
     /// <summary>Reads all changes that any registry of the cluster has acknowledged before this call.</summary>
     /// <exception cref="RegistryException">The cluster does not respond.</exception>
     public async Task CatchUpAsync(CancellationToken cancellation = default)
@@ -214,6 +242,19 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     {
         await Keys.DisposeAsync();
         await Log.DisposeAsync();
+    }
+
+    private string? CompareEncryption(RegistryState state, string subject, ContextId id)
+    {
+        try
+        {
+            var version = state.LiveVersionsOf(subject).LastOrDefault(live => live.Id == id.Id);
+            return version is null ? null : EncryptionGuard.FindLostEncryption(Reader, state, version);
+        }
+        catch (Exception e) when (RegistryErrors.FromException(e) is { } error)
+        {
+            throw new RegistryException(error.ErrorCode, error.Message, e);
+        }
     }
 
     private static ContextId? FindContextId(RegistryState state, SchemaFrame frame) => frame switch

@@ -35,6 +35,9 @@ public sealed record RegistryOptions
     /// </remarks>
     public bool SearchesContexts { get; init; }
 
+    /// <summary>Whether a new version is refused if no field has a tag of one of its encryption rules.</summary>
+    public bool RequiresUsedTags { get; init; }
+
     /// <summary>
     /// Returns the mirrors that currently copy schemas into this registry. The registry fetches missing schemas from
     /// their sources, and avoids assigning ids that those sources use.

@@ -24,27 +24,50 @@ internal static class EncryptionGuard
             return version;
         }
 
+        if (FindLostEncryption(reader, state, version) is { } problem)
+        {
+            throw RegistryErrors.InvalidRules(
+                $"{problem}, so its records would be written in clear. "
+                + "Write with the newest version (use.latest.version), or register the schema with a ruleSet of its own.");
+        }
+
+        return version;
+    }
+
+    /// <returns>A clause that says what a version encrypts less than its subject's newest; null if nothing.</returns>
+    public static string? FindLostEncryption(SchemaReader reader, RegistryState state, SchemaVersion version)
+    {
         var latest = state.LiveVersionsOf(version.Subject).LastOrDefault();
         if (latest?.RuleSet is null || latest.Version == version.Version)
         {
-            return version;
+            return null;
         }
 
         var latestRules = SchemaRules.Of(latest.Metadata, latest.RuleSet);
         if (latestRules is not { Encrypts: true })
         {
-            return version;
+            return null;
         }
 
         var problem = latestRules.FindLostEncryption(
             reader.Read(state, latest), SchemaRules.Of(version.Metadata, version.RuleSet), reader.Read(state, version));
-        if (problem is not null)
+        if (problem is null)
         {
-            throw RegistryErrors.InvalidRules(
-                $"Version {latest.Version} of '{version.Subject}' encrypts data, and this schema {problem}, so its records would be written in clear. "
-                + "Write with the newest version (use.latest.version), or register the schema with a ruleSet of its own.");
+            return null;
         }
 
-        return version;
+        return $"Version {latest.Version} of '{version.Subject}' encrypts data, and this schema {problem}";
+    }
+
+    /// <summary>Checks the request's own rules. Those that a subject inherits may be meant for other schemas.</summary>
+    /// <exception cref="Http.RejectedException">A rule encrypts nothing, probably for a misspelled tag.</exception>
+    public static void RequireTagsUsed(SchemaRequest request, SchemaVersion version, ParsedSchema schema)
+    {
+        if (SchemaRules.Of(version.Metadata, request.RuleSet)?.FindUnusedEncryption(schema) is { } rule)
+        {
+            throw RegistryErrors.InvalidRules(
+                $"The rule '{rule.Name}' would encrypt nothing: no field has the tag {string.Join(" or ", rule.Tags)}. "
+                + "Correct the tag, or remove the rule.");
+        }
     }
 }

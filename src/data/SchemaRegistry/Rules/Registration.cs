@@ -21,6 +21,9 @@ internal sealed class Registration(
     /// </summary>
     private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<string, Repetition>> _repeatedRegistrations = [];
 
+    /// <inheritdoc cref="RegistryOptions.RequiresUsedTags"/>
+    public bool RequiresUsedTags { get; init; }
+
     /// <param name="force">Registers a schema although it is incompatible.</param>
     /// <returns>The version that the schema has, or gets.</returns>
     /// <exception cref="Http.RejectedException">
@@ -88,6 +91,11 @@ internal sealed class Registration(
             {
                 throw RegistryErrors.InvalidSchema(
                     $"The subject's next version is {newVersion}, and the request says {request.Version}");
+            }
+
+            if (RequiresUsedTags)
+            {
+                EncryptionGuard.RequireTagsUsed(originalRequest, schema, parsed);
             }
 
             if (!force)

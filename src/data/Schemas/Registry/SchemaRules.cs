@@ -153,6 +153,10 @@ public sealed class SchemaRules
         return null;
     }
 
+    /// <summary>Finds a rule that encrypts nothing, because no field of the schema has any of its tags.</summary>
+    public SchemaRule? FindUnusedEncryption(ParsedSchema schema) =>
+        Encrypting.FirstOrDefault(rule => rule.Tags.Count > 0 && !rule.Tags.Any(tag => HasTag(schema, tag)));
+
     /// <summary>Reads the rules from the JSON that registries store.</summary>
     /// <returns>Null if there is no rule for clients to run, as with almost all schemas.</returns>
     public static SchemaRules? Of(JsonElement? metadata, JsonElement? ruleSet)
