@@ -66,10 +66,25 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
         return [.. settings.StateTopics, .. hubTopics];
     }
 
-    public override void AddTo(NodeContext node) =>
-        node.Add(
-            new ConnectService(
-                node, node.Configuration.SettingsOf<ConnectSettings>(), LoadBuiltIn(), node.Get<SchemasService>()));
+    public override void AddTo(NodeContext node)
+    {
+        var settings = node.Configuration.SettingsOf<ConnectSettings>();
+        node.Add(new ConnectService(node, settings, LoadBuiltIn(), node.Get<SchemasService>()));
+        if (node.Configuration.AddressOf(Port) is null)
+        {
+            return;
+        }
+
+        if (!settings.HasStrictFolders)
+        {
+            node.Add(new LenientSetting(AllowedFolders.StrictKey));
+        }
+
+        if (!settings.HasStrictAcls)
+        {
+            node.Add(new LenientSetting(StrictAclsKey));
+        }
+    }
 }
 
 /// <param name="Worker">The worker settings, under the names that Kafka Connect uses.</param>

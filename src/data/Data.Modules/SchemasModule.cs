@@ -24,6 +24,10 @@ public sealed class SchemasModule : NodeModule
         var schemas = node.Add(new SchemasService(node));
         var hasStrictEncryption = node.Configuration.SettingsOf<SchemasSettings>().HasStrictEncryption;
         node.Add(new RecordSchemas(schemas, hasStrictEncryption));
+        if (!hasStrictEncryption)
+        {
+            node.Add(new LenientSetting(StrictEncryption));
+        }
     }
 }
 

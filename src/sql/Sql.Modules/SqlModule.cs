@@ -45,8 +45,16 @@ public sealed class SqlModule : NodeModule
         return settings.Values.ContainsKey("ksql.internal.topic.replicas") ? [] : [settings.CommandTopic];
     }
 
-    public override void AddTo(NodeContext node) =>
-        node.Add(new SqlService(node, node.Configuration.SettingsOf<SqlSettings>(), node.Get<SchemasService>()));
+    public override void AddTo(NodeContext node)
+    {
+        var settings = node.Configuration.SettingsOf<SqlSettings>();
+        var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>()));
+        node.Add(new LossyLog("processing log", service.CountLostLogEntries));
+        if (node.Configuration.AddressOf(Port) is not null && !settings.HasStrictAcls)
+        {
+            node.Add(new LenientSetting(StrictAclsKey));
+        }
+    }
 }
 
 /// <param name="Values">The settings, keyed by their names in ksqlDB.</param>

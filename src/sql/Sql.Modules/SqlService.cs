@@ -15,6 +15,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
 {
     private MilenaClient? _client;
     private Task? _shutdown;
+    private Func<long>? _countLostLogEntries;
 
     public override string Name => "sql";
 
@@ -47,6 +48,9 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     private bool AreStatementsMirrored => Node.Broker is { } broker
         && broker.Metadata.Current.Mirrors.ByName.Values.Any(mirror => mirror.Settings.SqlServiceId is not null);
 
+    /// <summary>Does not load the server's assembly on a node that has never started it.</summary>
+    public long CountLostLogEntries() => _countLostLogEntries?.Invoke() ?? 0;
+
     public override Task StartAsync(CancellationToken stopping)
     {
         // Validate the settings even if SQL is disabled, because mirrors also use them.
@@ -64,6 +68,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         Server = await SqlServer.BindAsync(listen, WithNodeSettings(ReadOptions()), Node.Logs, Node.Http.Security);
         _client = Node.CreateClient(Name);
         Server.Open(_client, schemas.Current(), schemas.Current);
+        _countLostLogEntries = Server.CountLostLogEntries;
     }
 
     /// <summary>

@@ -72,6 +72,9 @@ public sealed class SqlServer : IAsyncDisposable
         MilenaClient client, ISchemaRegistry schemas, Func<HttpCaller, ISchemaRegistry>? schemasOf = null) =>
         _opened.SetResult(new SqlNode(client, schemas, schemasOf, _options, GetAdvertisedAddress(_host.Address), Logs));
 
+    /// <summary>The number of entries that the processing log could not write.</summary>
+    public long CountLostLogEntries() => _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result.LostLogEntries : 0;
+
     /// <summary>
     /// Adds the listener of another protocol. The server stops it together with the HTTP interface, before the queries.
     /// </summary>

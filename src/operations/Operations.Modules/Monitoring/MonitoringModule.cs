@@ -25,10 +25,15 @@ public sealed class MonitoringModule : NodeModule
             return;
         }
 
+        if (node.Http.Security?.Audit is { } audit)
+        {
+            node.Add(new LossyLog("audit log", () => audit.Dropped));
+        }
+
         var usage = node.Add(new UsageRecorder(broker.Replicas.Traffic.All, node.Log));
         node.Add(new NodeReporter(
             () => broker.CertificateEnds, broker.Replicas, () => broker.Quorum, work, settings.Limits, usage,
-            broker.DeadLetterFailures, node.Find<SchedulerService>()));
+            broker.DeadLetterFailures, node.Find<SchedulerService>(), new ServiceReporter(node)));
         var alerts = node.Add(new AlertsService(settings, node, () => broker.Quorum, node.Time, node.Log));
         if (node.Configuration.HasMetrics)
         {

@@ -22,7 +22,8 @@ internal sealed class NodeReporter(
     LagLimits limits,
     UsageRecorder usage,
     DeadLetterFailures deadLetters,
-    SchedulerService? scheduler) : INodeReports
+    SchedulerService? scheduler,
+    ServiceReporter services) : INodeReports
 {
     /// <summary>A dying disk may have thousands of damaged ranges. The node's log names them all.</summary>
     private const int MaxDamageReported = 100;
@@ -33,7 +34,7 @@ internal sealed class NodeReporter(
         NodeReports.Queries => await WriteQueriesAsync(),
         NodeReports.Usage => NodeReport.Write(usage.ReadHistory()),
         NodeReports.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(ToScheduleFacts)),
-        _ => NodeReport.Write(CreateNodeReport()),
+        _ => NodeReport.Write(services.AddTo(CreateNodeReport())),
     };
 
     private async Task<string> WriteConnectorsAsync()

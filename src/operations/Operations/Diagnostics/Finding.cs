@@ -102,6 +102,7 @@ public static class Checks
         new LeftoverRows(),
         new DroppedRecords(),
         new LossyConnectors(),
+        new LostLogEntries(),
         new HeldUpMirrors(),
         new IncompleteMirrors(),
         new SilentServices(),
@@ -129,6 +130,7 @@ public static class Checks
         new MissingReports(),
         new AbandonedGroups(),
         new AutomaticTopics(),
+        new LenientServices(),
         new HugePages(),
     ];
 

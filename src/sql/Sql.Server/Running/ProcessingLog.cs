@@ -24,6 +24,8 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
 
     public string Topic => options.Topic;
 
+    public long LostEntries => Interlocked.Read(ref _lostEntries);
+
     /// <summary>
     /// The statement that creates a stream over the log's topic; null if <c>stream.auto.create</c> is off.
     /// </summary>

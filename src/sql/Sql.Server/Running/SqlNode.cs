@@ -163,6 +163,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>> Statistics =>
         TopicStatistics.Of(_host.Queries.Values, Address);
 
+    public long LostLogEntries => _processingLog?.LostEntries ?? 0;
+
     public SqlOptions Options => _options;
 
     /// <summary>The outcome of the last statement for each command id.</summary>
