@@ -42,6 +42,7 @@ internal static class WholeClusterCommands
 
             // Overdue schedules do not affect the exit code, because the brokers still work.
             session.Warn(new OverdueSchedules().Check(health.Facts).Select(finding => $"{finding}"));
+            await WorkWarnings.PrintAsync(session, health).ConfigureAwait(false);
             session.Output.WriteDetails(
                 ("cluster", cluster.ClusterId),
                 ("healthy", health.IsHealthy),

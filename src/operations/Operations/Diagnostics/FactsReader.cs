@@ -114,6 +114,19 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
                     replica => replica.SizeBytes * growthShares.GetValueOrDefault(replica.Partition));
     }
 
+    /// <summary>Adds only the connectors and queries to what is known of the brokers.</summary>
+    internal async Task<Facts> AddWorkAsync(Facts facts, CancellationToken cancellation = default)
+    {
+        var brokers = facts.Brokers.Where(broker => broker.Responds).ToList();
+        var connectors = ReadConnectorsAsync(brokers, cancellation);
+        var queries = ReadQueriesAsync(brokers, cancellation);
+        return facts with
+        {
+            Connectors = await connectors.ConfigureAwait(false),
+            Queries = await queries.ConfigureAwait(false),
+        };
+    }
+
     private async Task<IReadOnlyDictionary<ConfigResource, IReadOnlyDictionary<string, ConfigEntry>>> ReadSettingsAsync(
         IReadOnlyList<TopicFacts> topics, List<BrokerFacts> brokers, CancellationToken cancellation)
     {
