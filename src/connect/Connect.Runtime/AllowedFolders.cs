@@ -64,7 +64,7 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
 
     /// <summary>Checks a path that a running plug-in is about to use.</summary>
     /// <inheritdoc cref="IPluginContext.CheckPath" path="/exception"/>
-    internal void CheckUse(string path, IPluginContext plugin)
+    public void CheckUse(string path, IPluginContext plugin)
     {
         if (RealPaths.IsWithinAny(path, folders))
         {

@@ -25,7 +25,8 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     private readonly ConditionalWeakTable<SchemaVersion, RegisteredSchema> _responses = [];
 
     /// <summary>The results of <see cref="FindLostEncryption"/>, which is called for each record.</summary>
-    private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<(string, ContextId), string?>> _losses = [];
+    private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<(string, ContextId), string?>> _losses =
+        [];
 
     public LocalRegistry(RegistryOptions? options = null, ILoggerFactory? logs = null)
     {
@@ -204,7 +205,7 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     }
 
     /// <summary>Compares a record's schema with the newest version of a subject, in the state in memory.</summary>
-    /// <returns>A clause that says what the schema encrypts less; null if nothing, or if the subject lacks it.</returns>
+    /// <returns>A clause on what the schema encrypts less; null if nothing, or if the subject lacks it.</returns>
     /// <exception cref="RegistryException">A schema is registered, but cannot be parsed.</exception>
     public string? FindLostEncryption(string subject, SchemaFrame frame)
     {

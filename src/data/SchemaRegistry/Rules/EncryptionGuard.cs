@@ -27,8 +27,8 @@ internal static class EncryptionGuard
         if (FindLostEncryption(reader, state, version) is { } problem)
         {
             throw RegistryErrors.InvalidRules(
-                $"{problem}, so its records would be written in clear. "
-                + "Write with the newest version (use.latest.version), or register the schema with a ruleSet of its own.");
+                $"{problem}, so its records would be written in clear. Write with the newest version "
+                + "(use.latest.version), or register the schema with a ruleSet of its own.");
         }
 
         return version;

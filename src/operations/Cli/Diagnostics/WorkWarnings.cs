@@ -1,3 +1,4 @@
+using Milena.Cli.Access;
 using Milena.Operations.Diagnostics;
 
 namespace Milena.Cli.Diagnostics;

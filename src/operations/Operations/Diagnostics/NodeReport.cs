@@ -57,7 +57,7 @@ public sealed record NodeReport
     /// <summary>One example for each affected share group.</summary>
     public IReadOnlyList<DeadLetterFacts> UnwrittenDeadLetters { get; init; } = [];
 
-    /// <summary>For each log that has lately lost entries, such as the audit log, how many it has lost in all.</summary>
+    /// <summary>For each log that has lately lost entries, such as the audit log, its total of losses.</summary>
     public IReadOnlyDictionary<string, long> LostLogEntries { get; init; } = new Dictionary<string, long>();
 
     /// <summary>The flags that the services of a node with authentication and ACLs should have, and lack.</summary>

@@ -518,7 +518,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         return change;
     }
 
-    /// <returns>Null unless the worker must know the user, to store an owner or to hide the texts of a status.</returns>
+    /// <returns>Null unless the worker must know the user, to store an owner or to redact a status.</returns>
     private ConnectWorker? OpenUserWorker(Statement statement, UserPermissions rights)
     {
         if (statement is not (CreateConnector or DescribeConnector)
