@@ -219,7 +219,9 @@ public sealed class FileSourceTests : IDisposable
         await using var connector = new FileStreamSinkConnector();
         var task = connector.CreateTask();
         await task.StartAsync(
-            null!, connector.Config.Parse(new Dictionary<string, string?> { ["file"] = File }), default);
+            new Http.TestSink(task),
+            connector.Config.Parse(new Dictionary<string, string?> { ["file"] = File }),
+            default);
         return task;
     }
 }

@@ -1,0 +1,107 @@
+using Microsoft.Extensions.Time.Testing;
+using Milena.Client;
+using Milena.Host.Modules;
+using Milena.Model;
+using Milena.Operations.Diagnostics;
+using Milena.Operations.Modules.Monitoring;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Diagnostics;
+
+public sealed class ServiceReportTests
+{
+    private const string NightlyOnlyReason = "Starts a node: nightly.";
+
+    [Fact]
+    public void A_loss_is_reported_for_a_while_after_it_is_first_seen()
+    {
+        var time = new FakeTimeProvider();
+        var losses = new RecentLosses(time);
+        var count = 0L;
+        LossyLog[] logs = [new("audit log", () => count)];
+        Assert.Empty(losses.Find(logs));
+
+        count = 3;
+        time.Advance(TimeSpan.FromDays(1));
+        Assert.Equal(3, losses.Find(logs)["audit log"]);
+        time.Advance(DropReport.Window);
+        Assert.Empty(losses.Find(logs));
+
+        count = 4;
+        Assert.Equal(4, losses.Find(logs)["audit log"]);
+    }
+
+    [Fact]
+    public void Brokers_that_lack_the_same_strict_settings_share_a_finding()
+    {
+        var lenient = new NodeReport { LenientSettings = ["a", "b"] };
+        var facts = new Facts
+        {
+            Brokers = [new(1) { Report = lenient }, new(2) { Report = new() }, new(3) { Report = lenient }, new(4)],
+        };
+
+        var finding = Assert.Single(new LenientServices().Check(facts));
+
+        Assert.EndsWith(": 1, 3.", finding.Problem, StringComparison.Ordinal);
+        Assert.EndsWith(": --set a=true --set b=true", finding.Remedy, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    [FollowsAdvice(typeof(LostLogEntries))]
+    public async Task Lost_entries_of_both_logs_raise_alerts()
+    {
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
+        using var node = new NodeProcess();
+        var commands = new NodeCommands(node);
+        commands.AddServices();
+        string[] settings =
+        [
+            "--set", "milena.audit.topic=audit", "--set", "ksql.logging.processing.topic.name=errors",
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "allow.everyone.if.no.acl.found=true",
+        ];
+        node.Start(settings);
+        await using var alerts = new AlertWatch(node.Address);
+        await using var client = MilenaClient.Connect(node.Address);
+
+        // The log's topic takes no entry.
+        await commands.SucceedAsync("topic create errors --set max.message.bytes=70");
+        await commands.SucceedAsync("""
+            sql -e "CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM copies AS SELECT * FROM orders;"
+            """);
+        await client.SendAsync<string, string>("orders", null, "no JSON");
+        var finding = await alerts.WaitForAlertAsync<LostLogEntries>("processing log");
+        await commands.SucceedAsync(NodeCommands.ExtractCommand(finding));
+
+        // A client causes more denials at once than may wait.
+        await client.Admin.CreateAclsAsync(
+            [new(AclResourceType.Topic, "closed", "User:ada", AclOperation.All, Pattern: AclPattern.Prefixed)]);
+        await client.Admin.DescribeTopicsAsync(Enumerable.Range(0, 30_000).Select(number => $"closed-{number}"));
+        await alerts.WaitForAlertAsync<LostLogEntries>("audit log");
+
+        // A restart spares the test the quarter of an hour after which the alerts end.
+        node.Stop();
+        node.Start(settings);
+        await alerts.AllClearedAsync();
+    }
+
+    [SkippableFact]
+    public async Task Status_warns_of_a_failed_connector()
+    {
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
+        using var node = new NodeProcess();
+        var commands = new NodeCommands(node);
+        commands.AddServices();
+        node.Start();
+        await commands.SucceedAsync(
+            "connect apply copy --set connector.class=FileStreamSink --set topics=orders "
+                + $"--set 'file={Path.Combine(node.Data, "missing", "copy")}'");
+
+        var run = await Wait.UntilAsync(
+            () => commands.RunAsync("status"),
+            run => run.Errors.Contains("The connector copy has failed", StringComparison.Ordinal));
+
+        Assert.Equal(0, run.ExitCode);
+    }
+}
