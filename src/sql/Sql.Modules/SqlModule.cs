@@ -13,6 +13,8 @@ namespace Milena.Sql.Modules;
 /// </summary>
 public sealed class SqlModule : NodeModule
 {
+    private const string StrictAclsKey = "milena.sql.acls.strict";
+
     private static readonly SettingSection Server = new("ksql", KeepsPrefix: true);
 
     public static ServicePort Port { get; } = new("sql", "SQL", 8088, "SQL is served over HTTP")
@@ -23,6 +25,8 @@ public sealed class SqlModule : NodeModule
 
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
+    public override IReadOnlyList<string> Keys => [StrictAclsKey];
+
     public override IReadOnlyList<SettingSection> Sections => [Server];
 
     public override IReadOnlyList<string> Meters => [StreamsMetrics.Name, SqlMetrics.Name];
@@ -31,7 +35,7 @@ public sealed class SqlModule : NodeModule
     {
         // Keep the lambda: a method group would load the server's assembly even if there is no key to check.
         given.CheckKeys(Server, key => SqlOptions.CheckKey(key));
-        return new SqlSettings(given.Section(Server));
+        return new SqlSettings(given.Section(Server)) { HasStrictAcls = given.Own.Flag(StrictAclsKey, false) };
     }
 
     public override IEnumerable<string> StateTopics(NodeConfiguration configuration)
@@ -41,13 +45,23 @@ public sealed class SqlModule : NodeModule
         return settings.Values.ContainsKey("ksql.internal.topic.replicas") ? [] : [settings.CommandTopic];
     }
 
-    public override void AddTo(NodeContext node) =>
-        node.Add(new SqlService(node, node.Configuration.SettingsOf<SqlSettings>(), node.Get<SchemasService>()));
+    public override void AddTo(NodeContext node)
+    {
+        var settings = node.Configuration.SettingsOf<SqlSettings>();
+        var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>()));
+        node.Add(new LossyLog("processing log", service.CountLostLogEntries));
+        if (node.Configuration.AddressOf(Port) is not null && !settings.HasStrictAcls)
+        {
+            node.Add(new LenientSetting(StrictAclsKey));
+        }
+    }
 }
 
 /// <param name="Values">The settings, keyed by their names in ksqlDB.</param>
 public sealed record SqlSettings(IReadOnlyDictionary<string, string> Values)
 {
+    internal bool HasStrictAcls { get; init; }
+
     /// <summary>The default is a constant, so reading it does not load the server's assembly.</summary>
     internal string CommandTopic =>
         Values.TryGetValue("ksql.service.id", out var id) ? GetCommandTopic(id) : SqlOptions.DefaultCommandTopic;

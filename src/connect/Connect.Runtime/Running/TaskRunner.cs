@@ -26,6 +26,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         // Check file paths here too, because tasks start from their stored settings even if their connector has failed.
         // Discard the warning, which the connector already shows.
         _ = setup.Parts.Folders?.CheckStart(connector, Settings);
+        setup.Owner.CheckSettings(Settings, isSink: connector is SinkConnector);
         var job = new JobId(setup.Connector, setup.Index);
         Logger = setup.Parts.Secrets.CreateRedactingLogger(job, setup.Parts.Logs.CreateLogger($"Milena.Connect.{job}"));
         _shutdownTimeout = WorkerTimes.ReadShutdownTimeout(setup.Parts.WorkerSettings);
@@ -85,6 +86,8 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     public virtual void ReportDropped(string position, string cause, long count = 1) =>
         Drops.Add(new DropCause(cause, Position: position), count);
+
+    public void CheckPath(string path) => Setup.Parts.Folders?.CheckUse(path, this);
 
     /// <inheritdoc cref="FailureTracker.Set"/>
     public void SetFailure(string subject, string? reason, TimeSpan? timeout = null) =>

@@ -24,6 +24,8 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
 
     public string Topic => options.Topic;
 
+    public long LostEntries => Interlocked.Read(ref _lostEntries);
+
     /// <summary>
     /// The statement that creates a stream over the log's topic; null if <c>stream.auto.create</c> is off.
     /// </summary>
@@ -60,14 +62,18 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
     public void LogSetupFailure(Exception error) => NotSetUp(logger, options.Topic, error.Message);
 
     public void WriteDeserializationError(Plan query, FailedRecord failed) =>
-        WriteInBackground(ProcessingEntries.CreateDeserializationError(query.Id, failed, options.HasRows));
+        WriteInBackground(
+            ProcessingEntries.CreateDeserializationError(query.Id, failed, FilterCause(failed.Error), options.HasRows));
 
     public void WriteProcessingError(Plan query, string message, Exception? cause, object?[]? row) =>
         WriteInBackground(
-            ProcessingEntries.CreateProcessingError(query.Id, message, cause, options.HasRows ? row : null));
+            ProcessingEntries.CreateProcessingError(
+                query.Id, message, FilterCause(cause), options.HasRows ? row : null));
 
     public void WriteQueryFailure(Plan query, string node, Exception error) =>
-        WriteInBackground(ProcessingEntries.CreateQueryFailure(query.Id, node, error));
+        WriteInBackground(ProcessingEntries.CreateQueryFailure(query.Id, node, FilterCause(error)));
+
+    private Exception? FilterCause(Exception? cause) => options.HasCauses ? cause : null;
 
     private async Task CreateTopicIfMissingAsync(CancellationToken stopping)
     {
