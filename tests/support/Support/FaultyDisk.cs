@@ -290,6 +290,10 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
                 file!.Path = to + path[from.Length..];
                 _files[file.Path] = file;
             }
+
+            var subfolders = _folders.Where(folder => IsBelow(folder, from)).ToList();
+            _folders.ExceptWith(subfolders);
+            _folders.UnionWith(subfolders.Select(folder => to + folder[from.Length..]));
             _folders.Remove(from);
             _folders.Add(to);
         }
