@@ -13,6 +13,7 @@ public sealed partial class QuorumMachine
     /// <param name="leader">Null if the message names no leader, or its address is unknown.</param>
     private void AdoptEpochAndLeader(int epoch, QuorumPeer? leader)
     {
+        RequireNoRecoveryBefore(epoch);
         if (epoch < Epoch || (leader?.Id == _self.Key.Id && epoch == Epoch))
         {
             return;
@@ -43,8 +44,15 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>The leader's address: from the message, or else from the voter set in the log.</summary>
-    private QuorumPeer? ResolveLeaderAddress(int leaderId, QuorumPeer? reportedEndpoint) =>
-        leaderId < 0 ? null : reportedEndpoint ?? _log.Voters.Find(leaderId)?.Peer;
+    private QuorumPeer? ResolveLeaderAddress(int leaderId, QuorumPeer? reportedEndpoint)
+    {
+        if (leaderId < 0)
+        {
+            return null;
+        }
+
+        return reportedEndpoint ?? (_log.Voters.Find(leaderId) is { } voter ? AddressOf(voter) : null);
+    }
 
     private void EnterUnattached()
     {
@@ -92,12 +100,6 @@ public sealed partial class QuorumMachine
             _discovery.SetEarliestSendTime(_now + _settings.ElectionTimeoutMs);
         }
     }
-
-    private List<QuorumPeer> ListDiscoveryPeers() =>
-    [
-        .. OtherVoters.Select(voter => voter.Peer),
-        .. _bootstrap.Where(peer => !_self.Endpoints.Any(own => own.Host == peer.Host && own.Port == peer.Port)),
-    ];
 
     private void EnterProspective()
     {
@@ -185,7 +187,7 @@ public sealed partial class QuorumMachine
             {
                 SendRequest(
                     slot,
-                    voter.Peer,
+                    AddressOf(voter),
                     QuorumMessages.Vote(
                         _self.ClusterId, _self.Key, voter.Key, Epoch, Role == QuorumRole.Prospective, _log));
             }

@@ -322,6 +322,7 @@ public sealed partial class QuorumMachine
             return;
         }
 
+        RecordSenderAddress(request, partitionRequest);
         var error = CheckSender(request.ClusterId, request.VoterId, partitionRequest.VoterDirectoryId);
         if (error == ErrorCode.None)
         {

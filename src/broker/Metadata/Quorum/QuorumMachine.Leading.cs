@@ -149,7 +149,7 @@ public sealed partial class QuorumMachine
                 replica.BeginSentMs = _now;
                 SendRequest(
                     replica.Begin,
-                    voter.Peer,
+                    AddressOf(voter),
                     QuorumMessages.Begin(_self.ClusterId, _self.Key.Id, voter.Key, Epoch, _self.Endpoints));
             }
         }
@@ -450,7 +450,7 @@ public sealed partial class QuorumMachine
             _endEpochSlots[voter.Key] = slot;
             SendRequest(
                 slot,
-                voter.Peer,
+                AddressOf(voter),
                 QuorumMessages.End(_self.ClusterId, _self.Key.Id, Epoch, successors, _self.Endpoints));
         }
     }

@@ -35,7 +35,7 @@ public sealed record QuorumIdentity(string ClusterId, ReplicaKey Key, ImmutableA
 /// in order. No message promises anything that is not on disk. While a new epoch or vote is being written, no response
 /// or request is sent. A follower acknowledges records with its next fetch, sent when the log is flushed up to the
 /// fetch offset. A leader counts itself only up to its flushed offset. Not thread-safe. An exception means a bug or a
-/// corrupt log, and the replica must stop.
+/// corrupt log, or it is a <see cref="FormerMemberException"/>. The replica must then stop.
 /// </remarks>
 public sealed partial class QuorumMachine
 {
@@ -241,6 +241,12 @@ public sealed partial class QuorumMachine
             return;
         }
 
+        if (CheckSenderLog(request) is { } rejection)
+        {
+            RespondWhenDurable(requestId, rejection);
+            return;
+        }
+
         switch (request)
         {
             case VoteRequest vote:
@@ -282,6 +288,7 @@ public sealed partial class QuorumMachine
     public void OnResponse(QuorumOutput.Send sent, IResponseMessage? response, long nowMs)
     {
         _now = Math.Max(_now, nowMs);
+        RequireNotRejectedAsFormerMember(response);
         switch (sent.Request, response)
         {
             case (VoteRequest request, _):

@@ -92,7 +92,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
             throw new InvalidDataException(
                 $"'{checkpointFile.Path}' is damaged, and {string.Join("; ", _problems)}. It is unknown what this replica has acknowledged. "
                 + "If other nodes have the metadata, empty the directory to start this node as a new one. Otherwise restore it from a backup, "
-                + $"or delete {QuorumCheckpointFile.FileName} to go on with the records before the damage.");
+                + "or run 'milena cluster recover' to go on with the records before the damage.");
         }
 
         QuorumEvents.FileRestored(environment.Logger, checkpointFile.Path);
@@ -102,7 +102,9 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
     private ElectionState RestoreElection(ElectionState checkpointed)
     {
         var file = new QuorumStateFile(_disk, folder);
-        if (file.TryRead() is { } stored)
+
+        // The file has no checksum. A damaged epoch that looks like a recovery would fence the other replicas.
+        if (file.TryRead() is { } stored && !RecoveryEpochs.AreSeparated(checkpointed.Epoch, stored.Epoch))
         {
             var keepsVote = stored.Epoch == checkpointed.Epoch
                 && (checkpointed.Voted is null || checkpointed.Voted == stored.Voted);
@@ -178,8 +180,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
             throw new InvalidDataException(
                 $"The metadata log has lost the offsets {end.EndOffset} to {acknowledged.End.EndOffset - 1}: {cause}. No other voter has them, "
                 + "and the log was left as it is. Restore its folder from a current copy. To go on without these records, or from an older copy, "
-                + $"save the folder and delete '{checkpointFile.Path}': later topics and settings will be unknown, and the logs of those topics are "
-                + "renamed to *-stray.");
+                + "run 'milena cluster recover'.");
         }
 
         QuorumEvents.RecordsLost(environment.Logger, end.EndOffset, acknowledged.End.EndOffset, cause);

@@ -74,7 +74,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
             {
                 errors++;
                 Assert.Matches(
-                    $@"lost the offsets \d+ to {EndOffset - 1}: .*__cluster_metadata-0.*delete '.*{QuorumCheckpointFile.FileName}'",
+                    $@"lost the offsets \d+ to {EndOffset - 1}: .*__cluster_metadata-0.*milena cluster recover",
                     e.Message);
                 Assert.Equal(before, ContentOf(disk));
             }

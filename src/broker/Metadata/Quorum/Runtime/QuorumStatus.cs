@@ -31,6 +31,9 @@ public sealed record QuorumStatus(
     /// </summary>
     public IReadOnlyList<ReplicaKey> Replaced { get; init; } = [];
 
+    /// <summary>The log is damaged, so this replica cannot lead until it has copied the lost records.</summary>
+    public bool HasLostRecords { get; init; }
+
     /// <inheritdoc cref="QuorumMachine.CaughtUpMs"/>
     public long? CaughtUpMs { get; init; }
 

@@ -133,6 +133,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                     now,
                     replicas)
                 {
+                    HasLostRecords = machine.Log.Lost is not null,
                     CaughtUpMs = machine.CaughtUpMs(now),
                     TimeoutExtensionMs = machine.TimeoutExtensionMs,
                     Replaced = machine.Role == QuorumRole.Leader
@@ -350,6 +351,34 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         {
             // There is no leader at the moment, or it is out of reach.
         }
+    }
+
+    /// <inheritdoc cref="QuorumMachine.AddressOf"/>
+    public QuorumPeer AddressOf(Voter voter)
+    {
+        lock (_lock)
+        {
+            return _machine.AddressOf(voter);
+        }
+    }
+
+    /// <summary>Sends a <see cref="QuorumProbe"/>.</summary>
+    /// <param name="directoryId">The directory that the peer is expected to have; empty for any.</param>
+    public async Task<ProbeResult> ProbeAsync(QuorumPeer peer, Guid directoryId)
+    {
+        var self = _configuration.Self;
+        var addressee = new ReplicaKey(peer.Id, directoryId);
+        int senderId;
+        int logEpoch;
+        lock (_lock)
+        {
+            senderId = _machine.IsVoter ? self.Key.Id : -1;
+            logEpoch = _machine.Log.LastEpoch;
+        }
+
+        var probe = QuorumProbe.CreateRequest(self.ClusterId, addressee, senderId, self.Endpoints, logEpoch);
+        var timeout = TimeSpan.FromMilliseconds(_configuration.Settings.RequestTimeoutMs);
+        return QuorumProbe.ReadResult(await _transport.SendAsync(peer, probe, timeout), logEpoch);
     }
 
     /// <summary>Hands over leadership if this replica leads, then flushes and closes the log.</summary>
@@ -648,8 +677,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
             _failure = cause;
 
-            // A failed disk is logged once, for its whole directory.
-            if (cause is not LogIOException || MetadataDamagedException.IsCauseOf(cause))
+            // A failed disk is logged once, for its whole directory. A former member ends with a message of its own.
+            if (cause is not (LogIOException or FormerMemberException) || MetadataDamagedException.IsCauseOf(cause))
             {
                 QuorumEvents.Failed(_environment.Logger, _configuration.Self.Key, _machine.Epoch, cause);
             }

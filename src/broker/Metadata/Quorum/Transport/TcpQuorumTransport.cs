@@ -40,7 +40,8 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
     private readonly ConcurrentDictionary<(string Host, int Port), PeerConnections> _peers = new();
     private readonly ConcurrentDictionary<long, Task> _connectionTasks = new();
     private long _nextConnectionId;
-    private Task _accepting = Task.CompletedTask;
+    private Task? _accepting;
+    private volatile QuorumRequestHandler? _handler;
 
     private TcpQuorumTransport(ListeningSockets listener, StreamFactory secure, TimeProvider time, ILogger logger)
     {
@@ -67,10 +68,23 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
 
     public event Action<QuorumPeer>? Rejected;
 
-    public void Serve(QuorumRequestHandler handler) =>
-        _accepting = SupervisedLoop.Restarts((error, pause) => AcceptFailed(_logger, error, pause))
+    /// <summary>Raised on any thread for each request, before it is handled.</summary>
+    public event Action<IRequestMessage>? Received;
+
+    public void Serve(QuorumRequestHandler handler)
+    {
+        _handler = handler;
+        Listen();
+    }
+
+    /// <summary>
+    /// Starts accepting requests, unless it has. Until <see cref="Serve"/> they get no response, and only raise
+    /// <see cref="Received"/>.
+    /// </summary>
+    public void Listen() =>
+        _accepting ??= SupervisedLoop.Restarts((error, pause) => AcceptFailed(_logger, error, pause))
             .WithBackoff(PauseAfterFailure, TimeSpan.FromSeconds(1), _time)
-            .RunAsync(() => AcceptConnectionsAsync(handler), _stopping.Token);
+            .RunAsync(AcceptConnectionsAsync, _stopping.Token);
 
     public async Task<IResponseMessage?> SendAsync(QuorumPeer to, IRequestMessage request, TimeSpan timeout)
     {
@@ -98,13 +112,13 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
             peer.Dispose();
         }
 
-        await _accepting;
+        await (_accepting ?? Task.CompletedTask);
         _listener.Dispose();
         await Task.WhenAll(_connectionTasks.Values);
         _stopping.Dispose();
     }
 
-    private async Task AcceptConnectionsAsync(QuorumRequestHandler handler)
+    private async Task AcceptConnectionsAsync()
     {
         while (!_stopping.IsCancellationRequested)
         {
@@ -128,13 +142,13 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
             }
 
             var id = _nextConnectionId++;
-            var served = ServeConnectionAsync(socket, handler);
+            var served = ServeConnectionAsync(socket);
             _connectionTasks[id] = served;
             _ = served.ContinueWith(_ => _connectionTasks.TryRemove(id, out var _), TaskScheduler.Default);
         }
     }
 
-    private async Task ServeConnectionAsync(Socket socket, QuorumRequestHandler handler)
+    private async Task ServeConnectionAsync(Socket socket)
     {
         // Yield first: the calls below may complete synchronously and would block the accept loop.
         await Task.Yield();
@@ -146,7 +160,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
             idle.CancelAfter(IdleTimeout);
             await using var stream = await _secure(plain, isServer: true, "", idle.Token);
             while (await QuorumFrames.ReadAsync(stream, MaxRequestBytes, idle.Token) is { } frame
-                && await RespondAsync(frame, handler) is { } response)
+                && await RespondAsync(frame) is { } response)
             {
                 idle.CancelAfter(IdleTimeout);
                 await stream.WriteAsync(response, idle.Token);
@@ -160,7 +174,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
     }
 
     /// <returns>The frame to send back; null where the connection is to be closed.</returns>
-    private async Task<byte[]?> RespondAsync(byte[] frame, QuorumRequestHandler handler)
+    private async Task<byte[]?> RespondAsync(byte[] frame)
     {
         if (QuorumFrames.IsFutureApiVersions(frame, out var apiVersionsHeader))
         {
@@ -168,6 +182,12 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
         }
 
         if (!QuorumFrames.TryReadRequest(frame, out var header, out var request))
+        {
+            return null;
+        }
+
+        Received?.Invoke(request);
+        if (_handler is not { } handler)
         {
             return null;
         }
