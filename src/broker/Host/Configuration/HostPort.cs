@@ -68,7 +68,7 @@ public sealed record HostPort(string Host, int Port)
         }
         catch (SocketException e)
         {
-            throw new StartupException($"The host name '{Host}' cannot be resolved: {e.Message}");
+            throw new StartupException($"The host name '{Host}' cannot be resolved: {e.Message}", e);
         }
     }
 

@@ -50,7 +50,8 @@ internal static class AdvertisedAddress
         {
             throw new StartupException(
                 $"Other brokers cannot reach this one: its advertised host name '{address.Host}' has no address ({e.Message}). "
-                    + "Set advertised.listeners to one that they can resolve.");
+                    + "Set advertised.listeners to one that they can resolve.",
+                e);
         }
     }
 

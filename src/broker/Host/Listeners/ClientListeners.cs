@@ -305,7 +305,9 @@ internal sealed class ClientListeners : IAsyncDisposable
     }
 
     private static StartupException CreateBindError(Listener listener, SocketException cause, string remedy) =>
-        new($"Cannot listen on {listener.Bind}: {cause.Message.TrimEnd('.')}. Stop what listens there, or choose another address {remedy}.");
+        new($"Cannot listen on {listener.Bind}: {cause.Message.TrimEnd('.')}. "
+            + $"Stop what listens there, or choose another address {remedy}.",
+            cause);
 
     private ListenerSecurity CreateSecurity(ILogger log) =>
         new(_configs, _logins, new OpenAddresses(_configuration, log), _time, log);

@@ -73,7 +73,8 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
 
     private StartupException CreateBindError(Exception cause) =>
         new($"Cannot listen on {listen!.Address} for the {port.Noun}: {cause.Message.TrimEnd('.')}. "
-            + $"Choose another address with {port.Option}, or '{port.Option} {ServiceAddress.None}'.");
+            + $"Choose another address with {port.Option}, or '{port.Option} {ServiceAddress.None}'.",
+            cause);
 
     [LoggerMessage(
         Level = LogLevel.Warning,
