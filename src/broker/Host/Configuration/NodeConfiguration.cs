@@ -151,6 +151,9 @@ public sealed record NodeConfiguration
 
     internal RepairSettings Repair { get; }
 
+    /// <summary>Where nodes with this configuration report what they wait for, also before they have started.</summary>
+    internal NodeWait Wait { get; } = new();
+
     internal FailureTimeouts Timeouts => new(Kafka);
 
     /// <summary>A warning for each setting whose configured value was replaced by a usable one.</summary>

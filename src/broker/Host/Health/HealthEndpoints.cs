@@ -40,6 +40,13 @@ public sealed class HealthEndpoints : IAsyncDisposable
         set => _paths.Metrics = value;
     }
 
+    /// <inheritdoc cref="HealthPaths.Wait"/>
+    internal NodeWait? Wait
+    {
+        get => _paths.Wait;
+        set => _paths.Wait = value;
+    }
+
     /// <summary>The address that is really bound.</summary>
     public Uri Address => _host.Address;
 
@@ -67,7 +74,8 @@ public sealed class HealthEndpoints : IAsyncDisposable
         catch (IOException e)
         {
             throw new StartupException(
-                $"Cannot listen on {listen} for health and draining: {e.Message.TrimEnd('.')}. Choose another address with --metrics-listen.");
+                $"Cannot listen on {listen} for health and draining: {e.Message.TrimEnd('.')}. Choose another address with --metrics-listen.",
+                e);
         }
     }
 

@@ -11,8 +11,6 @@ namespace Milena.Host.Health;
 /// <summary>Serves the requests of <see cref="HealthEndpoints"/>.</summary>
 internal sealed class HealthPaths
 {
-    private static readonly string[] StartingReasons = ["It starts"];
-
     /// <summary>
     /// How long a probe waits for a new result before it gets the last one. Kubernetes gives a probe one second.
     /// </summary>
@@ -40,6 +38,11 @@ internal sealed class HealthPaths
         get => _metrics;
         set => _metrics = value;
     }
+
+    /// <summary>What the node waits for while it starts.</summary>
+    public NodeWait? Wait { get; set; }
+
+    private string[] StartingReasons => Wait?.Reason is { } reason ? ["It starts", reason] : ["It starts"];
 
     public Task RespondAsync(HttpContext context)
     {
