@@ -52,13 +52,16 @@ public static class NodeRun
             using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
             using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStopSignal);
             using var descriptors = new DescriptorGuard(logs.CreateLogger(NodeLog.Category), stop.Token);
-            await using var health = await StartHealthEndpointsAsync(configuration, logs);
+            var network = new AddressWait(configuration.Wait, logs.CreateLogger(NodeLog.Category), TimeProvider.System);
+            await using var health =
+                await network.RetryAsync(() => StartHealthEndpointsAsync(configuration, logs), stop.Token);
+            health?.Wait = configuration.Wait;
             var starter = new NodeStarter(configuration, logs);
             while (true)
             {
                 health?.Node = null;
                 health?.Metrics = null;
-                await using var node = await starter.StartNodeAsync(stop.Token);
+                await using var node = await network.RetryAsync(() => starter.StartNodeAsync(stop.Token), stop.Token);
                 health?.Node = node.Health;
                 health?.Metrics = node.Metrics;
                 using var metricsExport = telemetry is null ? null : await telemetry.MeasureAsync(node.Metrics);
@@ -83,11 +86,16 @@ public static class NodeRun
         {
             return ExitCodes.Success;
         }
-        catch (StartupException e) when (hasServed || configuration.Logging.Format == LogFormat.Json)
+        catch (StartupException e) when (hasServed || AddressWait.MayPass(e))
+        {
+            // The configuration has worked before, or may work once the network is up. So a restart can help.
+            await ReportExitReasonAsync(e.Message);
+            return ExitCodes.Failure;
+        }
+        catch (StartupException e) when (configuration.Logging.Format == LogFormat.Json)
         {
             await ReportExitReasonAsync(e.Message);
-            // If the node has already served with this configuration, a failed restart is not a configuration error.
-            return hasServed ? ExitCodes.Failure : ExitCodes.Usage;
+            return ExitCodes.Usage;
         }
 
         async Task<IAsyncDisposable?> ServeIfRunningAsync(

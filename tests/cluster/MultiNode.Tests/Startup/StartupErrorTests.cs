@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Time.Testing;
@@ -100,8 +101,27 @@ public sealed class StartupErrorTests
     [InlineData("--cluster-listen")]
     [InlineData("--metrics-listen")]
     [InlineData("--registry-listen")]
-    public void A_non_local_address_is_reported_in_one_line(string option) =>
-        AssertFailsWithOneLine(option, "192.0.2.1:0");
+    public void A_node_waits_for_an_address_that_its_machine_lacks_and_says_so(string option)
+    {
+        var data = Directory.CreateTempSubdirectory("milena-refused-");
+        try
+        {
+            string[] arguments =
+            [
+                "start", "--data", data.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0",
+                "--quorum-listen", "127.0.0.1:0", option, "192.0.2.1:0",
+            ];
+            using var node = new RunningProgram(
+                NodeProcess.WithoutHttp(new ProcessStartInfo(NodeProcess.Program, arguments)));
+            node.AwaitOutput("for the network");
+            Assert.Matches($@"for the network: [^\n]*192.0.2.1[^\n]*{option}", node.Error);
+            node.Kill();
+        }
+        finally
+        {
+            data.Delete(recursive: true);
+        }
+    }
 
     [Theory]
     [InlineData("file", "file")]
