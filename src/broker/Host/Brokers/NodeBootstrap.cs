@@ -6,6 +6,7 @@ using Milena.Metadata.Controller;
 using Milena.Metadata.Quorum;
 using Milena.Host.Configuration;
 using Milena.Host.Membership;
+using Milena.Host.Recovery;
 using Milena.Host.Services;
 using Milena.Storage;
 
@@ -31,6 +32,8 @@ internal sealed record NodeBootstrap(
 {
     /// <summary>Null where nodes talk to each other in clear text.</summary>
     public ClusterTls? Tls { get; init; }
+
+    public required AddressClaims Claims { get; init; }
 
     /// <summary>How long the actor system may take to end. Akka waits for nodes that do not respond.</summary>
     public static readonly TimeSpan SystemTimeout = TimeSpan.FromSeconds(8);
@@ -74,6 +77,7 @@ internal sealed record NodeBootstrap(
         CancellationToken stopping)
     {
         var logger = logs.CreateLogger(NodeLog.Category);
+        RequireUsableData(configuration);
         var backups = new IdentityBackups(PhysicalDisk.Instance, DataDirectories.AllPathsOf(configuration), logger);
         backups.Restore();
         var knownClusterId = DataDirectories.CheckClusterId(configuration, PhysicalDisk.Instance);
@@ -87,6 +91,12 @@ internal sealed record NodeBootstrap(
         new OpenAddresses(configuration, logger).CheckNonKafkaAddresses();
         var tls = ClusterTls.Of(configuration, time, logger);
         var transport = MetadataService.Bind(configuration, tls, time, logger);
+        var claims = new AddressClaims(transport, configuration, time);
+        if (knownClusterId is null)
+        {
+            claims.Listen();
+        }
+
         var system = await CreateSystemAsync(configuration, tls, transport, logs);
         try
         {
@@ -95,7 +105,7 @@ internal sealed record NodeBootstrap(
             var self = new LocalNodeIdentity(configuration.NodeId, quorumEndpoint);
             system.ActorOf(HandshakeActor.Props(self), HandshakeActor.Name);
             var bootstrap = new ClusterBootstrap(
-                system, configuration, self, DataDirectories.MetadataPathOf(configuration), knownClusterId,
+                system, configuration, self, claims, DataDirectories.MetadataPathOf(configuration), knownClusterId,
                 PhysicalDisk.Instance, time, logger);
             var identity = await bootstrap.FindAsync(stopping);
             configuration = configuration.WithNodeId(identity.NodeId);
@@ -103,7 +113,7 @@ internal sealed record NodeBootstrap(
             backups.Save();
             return new NodeBootstrap(
                 configuration, system, transport, self, identity, directories, knownClusterId is null)
-            { Tls = tls };
+            { Tls = tls, Claims = claims };
         }
         catch (Exception e)
         {
@@ -121,6 +131,20 @@ internal sealed record NodeBootstrap(
     {
         await StopTransportAndSystemAsync(System, Transport);
         Directories.Dispose();
+    }
+
+    private static void RequireUsableData(NodeConfiguration configuration)
+    {
+        var directory = DataDirectories.MetadataPathOf(configuration);
+        try
+        {
+            new RecoveryFiles(PhysicalDisk.Instance, directory).RequireNonePending();
+            new FenceFile(PhysicalDisk.Instance, directory).RequireAbsent();
+        }
+        catch (Exception e) when (e.IsDiskError())
+        {
+            throw DataDirectories.Unusable(configuration, e);
+        }
     }
 
     private static async Task StopTransportAndSystemAsync(ActorSystem system, TcpQuorumTransport transport)
@@ -154,7 +178,8 @@ internal sealed record NodeBootstrap(
             {
                 throw new StartupException(
                     $"Cannot listen for other nodes on {configuration.ClusterListen}: {socketError.Message.TrimEnd('.')}. Stop what listens there, "
-                        + "or choose another address with --cluster-listen.");
+                        + "or choose another address with --cluster-listen.",
+                    socketError);
             }
 
             throw;

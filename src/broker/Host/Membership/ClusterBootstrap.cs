@@ -34,6 +34,7 @@ internal sealed class ActorSystemEndedException() : Exception("Akka has ended it
 /// without data contacts the other seeds. If any seed belongs to a cluster, the node joins that cluster. If all seeds
 /// respond and have no data, they bootstrap a cluster, and each computes the same voters and cluster id. A node that is
 /// not a seed can only join. Initial voters persist the result before they act on it, so a crash at any point is safe.
+/// No node bootstraps while an existing cluster claims its address: it has lost its disk, and joins that cluster.
 /// A node without an id gets one during the bootstrap, or from the controller of the cluster that it joins.
 /// </remarks>
 /// <param name="directory">The directory of the metadata log.</param>
@@ -44,6 +45,7 @@ internal sealed class ClusterBootstrap(
     ActorSystem system,
     NodeConfiguration configuration,
     LocalNodeIdentity self,
+    AddressClaims claims,
     string directory,
     string? knownClusterId,
     IDisk disk,
@@ -53,7 +55,6 @@ internal sealed class ClusterBootstrap(
     private const int UnknownPeerId = -1;
 
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
 
     /// <exception cref="StartupException">
     /// Another node has this node's id, or the files of the directory contradict each other.
@@ -91,11 +92,15 @@ internal sealed class ClusterBootstrap(
             return AdoptIdentity(CreateSoleVoterIdentity(meta.ClusterId, meta.DirectoryId, GetSeedQuorumPeers()), meta);
         }
 
+        if (configuration.Join.Count == 0 || IsSeedNode)
+        {
+            await claims.WaitForCallsAsync(cancel);
+        }
+
         var isOnlySeed = configuration.Join.Count == 1 && IsSeedNode;
         if (configuration.Join.Count == 0 || isOnlySeed)
         {
-            var clusterId = knownClusterId ?? configuration.NewCluster.Id ?? Uuid.ToText(Uuid.New(Random.Shared));
-            return AdoptIdentity(CreateSoleVoterIdentity(clusterId, Uuid.New(Random.Shared), []), meta);
+            return AdoptIdentity(FindIdentityWithoutSeeds(), meta);
         }
 
         var directoryId = bootstrap?.DirectoryId ?? CreateAndPersistDirectoryId();
@@ -142,6 +147,45 @@ internal sealed class ClusterBootstrap(
         }
     }
 
+    private ClusterIdentity FindIdentityWithoutSeeds()
+    {
+        var directoryId = Uuid.New(Random.Shared);
+        if (FindClaimedIdentity(directoryId) is { } claimed)
+        {
+            PersistIdentity(claimed);
+            return claimed;
+        }
+
+        var clusterId = knownClusterId ?? configuration.NewCluster.Id ?? Uuid.ToText(Uuid.New(Random.Shared));
+        return CreateSoleVoterIdentity(clusterId, directoryId, []);
+    }
+
+    /// <summary>The identity in a cluster that expects this node with an earlier disk; null if none does.</summary>
+    private ClusterIdentity? FindClaimedIdentity(Guid directoryId)
+    {
+        // A claim for this directory comes from an initial voter that has completed the bootstrap first.
+        if (claims.Latest is not { } claim || claim.DirectoryId == directoryId)
+        {
+            return null;
+        }
+
+        var isOtherNode = HasNodeId && claim.NodeId != configuration.NodeId;
+        var expectedClusterId = knownClusterId ?? configuration.NewCluster.Id ?? claim.ClusterId;
+        if (isOtherNode || claim.ClusterId != expectedClusterId)
+        {
+            return null;
+        }
+
+        MembershipLog.JoinsClaimingCluster(logger, claim.ClusterId, claim.NodeId, claim.Sender);
+        var sender = new QuorumPeer(UnknownPeerId, claim.Sender.Host, (ushort)claim.Sender.Port);
+        return new ClusterIdentity(
+            claim.ClusterId, claim.NodeId, directoryId, VoterSet.Empty, [.. GetSeedQuorumPeers().Union([sender])]);
+    }
+
+    private void PersistIdentity(ClusterIdentity identity) =>
+        new BootstrapFile(identity.DirectoryId, identity.ClusterId, identity.NodeId, identity.FirstVoters)
+            .Write(disk, directory);
+
     private Guid CreateAndPersistDirectoryId()
     {
         var id = Uuid.New(Random.Shared);
@@ -175,7 +219,6 @@ internal sealed class ClusterBootstrap(
         self.IsEmpty(directoryId, BootstrapSettings);
         var seeds = configuration.Join.Where(address => address != configuration.ClusterListen).ToList();
         var timeout = configuration.Timeouts.QuorumRequest;
-        var lastReportAt = time.GetTimestamp();
         while (true)
         {
             var responses =
@@ -193,8 +236,8 @@ internal sealed class ClusterBootstrap(
 
             if (identity is { NodeId: not NodeIdDecision.NoId })
             {
-                new BootstrapFile(directoryId, identity.ClusterId, identity.NodeId, identity.FirstVoters)
-                    .Write(disk, directory);
+                PersistIdentity(identity);
+                configuration.Wait.End();
                 return identity;
             }
 
@@ -203,22 +246,24 @@ internal sealed class ClusterBootstrap(
                 throw new ActorSystemEndedException();
             }
 
-            if (time.GetElapsedTime(lastReportAt) >= ReportInterval)
-            {
-                lastReportAt = time.GetTimestamp();
-                if (identity is null)
-                {
-                    MembershipLog.WaitingForOthers(
-                        logger, string.Join(", ", seeds.Where((_, index) => responses[index] is null)));
-                }
-                else
-                {
-                    MembershipLog.WaitingForId(logger, identity.ClusterId);
-                }
-            }
-
+            var silentSeeds = seeds.Where((_, index) => responses[index] is null).ToList();
+            configuration.Wait.Report(ExplainWait(identity, silentSeeds), logger, time);
             await Task.Delay(RetryBackoff, time, cancel);
         }
+    }
+
+    /// <param name="identity">Null until a cluster is found.</param>
+    private static string ExplainWait(ClusterIdentity? identity, List<HostPort> silentSeeds)
+    {
+        if (identity is not null)
+        {
+            return $"It needs a node id from the cluster {identity.ClusterId}. Its controller and a node in --join "
+                + "must run, in a version that gives ids";
+        }
+
+        var silence = silentSeeds.Count > 0 ? $", and there is no response from {string.Join(", ", silentSeeds)}" : "";
+        return $"It has no data, and needs a cluster to join{silence}. Start the nodes in --join, or correct that "
+            + "list: a new cluster needs all of them";
     }
 
     /// <summary>
@@ -248,6 +293,11 @@ internal sealed class ClusterBootstrap(
         if (!IsSeedNode)
         {
             return null;
+        }
+
+        if (FindClaimedIdentity(directoryId) is { } claimed)
+        {
+            return claimed;
         }
 
         RequireSameBootstrapSettings(peers);

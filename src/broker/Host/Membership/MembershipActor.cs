@@ -378,7 +378,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     /// <summary>
     /// A node of another cluster is ignored, because between two nodes it is unclear which is misconfigured. If most
-    /// nodes in <c>--join</c> are foreign, this node is the wrong one and fails.
+    /// nodes in <c>--join</c> are foreign, this node is the wrong one and fails. A foreign node in the place of a voter
+    /// is no such evidence: that voter has probably lost its disk.
     /// </summary>
     private void OnForeignNode(Address address, HandshakeResponse response)
     {
@@ -390,7 +391,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
                 response.NodeId, address, response.ClusterId, _node.ClusterId);
         }
 
-        if (_foreignNodes.Count * 2 > _node.Configuration.Join.Count)
+        var isInPlaceOfVoter = _node.Quorum().Voters.Find(response.NodeId)?.HasEndpoints([response.Quorum]) == true;
+        if (!isInPlaceOfVoter && _foreignNodes.Count * 2 > _node.Configuration.Join.Count)
         {
             _node.Fail(
                 $"This node's data belongs to the cluster {_node.ClusterId}, and the nodes in --join to another one, {response.ClusterId}. "

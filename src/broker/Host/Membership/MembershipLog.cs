@@ -1,18 +1,15 @@
 using Microsoft.Extensions.Logging;
+using Milena.Host.Configuration;
 
 namespace Milena.Host.Membership;
 
 internal static partial class MembershipLog
 {
     [LoggerMessage(
-        Level = LogLevel.Information,
-        Message = "Waiting for other nodes to bootstrap or join a cluster with: no response from {Missing}")]
-    public static partial void WaitingForOthers(ILogger log, string missing);
-
-    [LoggerMessage(
-        Level = LogLevel.Information,
-        Message = "Waiting for a node id from the cluster {ClusterId}: its controller and a node in --join must run, in a version that gives ids")]
-    public static partial void WaitingForId(ILogger log, string clusterId);
+        Level = LogLevel.Warning,
+        Message = "This node has no metadata, and the cluster {ClusterId} expects its node {NodeId} at this address. "
+            + "It joins that cluster through {Sender}")]
+    public static partial void JoinsClaimingCluster(ILogger log, string clusterId, int nodeId, HostPort sender);
 
     [LoggerMessage(
         Level = LogLevel.Warning,

@@ -11,6 +11,7 @@ using Milena.Metadata.Snapshots;
 using Milena.Model;
 using Milena.Host.Configuration;
 using Milena.Host.Membership;
+using Milena.Host.Recovery;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Storage;
@@ -39,6 +40,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     private readonly LogScrubber _scrubber;
     private readonly ILogger _logger;
     private readonly NodeTerminator _terminator;
+    private readonly TimeProvider _time;
+    private readonly FenceFile _fence;
     private Action _becameLeader = () => { };
 
     private MetadataService(
@@ -54,6 +57,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         _scrubber = scrubber;
         _logger = logger;
         _terminator = terminator;
+        _time = environment.Clock;
+        _fence = new FenceFile(PhysicalDisk.Instance, node.Directories.Metadata.FullPath);
         Controller = new ControllerClient { Timeouts = node.Configuration.Timeouts };
         Eligibility = new VoterEligibility(
             PhysicalDisk.Instance, node.Directories.Metadata.FullPath, node.Configuration.Kafka);
@@ -67,7 +72,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     /// <summary>Needs the actor system, because the controller is an actor.</summary>
     public IReadOnlyList<string> After => [ActorSystemService.ServiceName];
 
-    public string? Problem => Status.HasLeaderContact ? null : NoLeaderContactMessage;
+    public string? Problem =>
+        Status.HasLeaderContact ? null : _node.Configuration.Wait.Reason ?? NoLeaderContactMessage;
 
     public MetadataStore Store { get; } = new();
 
@@ -104,7 +110,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
             {
                 throw new StartupException(
                     $"The metadata quorum cannot listen on {address}: {e.Message.TrimEnd('.')}. Choose another address with --quorum-listen, "
-                        + "or with --cluster-listen, whose host it takes.");
+                        + "or with --cluster-listen, whose host it takes.",
+                    e);
             }
 
             var transport = TcpQuorumTransport.Bind((address with { Port = 0 }).ToEndPoint(), time, secure, logger);
@@ -173,8 +180,22 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     public void JoinQuorum(Action becameLeader)
     {
         _becameLeader = becameLeader;
+        var guard = new SecondClusterGuard(
+            _node.Identity, _node.WasEmpty, reason => _fence.FenceNode(reason, _terminator), _time, _logger);
+        _node.Claims.Received += guard.CheckClaim;
         _log.Start(this);
         _scrubber.Start();
+        StartProber();
+    }
+
+    /// <summary>The actor needs no stop, because it ends with the actor system.</summary>
+    private void StartProber()
+    {
+        var formerVoters = new RecoveryFiles(PhysicalDisk.Instance, _node.Directories.Metadata.FullPath)
+            .ReadFormerVoters();
+        var dependencies = new QuorumProber.Dependencies(
+            _log, Store, _node.Identity.Bootstrap, formerVoters, _node.Configuration, _time, _logger);
+        _node.System.ActorOf(QuorumProber.Props(dependencies), "quorum-prober");
     }
 
     public void Committed(IReadOnlyList<IMessage> records, long lastOffset, int epoch, bool isSnapshot)
@@ -230,7 +251,14 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
             _node.System.Stop(controller);
         }
 
-        if (MetadataDamagedException.IsCauseOf(cause))
+        if (cause is FormerMemberException)
+        {
+            _fence.FenceNode(
+                $"{cause.Message} Its data is unchanged. To rejoin, empty its data directories. To keep its records, "
+                    + "make it a survivor in 'milena cluster recover'.",
+                _terminator);
+        }
+        else if (MetadataDamagedException.IsCauseOf(cause))
         {
             // Restart, because opening the metadata files repairs them.
             _terminator.RequestRestart($"Its metadata files are damaged: {cause!.Message}");

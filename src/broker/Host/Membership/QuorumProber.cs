@@ -1,0 +1,172 @@
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+using Milena.Host.Configuration;
+using Milena.Host.Services;
+using Milena.Metadata.Image;
+using Milena.Metadata.Quorum;
+
+namespace Milena.Host.Membership;
+
+/// <summary>Sends <see cref="QuorumProbe"/>s to absent nodes, and reports why the quorum has no leader.</summary>
+/// <remarks>
+/// <list type="bullet">
+/// <item>A node without a leader probes the voters and the seed nodes, which so learn its address.</item>
+/// <item>The leader probes fenced observers, so that one with a new disk finds its cluster.</item>
+/// <item>The survivors of a forced recovery probe the former voters, which then stop.</item>
+/// </list>
+/// </remarks>
+internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
+{
+    /// <param name="Seeds">The quorum addresses of the other nodes in <c>--join</c>.</param>
+    public sealed record Dependencies(
+        ReplicatedMetadataLog Quorum,
+        MetadataStore Metadata,
+        IReadOnlyList<QuorumPeer> Seeds,
+        IReadOnlyList<HostPort> FormerVoters,
+        NodeConfiguration Configuration,
+        TimeProvider Time,
+        ILogger Logger);
+
+    private sealed record Tick : INoSerializationVerificationNeeded;
+
+    private sealed record Probed(Target Target, ProbeResult Result) : INoSerializationVerificationNeeded;
+
+    private sealed record Target(QuorumPeer Peer, Guid DirectoryId = default);
+
+    private const int AnyNode = -1;
+
+    /// <summary>An ordinary election ends sooner, and needs no probes.</summary>
+    private const int QuietTicks = 2;
+
+    /// <summary>A node with a new disk can have an old epoch too, until it has found the leader.</summary>
+    private const int ProbesBeforeError = 10;
+
+    private const int ProbesBetweenErrors = 120;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+
+    private readonly Dependencies _node;
+    private readonly HashSet<Target> _pending = [];
+    private readonly Dictionary<Target, ProbeResult> _results = [];
+    private readonly Dictionary<Target, long> _formerMemberResponses = [];
+    private long _ticksWithoutLeader;
+
+    public QuorumProber(Dependencies node)
+    {
+        _node = node;
+        Receive<Tick>(_ => OnTick());
+        Receive<Probed>(OnProbed);
+    }
+
+    public ITimerScheduler? Timers { get; set; }
+
+    public static Props Props(Dependencies node) => Akka.Actor.Props.Create(() => new QuorumProber(node));
+
+    protected override void PreStart()
+    {
+        Timers!.StartPeriodicTimer("tick", new Tick(), TimeSpan.Zero, Interval);
+        base.PreStart();
+    }
+
+    private void OnTick()
+    {
+        var status = _node.Quorum.Status;
+        ProbeFormerVoters(status);
+        if (status.HasLeaderContact)
+        {
+            _ticksWithoutLeader = 0;
+            _results.Clear();
+            _node.Configuration.Wait.End();
+            ProbeFencedObservers(status);
+            return;
+        }
+
+        _ticksWithoutLeader++;
+        if (_ticksWithoutLeader > QuietTicks)
+        {
+            ProbeForLeader(status);
+        }
+    }
+
+    private void ProbeFormerVoters(QuorumStatus status)
+    {
+        var currentAddresses = status.Voters.All.Select(voter => new HostPort(voter.Peer.Host, voter.Peer.Port));
+        foreach (var address in _node.FormerVoters.Except(currentAddresses))
+        {
+            StartProbe(new Target(new QuorumPeer(AnyNode, address.Host, (ushort)address.Port)));
+        }
+    }
+
+    /// <summary>Voters need no probe, because the leader keeps telling them its epoch.</summary>
+    private void ProbeFencedObservers(QuorumStatus status)
+    {
+        if (status.Role != QuorumRole.Leader)
+        {
+            return;
+        }
+
+        var observers = _node.Metadata.Current.Brokers.Values
+            .Where(broker => broker.Fenced && status.Voters.Find(broker.Id) is null);
+        foreach (var broker in observers)
+        {
+            if (broker.EndPoint(BrokerEndPoint.ClusterListener) is { } cluster)
+            {
+                // By convention the quorum listens one port above the cluster.
+                StartProbe(new Target(new QuorumPeer(broker.Id, cluster.Host, (ushort)(cluster.Port + 1))));
+            }
+        }
+    }
+
+    private void ProbeForLeader(QuorumStatus status)
+    {
+        var voters = status.Voters.All
+            .Where(voter => !status.IsVoter || voter.Key.Id != _node.Configuration.NodeId)
+            .Select(voter => new Target(_node.Quorum.AddressOf(voter), voter.Key.DirectoryId))
+            .ToList();
+        var seeds = _node.Seeds.Select(seed => new Target(seed)).ToList();
+        voters.ForEach(StartProbe);
+        seeds.ForEach(StartProbe);
+
+        var relevant = status.Voters.Count > 0 ? voters : seeds;
+        var results = relevant.Where(_results.ContainsKey).Select(target => (target.Peer, _results[target]));
+        var reason = $"{MetadataService.NoLeaderContactMessage}. {MissingLeader.Explain(status, [.. results])}";
+        _node.Configuration.Wait.Report(reason, _node.Logger, _node.Time);
+    }
+
+    private void StartProbe(Target target)
+    {
+        if (_pending.Add(target))
+        {
+            _node.Quorum.ProbeAsync(target.Peer, target.DirectoryId).PipeTo(
+                Self,
+                success: result => new Probed(target, result),
+                failure: _ => new Probed(target, ProbeResult.NoResponse));
+        }
+    }
+
+    private void OnProbed(Probed probed)
+    {
+        _pending.Remove(probed.Target);
+        _results[probed.Target] = probed.Result;
+        if (probed.Result == ProbeResult.FormerMember)
+        {
+            ReportFormerMember(probed.Target);
+        }
+    }
+
+    private void ReportFormerMember(Target target)
+    {
+        var responses = _formerMemberResponses.GetValueOrDefault(target) + 1;
+        _formerMemberResponses[target] = responses;
+        if (responses % ProbesBetweenErrors == ProbesBeforeError)
+        {
+            FormerMemberRuns(_node.Logger, new HostPort(target.Peer.Host, target.Peer.Port));
+        }
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "The node at {Address} runs with its data from before the recovery, and may serve a second cluster. "
+            + "Stop it, and empty its data directories")]
+    private static partial void FormerMemberRuns(ILogger log, HostPort address);
+}

@@ -1,0 +1,123 @@
+using Milena.Host.Configuration;
+using Milena.Metadata.Image;
+using Milena.Metadata.Log;
+using Milena.Metadata.Quorum;
+using Milena.Metadata.Snapshots;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Host.Recovery;
+
+/// <summary>The snapshot from which a cluster continues without its lost nodes. No I/O.</summary>
+/// <remarks>
+/// Every survivor computes the same plan from the same exports, so the nodes need not reach each other. Each counter
+/// jumps beyond what the lost end of the metadata can have given out.
+/// </remarks>
+internal sealed class RecoveryPlan
+{
+    private const int MaxVoters = 3;
+
+    /// <summary>Offsets are also broker epochs.</summary>
+    private const long OffsetMargin = 1_000_000;
+
+    private const long ProducerIdMargin = 1_000_000_000;
+
+    /// <summary>A producer id that is this far above the cluster's own was mirrored from another cluster.</summary>
+    private const long MaxProducerIdDistance = 100 * ProducerIdMargin;
+
+    /// <param name="survivors">Nodes of one cluster, with distinct ids, in any order.</param>
+    /// <exception cref="InvalidDataException">The metadata of a survivor cannot be read.</exception>
+    public RecoveryPlan(IEnumerable<Survivor> survivors, bool forgetsLostNodes)
+    {
+        Survivors = [.. survivors.OrderBy(survivor => survivor.NodeId)];
+        ForgetsLostNodes = forgetsLostNodes;
+        Source = Survivors.MaxBy(survivor => (survivor.Metadata.End.Epoch, survivor.Metadata.End.EndOffset))!;
+        SourceImage = Source.Metadata.DecodeImage();
+
+        var previousVoters = Survivors.SelectMany(survivor => survivor.Metadata.DecodeVoters().All).ToList();
+        var members = Survivors.Select(survivor => survivor.ToVoter()).ToList();
+        LostVoters = [.. previousVoters.ExceptBy(members.Select(member => member.Key), voter => voter.Key)];
+
+        // Former voters come first, because a node that has lost its vote does not regain it by itself.
+        var ranked = members.OrderByDescending(member => previousVoters.Exists(voter => voter.Key == member.Key));
+        Voters = VoterSet.Of(ranked.Take(MaxVoters));
+        var nodeIds = SourceImage.Brokers.Keys.Union(Source.Metadata.DecodeVoters().All.Select(voter => voter.Key.Id));
+        LostNodeIds = [.. nodeIds.Except(members.Select(member => member.Key.Id)).Order()];
+
+        var image = UnlistedTopics.AddTo(SourceImage, Source.Metadata.End.Epoch, Survivors);
+        Partitions = RecoverPartitions(image);
+        Image = image.With(
+            [.. Partitions.Select(partition => partition.Record), .. CreateBrokerRecords(), SkipProducerIds()]);
+        Snapshot = ChooseSnapshotId();
+    }
+
+    /// <summary>In the order of their ids.</summary>
+    public IReadOnlyList<Survivor> Survivors { get; }
+
+    public bool ForgetsLostNodes { get; }
+
+    /// <summary>The survivor with the most current metadata, by Raft's election rule.</summary>
+    public Survivor Source { get; }
+
+    public MetadataImage SourceImage { get; }
+
+    public VoterSet Voters { get; }
+
+    public IReadOnlyList<Voter> LostVoters { get; }
+
+    public IEnumerable<HostPort> LostVoterAddresses =>
+        LostVoters.Select(voter => new HostPort(voter.Peer.Host, voter.Peer.Port));
+
+    public IReadOnlyList<int> LostNodeIds { get; }
+
+    public IReadOnlyList<RecoveredPartition> Partitions { get; }
+
+    public MetadataImage Image { get; }
+
+    public SnapshotId Snapshot { get; }
+
+    private List<RecoveredPartition> RecoverPartitions(MetadataImage image)
+    {
+        var recovery = new PartitionRecovery(Survivors, ForgetsLostNodes);
+        return
+        [
+            .. from topic in image.TopicsById.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal)
+               from index in Enumerable.Range(0, topic.Partitions.Length)
+               select recovery.Recover(topic, index),
+        ];
+    }
+
+    /// <summary>No broker runs, so all are fenced. Each registers again when it starts.</summary>
+    private IEnumerable<IMessage> CreateBrokerRecords()
+    {
+        foreach (var broker in SourceImage.Brokers.Values)
+        {
+            yield return ForgetsLostNodes && LostNodeIds.Contains(broker.Id)
+                ? new UnregisterBrokerRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch }
+                : new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = 1 };
+        }
+    }
+
+    private ProducerIdsRecord SkipProducerIds()
+    {
+        var next = SourceImage.NextProducerId;
+        var highest = Survivors.SelectMany(survivor => survivor.Logs, (_, log) => log.MaxProducerId)
+            .Where(id => id < next + MaxProducerIdDistance)
+            .Append(next)
+            .Max();
+        return new ProducerIdsRecord { BrokerId = -1, BrokerEpoch = -1, NextProducerId = highest + ProducerIdMargin };
+    }
+
+    private SnapshotId ChooseSnapshotId()
+    {
+        var ends = Survivors.SelectMany(survivor => new[] { survivor.Metadata.End, survivor.Metadata.AcknowledgedEnd })
+            .ToList();
+        byte[] content =
+        [
+            .. ImageRecords.Of(Image).SelectMany(MetadataRecords.Encode),
+            .. Voters.All.SelectMany(voter => voter.Key.DirectoryId.ToByteArray()),
+        ];
+        var epoch = RecoveryEpochs.ChooseNext(ends.Max(end => end.Epoch), Survivors[0].NodeId, Crc32C.Compute(content));
+        return new SnapshotId(ends.Max(end => end.EndOffset) + OffsetMargin, epoch);
+    }
+}
