@@ -3,6 +3,7 @@ using Milena.Host.Commands;
 using Milena.Host.Commands.Secure;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
+using Milena.Host.Recovery;
 
 namespace Milena.Operations.Modules;
 
@@ -16,6 +17,7 @@ public sealed class CommandList(IReadOnlyList<NodeModule> modules, string versio
     public CommandTree Tree => field ??= new CommandTree(
         [
             .. modules.SelectMany(module => module.CreateCommands(modules)),
+            new RecoverCommand(modules),
             new SecureInitCommand(modules, TimeProvider.System),
             new SecureRenewCommand(TimeProvider.System),
             new VersionCommand(version),

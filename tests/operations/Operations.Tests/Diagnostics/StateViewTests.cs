@@ -28,6 +28,7 @@ public sealed class StateViewTests
         string[] exemptCommands =
         [
             "debug bundle", "cluster quorum", "cluster features", "cluster forget", "cluster upgrade",
+            "cluster recover",
             "partition cancel", "partition elect",
             "partition move", "partition moves", "partition reassign", "topic alter", "topic create", "topic delete",
             "topic empty",
