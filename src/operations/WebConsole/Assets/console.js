@@ -106,3 +106,8 @@ document.getElementById('components-reconnect-modal').addEventListener('componen
     const look = () => fetch(location.href, { cache: 'no-store' }).then(() => location.reload(), () => setTimeout(look, 2000));
     look();
 });
+
+// After a failure, the library still takes over links and the history, but cannot show their pages. The browser loads them instead.
+const hasFailed = () => document.getElementById('blazor-error-ui').style.display === 'block';
+addEventListener('click', click => hasFailed() && click.target.closest?.('a[href]') && click.stopPropagation(), true);
+addEventListener('popstate', () => hasFailed() && location.reload());

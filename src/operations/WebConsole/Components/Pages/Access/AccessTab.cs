@@ -10,13 +10,9 @@ using MudBlazor;
 namespace Milena.WebConsole.Components.Pages.Access;
 
 /// <summary>The base class for access control tabs, which reload their data after each change.</summary>
-public abstract class AccessTab<T> : ComponentBase
+public abstract class AccessTab<T> : QueryComponent
 {
-    [Parameter]
-    public string? Search { get; set; }
-
-    [Parameter]
-    public int Page { get; set; }
+    private protected string? Search => FindText("q");
 
     /// <summary>
     /// The reload interval. Tabs reload periodically, because a broker may see a change later than the controller.
