@@ -65,7 +65,7 @@ public sealed class ClosedNode : IAsyncDisposable
         await File.WriteAllTextAsync(
             files[1], $"bootstrap.servers={address}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN");
         var users = string.Join(
-            ' ', "nora vera olga lena tina rita uma".Split(' ').Select(user => $"user_{user}=\"{Password}\""));
+            ' ', "nora vera olga lena tina rita uma tess".Split(' ').Select(user => $"user_{user}=\"{Password}\""));
         var login = $"username=\"{Operator}\" password=\"{Password}\"";
         var node = await ServiceNode.StartAsync(
             [ConsoleModule.Port],
