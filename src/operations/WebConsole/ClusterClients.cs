@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Operations.Diagnostics;
+using Milena.Operations.Groups;
 using Milena.Operations.Records.Masking;
 using Milena.Security;
 
@@ -25,6 +26,9 @@ public sealed record ClusterClients(MilenaClient Client, Uri? Registry, Uri? Con
     /// health checks itself.
     /// </summary>
     public Func<TimeSpan, CancellationToken, Task<HealthReport>>? Judge { get; init; }
+
+    /// <summary>The node's history of all groups' lag. If null, only a group's open page takes samples.</summary>
+    public LagHistory? Lags { get; init; }
 
     /// <summary>The masking rules for this user; null if nothing is masked.</summary>
     public MaskRules? Masks { get; init; }

@@ -19,6 +19,7 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
 {
     private MilenaClient? _client;
     private ConsoleServer? _server;
+    private LagRecorder? _lagRecorder;
 
     public override string Name => "console";
 
@@ -46,6 +47,11 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         }
 
         _server = await ConsoleServer.BindAsync(listen, Node.Logs, Node.Http.Security, otherClusters, sso);
+        if (Node.Broker is not null)
+        {
+            _lagRecorder = new LagRecorder(Node.CreateClient(MetricsClient.Service), Node.Log);
+        }
+
         if (Node.Http.HasLogins)
         {
             _server.Open(user => CreateClients(user) with { User = user.Principal.Name });
@@ -62,6 +68,11 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         if (_server is not null)
         {
             await _server.DisposeAsync();
+        }
+
+        if (Interlocked.Exchange(ref _lagRecorder, null) is { } lagRecorder)
+        {
+            await lagRecorder.DisposeAsync();
         }
 
         if (_client is not null)
@@ -82,6 +93,7 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
             Masks = settings.Masks?.For(requester.Principal),
             Rules = Node.Cluster.Authorizer is { } authorizer ? (authorizer, requester) : null,
             IsReadOnly = settings.IsReadOnly,
+            Lags = _lagRecorder?.History,
         };
 
         // A node without a broker raises no cluster alerts, so its console runs the health checks itself.

@@ -7,6 +7,7 @@ using Milena.Client.Sql;
 using Milena.Http;
 using Milena.Operations.Clusters;
 using Milena.Operations.Diagnostics;
+using Milena.Operations.Groups;
 using Milena.Operations.Records;
 using Milena.Schemas;
 using Milena.Security;
@@ -62,6 +63,8 @@ internal sealed class ClusterAccess(
 
     /// <inheritdoc cref="UserClusterSession.History"/>
     public ClusterHistory History => Session.History;
+
+    public LagHistory Lags => Session.Lags;
 
     /// <summary>For the HTTP APIs of the other services.</summary>
     public HttpClient Http => Session.Http;

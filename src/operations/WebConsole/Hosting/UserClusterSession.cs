@@ -2,6 +2,7 @@ using Milena.Client;
 using Milena.Client.Sql;
 using Milena.Operations.Clusters;
 using Milena.Operations.Diagnostics;
+using Milena.Operations.Groups;
 using Milena.Platform;
 
 namespace Milena.WebConsole.Hosting;
@@ -31,6 +32,7 @@ internal sealed class UserClusterSession : IAsyncDisposable
 
         Clients = clients with { Handler = handler };
         History = new ClusterHistory(clients.Client.Admin);
+        Lags = clients.Lags ?? new LagHistory(TimeProvider.System);
         _ownsClient = ownsClient;
         _http = new(
             () => HttpClientFactory.CreateClient(handler, new HttpClientOptions { Timeout = TimeSpan.FromMinutes(1) }));
@@ -51,6 +53,8 @@ internal sealed class UserClusterSession : IAsyncDisposable
     /// How fast all producers write to the topics that this user may see, now and over the last hour.
     /// </summary>
     public ClusterHistory History { get; }
+
+    public LagHistory Lags { get; }
 
     public RecentResults Recent { get; } = new(TimeProvider.System);
 
