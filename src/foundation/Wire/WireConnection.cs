@@ -93,9 +93,8 @@ public sealed class WireConnection : IBrokerConnection
             await connection.HandshakeAsync(timeout, cancellation).ConfigureAwait(false);
             if (security is { LogsIn: true })
             {
-                await connection.LockAndLogInAsync(deadline.Token)
-                    .WaitAsync(timeout, cancellation)
-                    .ConfigureAwait(false);
+                var login = connection.LockAndLogInAsync(deadline.Token);
+                await WaitForLoginAsync(login, $"{host}:{port}", timeout, cancellation).ConfigureAwait(false);
             }
 
             return connection;
@@ -157,6 +156,20 @@ public sealed class WireConnection : IBrokerConnection
         {
             throw new TimeoutException(
                 $"{host}:{port} did not set up TLS within {timeout}: it may have none there.", e);
+        }
+    }
+
+    private static async Task WaitForLoginAsync(
+        Task login, string address, TimeSpan timeout, CancellationToken cancellation)
+    {
+        try
+        {
+            await login.WaitAsync(timeout, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e)
+            when (e is TimeoutException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        {
+            throw new LoginTimeoutException($"The login at {address} has timed out after {timeout.TotalSeconds} s.", e);
         }
     }
 

@@ -75,6 +75,8 @@ internal sealed class BootstrapTransport(
     private string DescribeFailure(Exception error, TimeSpan timeout) => error switch
     {
         LoginRefusedException => error.Message,
+        LoginTimeoutException =>
+            $"{error.Message} See whether the node is overloaded, or the identity provider or directory is slow.",
         TimeoutException =>
             $"No broker responds at {server}: nothing has come within {timeout.TotalSeconds} s. "
                 + "See whether the node is suspended or overloaded, or name another broker with --server HOST:PORT.",

@@ -125,9 +125,10 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
             var exitCode = isUnreachable ? ExitCodes.Unreachable : ExitCodes.Failure;
             return ReportFailure(terminal, ErrorText.Of(e), exitCode);
         }
-        catch (OperationCanceledException)
+        catch (Exception e) when (e is OperationCanceledException or TimeoutException)
         {
-            return ReportFailure(terminal, "Stopped before the work was done.", ExitCodes.Failure);
+            // Whatever handles the user's signal also reports it, so a cancellation that arrives here is a timeout.
+            return ReportFailure(terminal, ErrorText.OfTimeout(e), ExitCodes.Unreachable);
         }
     }
 
@@ -238,10 +239,17 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         }
 
         await using var session = new Session(parsed, command.Shared, terminal);
-        var work = command.RunAsync(session);
-        if (await Task.WhenAny(work, session.Unreachable).ConfigureAwait(false) == work)
+        try
         {
-            return await work.ConfigureAwait(false);
+            var work = command.RunAsync(session);
+            if (await Task.WhenAny(work, session.Unreachable).ConfigureAwait(false) == work)
+            {
+                return await work.ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (session.IsStopped)
+        {
+            throw new CommandException("Stopped before the work was done.", ExitCodes.Failure);
         }
 
         throw new CommandException(await session.Unreachable.ConfigureAwait(false), ExitCodes.Unreachable);

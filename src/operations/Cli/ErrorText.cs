@@ -30,6 +30,14 @@ internal static class ErrorText
         return error.Message.Replace($": {error.Code}.", $": {explanation}.", StringComparison.Ordinal);
     }
 
+    /// <param name="error">A timeout, or a cancellation that the user has not caused.</param>
+    public static string OfTimeout(Exception error)
+    {
+        const string summary = "A request has timed out before the work was done.";
+        var timeout = error as TimeoutException ?? error.InnerException as TimeoutException;
+        return timeout is null ? summary : $"{summary} {timeout.Message}";
+    }
+
     /// <summary>Formats a count with a singular or plural noun: <c>1 broker</c>, <c>2 brokers</c>.</summary>
     public static string Count(long number, string noun) => $"{number} {noun}{(number == 1 ? "" : "s")}";
 

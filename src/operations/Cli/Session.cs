@@ -86,6 +86,9 @@ internal sealed class Session : IAsyncDisposable
         }
     }
 
+    /// <summary>Whether the user has pressed Ctrl+C, or the process was told to end.</summary>
+    public bool IsStopped => _stop.IsCancellationRequested;
+
     public T? Get<T>(Option<T> option) => _parsed.GetValue(option);
 
     public T Get<T>(Argument<T> argument) => _parsed.GetValue(argument)!;

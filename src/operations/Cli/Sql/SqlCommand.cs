@@ -194,7 +194,7 @@ public sealed class SqlCommand : ICommand
             using (script)
             {
                 var exitCode = await RunAndReportErrorsAsync(
-                    shell.Server, screen, "milena: ", () => shell.RunAsync(script, file, stop.Token));
+                    shell.Server, screen, "milena: ", () => shell.RunAsync(script, file, stop.Token), stop.Token);
                 if (exitCode != ExitCodes.Success)
                 {
                     return exitCode;
@@ -216,7 +216,8 @@ public sealed class SqlCommand : ICommand
             shell.Server,
             screen,
             prefix: "",
-            () => shell.RunAsync(new StringReader("version"), file: null, CancellationToken.None));
+            () => shell.RunAsync(new StringReader("version"), file: null, CancellationToken.None),
+            CancellationToken.None);
         screen.WriteLine("Statements end with a semicolon. For more: help");
         var completion = new Completion(() => shell.Client);
         await using var editor = new LineEditor(completion);
@@ -230,7 +231,8 @@ public sealed class SqlCommand : ICommand
                     shell.Server,
                     screen,
                     prefix: "",
-                    () => shell.RunAsync(new StringReader(text), file: null, interrupt));
+                    () => shell.RunAsync(new StringReader(text), file: null, interrupt),
+                    interrupt);
                 completion.ClearCache();
             }
         }
@@ -239,7 +241,9 @@ public sealed class SqlCommand : ICommand
     }
 
     /// <summary>Runs an action, prints its error if any, and returns the exit code.</summary>
-    internal static async Task<int> RunAndReportErrorsAsync(Uri server, Screen screen, string prefix, Func<Task> run)
+    /// <param name="interrupt">Cancelled by the user. Any other cancellation is a timeout.</param>
+    internal static async Task<int> RunAndReportErrorsAsync(
+        Uri server, Screen screen, string prefix, Func<Task> run, CancellationToken interrupt)
     {
         try
         {
@@ -263,6 +267,11 @@ public sealed class SqlCommand : ICommand
         catch (Exception e) when (e is HttpRequestException or IOException || e.InnerException is TimeoutException)
         {
             screen.WriteError($"{prefix}{server} does not respond: {e.Message}");
+            return ExitCodes.Unreachable;
+        }
+        catch (OperationCanceledException e) when (!interrupt.IsCancellationRequested)
+        {
+            screen.WriteError($"{prefix}{server}: {ErrorText.OfTimeout(e)}");
             return ExitCodes.Unreachable;
         }
         catch (Exception e) when (e is OperationCanceledException or OutputClosedException)

@@ -80,7 +80,7 @@ public sealed class SqlMigrationsCommand : ICommand
             _ => throw new CommandException("What is to be done? Try --help behind the command"),
         };
         return await SqlCommand.RunAndReportErrorsAsync(
-            Connection.ParseServerAddress(project.Server), screen, "milena: ", run);
+            Connection.ParseServerAddress(project.Server), screen, "milena: ", run, CancellationToken.None);
     }
 
     private static HttpClient OpenHttpClient(MigrationProject project)
