@@ -84,7 +84,7 @@ internal sealed class SharedOptions
         Url = new Option<string?>(service?.Option ?? "--url")
         {
             HelpName = "URL",
-            Description = $"where the {service?.Name} is  (default: {service?.Address})"
+            Description = $"where the {service?.Name} is  (default: by --config, then {service?.Address})"
         };
         Output.OneOf("table", "json");
     }

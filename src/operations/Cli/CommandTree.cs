@@ -249,7 +249,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         }
         catch (OperationCanceledException) when (session.IsStopped)
         {
-            throw new CommandException("Stopped before the work was done.", ExitCodes.Failure);
+            throw ErrorText.CreateStoppedError();
         }
 
         throw new CommandException(await session.Unreachable.ConfigureAwait(false), ExitCodes.Unreachable);

@@ -30,6 +30,9 @@ internal static class ErrorText
         return error.Message.Replace($": {error.Code}.", $": {explanation}.", StringComparison.Ordinal);
     }
 
+    /// <summary>Only for a command that the user has ended with a signal.</summary>
+    public static CommandException CreateStoppedError() => new("Stopped before the work was done.", ExitCodes.Failure);
+
     /// <param name="error">A timeout, or a cancellation that the user has not caused.</param>
     public static string OfTimeout(Exception error)
     {

@@ -23,11 +23,14 @@ public static class NodeReports
     /// <summary>The pending and overdue records of the schedule partitions that the node leads.</summary>
     public const string Schedules = "milena.report.schedules";
 
+    /// <summary>Where the node serves HTTP. Requested alone, it needs only Describe on the cluster.</summary>
+    public const string Services = "milena.report.services";
+
     /// <summary>Reports are split into pieces, because a setting's value is limited to 32,767 bytes.</summary>
     private const int PieceLength = 30_000;
 
     /// <summary>The names of all reports.</summary>
-    public static IReadOnlyList<string> All { get; } = [Node, Connectors, Queries, Usage, Schedules];
+    public static IReadOnlyList<string> All { get; } = [Node, Connectors, Queries, Usage, Schedules, Services];
 
     /// <summary>The settings that carry a report: <c>NAME.0</c>, <c>NAME.1</c> and so on.</summary>
     /// <param name="text">In ASCII.</param>

@@ -84,16 +84,11 @@ internal sealed class LoginOptions
 
     private IEnumerable<Uri> ReadServiceUrls(Session session)
     {
-        using var connections = _services.Open(session);
-        foreach (var (service, key) in new[]
+        // The brokers are not asked: the token goes only to addresses that the user has chosen.
+        foreach (var service in new[] { Service.Registry, Service.Connect, Service.Sql })
         {
-            (Service.Registry, "schema.registry"),
-            (Service.Connect, "connect"),
-            (Service.Sql, "ksql"),
-        })
-        {
-            var urls = connections.FindConfiguredUrl(service) ?? session.Settings.Find($"{key}.url");
-            urls ??= connections.HasKnownUrl(service) ? service.Address : "";
+            var urls = _services.FindOption(session, service) ?? session.Settings.Find(service.Setting);
+            urls ??= ServiceConnections.FindDefaultUrl(session, service) ?? "";
             foreach (var url in urls.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
             {
                 using var http = ServiceConnections.Open(url, service.Option, session.Settings);

@@ -13,7 +13,8 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
     public const string Option = "--worker";
 
     public const string Help = """
-          --worker URL       works on the whole cluster, through this Connect worker and with its feeds. --config FILE then has the credentials
+          --worker URL       works on the whole cluster, through this Connect worker and with its feeds. --config FILE then has the credentials.
+                             A client's file with bootstrap.servers or connect.url finds the worker by itself
         """;
 
     /// <summary>
@@ -21,25 +22,26 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(40);
 
-    /// <returns>Null without <c>--worker</c>.</returns>
+    /// <returns>Null without <c>--worker</c> or a client's settings.</returns>
     /// <exception cref="CommandException">An option that applies only to local installation is also given.</exception>
     public static ClusterPackages? Open(Arguments options, Terminal terminal)
     {
-        if (options.Find(Option) is null)
+        string[] localOptions = ["--source", "--plugins", "--data"];
+        var localOption = Array.Find(localOptions, option => options.Find(option) is not null);
+        var url = options.Find(Option);
+        if (url is null && (localOption is not null || !IsClientFile(options.Find("--config"))))
         {
             return null;
         }
 
-        string[] localOptions = ["--source", "--plugins", "--data"];
-        if (Array.Find(localOptions, option => options.Find(option) is not null) is { } conflictingOption)
+        if (localOption is not null)
         {
             throw new CommandException(
-                $"{conflictingOption} does not go with {Option}: the node's own settings name its feeds and folders.");
+                $"{localOption} does not go with {Option}: the node's own settings name its feeds and folders.");
         }
 
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
-        return new ClusterPackages(
-            new ServiceClient(Service.Connect, options.Get(Option), terminal, settings, Timeout), terminal);
+        return new ClusterPackages(new ServiceClient(Service.Connect, url, terminal, settings, Timeout), terminal);
     }
 
     public async Task<int> InstallAsync(string id, string? version)
@@ -123,4 +125,21 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
             ? ExitCodes.Failure
             : ExitCodes.Success;
     }
+
+    /// <summary>For these commands, <c>--config</c> may also be a node's file, which locates its plug-ins.</summary>
+    private static bool IsClientFile(string? file)
+    {
+        if (file is null || !file.EndsWith(".properties", StringComparison.OrdinalIgnoreCase) || !File.Exists(file))
+        {
+            return false;
+        }
+
+        // The file's warnings are printed when it is read for its purpose.
+        var keys = UserFiles.ReadSettings(file, tell: _ => { }).Keys;
+        var namesCluster = keys.Any(key => key == "bootstrap.servers" || key == Service.Connect.Setting);
+        return namesCluster && !keys.Any(IsNodeSetting);
+    }
+
+    private static bool IsNodeSetting(string key) =>
+        key is "plugin.path" or "log.dir" or "log.dirs" || key.StartsWith("milena.", StringComparison.Ordinal);
 }

@@ -79,7 +79,15 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, HandleStopSignal);
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, HandleStopSignal);
-        await RunWorkerAsync(worker, connectors, terminal, stop.Token);
+        try
+        {
+            await RunWorkerAsync(worker, connectors, terminal, stop.Token);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            throw ErrorText.CreateStoppedError();
+        }
+
         return ExitCodes.Success;
 
         void HandleStopSignal(PosixSignalContext signal)

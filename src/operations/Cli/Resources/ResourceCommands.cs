@@ -103,6 +103,10 @@ internal static class ResourceCommands
                         session.Warn(
                             [$"The section '{kind}' is left out. Name the {service!.Name} with {service.Option} URL."]);
                     }
+                    catch (Exception e) when (isOptional && IsServerError(e) && connections.HasReportedUrl(service!))
+                    {
+                        session.Warn([$"The section '{kind}' is left out: {secrets.Hide(e.Message)}"]);
+                    }
                     catch (Exception e) when (IsServerError(e))
                     {
                         throw CreateRedactedError(

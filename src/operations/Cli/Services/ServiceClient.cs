@@ -18,7 +18,7 @@ internal sealed class ServiceClient : IDisposable
     private readonly Uri _address;
     private readonly WaitIndicator _waitIndicator;
 
-    /// <param name="url">Null for a server on this machine. A user and a password in it are sent along.</param>
+    /// <param name="url">Null to find it by the settings. A user and a password in it are sent along.</param>
     /// <param name="settings">
     /// The certificates to trust, and the login if the address has none; null for neither.
     /// </param>
@@ -27,17 +27,13 @@ internal sealed class ServiceClient : IDisposable
     public ServiceClient(
         Service service, string? url, Terminal terminal, ClientSettings? settings = null, TimeSpan? timeout = null)
     {
-        if (service == Service.Registry)
-        {
-            url ??= settings?.Registry;
-        }
-
+        url ??= ServiceUrls.FindOrDefault(service, settings ?? ClientSettings.None, terminal);
         _service = service;
         _waitIndicator = new WaitIndicator(terminal);
-        if (!Uri.TryCreate((url ?? service.Address).TrimEnd('/') + "/", UriKind.Absolute, out var address)
+        if (!Uri.TryCreate(url.TrimEnd('/') + "/", UriKind.Absolute, out var address)
             || address.Scheme is not ("http" or "https"))
         {
-            var shownUrl = Redactor.HideUserInfo(url ?? service.Address);
+            var shownUrl = Redactor.HideUserInfo(url);
             throw new CommandException($"'{shownUrl}' is no URL for {service.Option}, such as {service.Address}.");
         }
 

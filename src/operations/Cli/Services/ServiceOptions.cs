@@ -21,22 +21,18 @@ internal sealed class ServiceOptions
         service => new Option<string?>(service.Option)
         {
             HelpName = "URL",
-            Description = $"where the {service.Name} is  (default: {service.Address}, if the server is {SharedOptions.DefaultServer})",
+            Description = $"where the {service.Name} is  (default: by --config; {service.Address} if the server is {SharedOptions.DefaultServer})",
         });
 
     public IReadOnlyList<Option> All => [.. _urls.Values];
 
     public ServiceConnections Open(Session session) => new(session, service => FindUrl(session, service));
 
-    private string? FindUrl(Session session, Service service)
-    {
-        if (session.Get(_urls[service]) is { } url)
-        {
-            return url;
-        }
+    /// <summary>The value of a service's option; null if it is not given.</summary>
+    public string? FindOption(Session session, Service service) => session.Get(_urls[service]);
 
-        return service == Service.Registry ? session.Settings.Registry : null;
-    }
+    private string? FindUrl(Session session, Service service) =>
+        FindOption(session, service) ?? ServiceUrls.FindInSettings(service, session.Settings);
 }
 
 /// <summary>The connections of one command to the services. Each is made when it is first used.</summary>
@@ -46,6 +42,7 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly Dictionary<Service, HttpClient> _clients = [];
+    private readonly Dictionary<Service, string?> _reportedUrls = [];
 
     public ResourceServers Servers =>
         new(() => session.Admin, () => GetOrOpenClient(Service.Registry), () => GetOrOpenClient(Service.Connect), () =>
@@ -58,16 +55,20 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
     public static bool IsUnreachable(Exception error) =>
         error is HttpRequestException or TaskCanceledException { InnerException: TimeoutException };
 
-    public string? FindConfiguredUrl(Service service) => findUrl(service);
-
     public bool HasConfiguredUrl(Service service) => findUrl(service) is not null;
 
     /// <summary>
-    /// Whether the service has a configured URL or a usable default. The default URL applies only with the default
-    /// brokers, because otherwise it would point to a service of a different cluster.
+    /// The default URL applies only with the default brokers, because otherwise it would point to a service of a
+    /// different cluster.
     /// </summary>
-    public bool HasKnownUrl(Service service) =>
-        HasConfiguredUrl(service) || session.Server is SharedOptions.DefaultServer or "127.0.0.1:9092";
+    /// <returns>Null for other brokers.</returns>
+    public static string? FindDefaultUrl(Session session, Service service) =>
+        session.Server is SharedOptions.DefaultServer or "127.0.0.1:9092" ? service.Address : null;
+
+    public bool HasKnownUrl(Service service) => FindUrl(service) is not null;
+
+    /// <summary>Whether only the brokers name the service. The user may have no rights there.</summary>
+    public bool HasReportedUrl(Service service) => !HasConfiguredUrl(service) && FindReportedUrl(service) is not null;
 
     /// <exception cref="CommandException">The address is not known, or is no URL.</exception>
     public HttpClient GetOrOpenClient(Service service)
@@ -76,12 +77,9 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
         {
             if (!_clients.TryGetValue(service, out var http))
             {
-                if (!HasKnownUrl(service))
-                {
-                    throw new CommandException($"Name the {service.Name} of this cluster with {service.Option} URL.");
-                }
-
-                http = Open(findUrl(service) ?? service.Address, service.Option, session.Settings);
+                var url = FindUrl(service)
+                    ?? throw new CommandException($"Name the {service.Name} of this cluster with {service.Option} URL.");
+                http = Open(url, service.Option, session.Settings);
                 _clients[service] = http;
             }
 
@@ -107,4 +105,27 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
     }
 
     public void Dispose() => _clients.Values.ToList().ForEach(http => http.Dispose());
+
+    private string? FindUrl(Service service) =>
+        findUrl(service) ?? FindReportedUrl(service) ?? FindDefaultUrl(session, service);
+
+    /// <returns>Null also if the settings name no brokers.</returns>
+    private string? FindReportedUrl(Service service)
+    {
+        if (session.Settings.Servers is null)
+        {
+            return null;
+        }
+
+        lock (_reportedUrls)
+        {
+            if (!_reportedUrls.TryGetValue(service, out var url))
+            {
+                url = ServiceUrls.AskBrokers(service, session.Settings, session.Server, session.Terminal).Url;
+                _reportedUrls[service] = url;
+            }
+
+            return url;
+        }
+    }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Milena.Cli.Services;
 using Milena.Client.Sql;
 using Milena.Model;
 using Milena.Platform;
@@ -11,7 +12,6 @@ namespace Milena.Cli.Sql;
 /// <summary>SQL on a running server: typed line by line, or from arguments, files and standard input.</summary>
 public sealed class SqlCommand : ICommand
 {
-    private const string DefaultServer = "http://127.0.0.1:8088";
     private const int HttpUnauthorized = 401;
     private const int KsqlUnauthorized = 40100;
 
@@ -24,7 +24,7 @@ public sealed class SqlCommand : ICommand
 
         Opens a command line for SQL on a server of Milena or ksqlDB. With -e, -f or piped input it runs the statements and ends.
 
-          --server URL                    the server                                  (default: http://127.0.0.1:8088)
+          --server URL                    the server                                  (default: by --config, then http://127.0.0.1:8088)
           -e, --execute "STATEMENT; ..."  run these
           -f, --file FILE                 run those of a file
           --config FILE                   settings of a Kafka client: basic.auth.user.info=NAME:PASSWORD, ssl.truststore.location=ca.pem
@@ -51,7 +51,7 @@ public sealed class SqlCommand : ICommand
         using var screen = new Screen(
             terminal with { Output = pipe ?? terminal.Output },
             Console.IsOutputRedirected ? null : () => Console.WindowWidth);
-        using var shell = OpenShell(options, screen);
+        using var shell = OpenShell(options, screen, terminal);
         var scripts = ReadScripts(options, screen);
         if (scripts.Count > 0)
         {
@@ -109,17 +109,14 @@ public sealed class SqlCommand : ICommand
                 $"--output is table, json or csv, not '{output}'.{Hints.For(output, "table", "json", "csv")}");
     }
 
-    private static SqlShell OpenShell(Arguments options, Screen screen)
+    private static SqlShell OpenShell(Arguments options, Screen screen, Terminal terminal)
     {
         try
         {
-            var shell = new SqlShell(
-                options.Find("--server") ?? options.Words.FirstOrDefault() ?? DefaultServer,
-                screen,
-                ClientSettings.Read(options.Find("--config"), screen.WriteError))
-            {
-                Format = ReadOutputFormat(options),
-            };
+            var settings = ClientSettings.Read(options.Find("--config"), screen.WriteError);
+            var server = options.Find("--server") ?? options.Words.FirstOrDefault();
+            server ??= ServiceUrls.FindOrDefault(Service.Sql, settings, terminal);
+            var shell = new SqlShell(server, screen, settings) { Format = ReadOutputFormat(options) };
             foreach (var variable in options.All("-d").Concat(options.All("--define")))
             {
                 shell.Variables.Define(variable);

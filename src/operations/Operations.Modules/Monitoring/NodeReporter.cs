@@ -19,6 +19,7 @@ internal sealed class NodeReporter(
     ReplicaHost replicas,
     Func<QuorumStatus> quorum,
     WorkService work,
+    NodeEndpoints endpoints,
     LagLimits limits,
     UsageRecorder usage,
     DeadLetterFailures deadLetters,
@@ -31,6 +32,7 @@ internal sealed class NodeReporter(
     {
         NodeReports.Connectors => await WriteConnectorsAsync(),
         NodeReports.Queries => await WriteQueriesAsync(),
+        NodeReports.Services => NodeReport.Write(endpoints.List()),
         NodeReports.Usage => NodeReport.Write(usage.ReadHistory()),
         NodeReports.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(ToScheduleFacts)),
         _ => NodeReport.Write(CreateNodeReport()),

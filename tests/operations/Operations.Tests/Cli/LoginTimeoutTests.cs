@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Milena.Commands;
+using Milena.Operations.Tests.Sso;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;
@@ -12,7 +13,17 @@ public sealed class LoginTimeoutTests
     public async Task A_login_whose_identity_provider_is_silent_says_that_it_has_timed_out()
     {
         Skip.IfNot(TestProfile.IsNightly, "Only with PROFILE=nightly.");
-        await using var node = await ServiceNode.StartAsync([]);
+        await using var provider = new IdentityProvider();
+        await provider.StartAsync();
+        await using var node = await ServiceNode.StartAsync(
+            [],
+            "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+            "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER",
+            "sasl.mechanism.inter.broker.protocol=PLAIN",
+            "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=a password=b user_a=b;",
+            $"sasl.oauthbearer.jwks.endpoint.url={provider.Issuer}.well-known/jwks",
+            $"sasl.oauthbearer.expected.issuer={provider.Issuer}",
+            "sasl.oauthbearer.expected.audience=milena");
         using var silentProvider = new TcpListener(IPAddress.Loopback, 0);
         silentProvider.Start();
         var settings = Path.GetTempFileName();

@@ -62,7 +62,7 @@ public sealed class PartitionMovePageTests(ConsoleFixture browser)
         }
 
         var holder = (await client.Admin.DescribeTopicAsync("orders")).Partitions[0].Replicas[0];
-        await client.Admin.SetConfigAsync(ConfigResource.Broker(holder), "leader.replication.throttled.rate", "1");
+        await client.Admin.AlterConfigAsync(ConfigResource.Broker(holder), "leader.replication.throttled.rate", "1");
         return holder;
     }
 

@@ -1,0 +1,61 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Diagnostics;
+
+namespace Milena.Operations.Services;
+
+/// <summary>Where a node serves an HTTP API. It is exchanged between versions, so do not rename members.</summary>
+/// <param name="Key">As in the setting <c>milena.KEY.listen</c>.</param>
+/// <param name="Host">Null if the service listens on all addresses.</param>
+public sealed record ServiceEndpoint(string Key, string Scheme, string? Host, int Port)
+{
+    private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(5);
+
+    /// <summary>Asks the brokers for a service, until one has it.</summary>
+    /// <remarks>In the order of their ids, so that consecutive commands use the same node.</remarks>
+    /// <returns>Null if no broker names an address that this client can reach.</returns>
+    /// <exception cref="ClientException">The cluster does not respond, or the client lacks Describe on it.</exception>
+    internal static async Task<Uri?> FindUrlAsync(AdminClient admin, string key)
+    {
+        var cluster = await admin.DescribeClusterAsync(includeAuthorizedOperations: true).ConfigureAwait(false);
+        if (cluster.AuthorizedOperations?.Contains(AclOperation.Describe) == false)
+        {
+            throw new ClientException(
+                ErrorCode.ClusterAuthorizationFailed, "They name services only to users with Describe on the cluster.");
+        }
+
+        foreach (var broker in cluster.Brokers.OrderBy(broker => broker.Id))
+        {
+            var endpoints = await ResponseTimeout
+                .OrNullAsync(deadline => ReadAsync(admin, broker.Id, deadline), Timeout, CancellationToken.None)
+                .ConfigureAwait(false);
+            if (endpoints?.Find(endpoint => endpoint.Key == key)?.ToUrl(broker.Host) is { } url)
+            {
+                return url;
+            }
+        }
+
+        return null;
+    }
+
+    /// <param name="brokerHost">The host by which the client reaches the node's broker.</param>
+    /// <returns>Null if the service listens only on the loopback address of what may be another machine.</returns>
+    internal Uri? ToUrl(string brokerHost)
+    {
+        var urlAtBroker = new UriBuilder(Scheme, brokerHost, Port).Uri;
+        var url = Host is null ? urlAtBroker : new UriBuilder(Scheme, Host, Port).Uri;
+        return url.IsLoopback && !urlAtBroker.IsLoopback ? null : url;
+    }
+
+    /// <returns>Null for Apache Kafka, for a broker before 0.5.0, and for one that does not respond.</returns>
+    private static async Task<List<ServiceEndpoint>?> ReadAsync(
+        AdminClient admin, int broker, CancellationToken cancellation)
+    {
+        var resource = ConfigResource.Broker(broker);
+        var results = await admin.DescribeConfigsAsync([resource], [NodeReports.Services], cancellation: cancellation)
+            .ConfigureAwait(false);
+        return results.Values.TryGetValue(resource, out var settings)
+            ? NodeReport.Read<List<ServiceEndpoint>>(settings, NodeReports.Services)
+            : null;
+    }
+}
