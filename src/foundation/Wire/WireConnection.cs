@@ -93,8 +93,8 @@ public sealed class WireConnection : IBrokerConnection
             await connection.HandshakeAsync(timeout, cancellation).ConfigureAwait(false);
             if (security is { LogsIn: true })
             {
-                var login = connection.LockAndLogInAsync(deadline.Token);
-                await WaitForLoginAsync(login, $"{host}:{port}", timeout, cancellation).ConfigureAwait(false);
+                await connection.LogInWithinAsync($"{host}:{port}", timeout, deadline.Token, cancellation)
+                    .ConfigureAwait(false);
             }
 
             return connection;
@@ -159,17 +159,24 @@ public sealed class WireConnection : IBrokerConnection
         }
     }
 
-    private static async Task WaitForLoginAsync(
-        Task login, string address, TimeSpan timeout, CancellationToken cancellation)
+    private async Task LogInWithinAsync(
+        string address, TimeSpan timeout, CancellationToken deadline, CancellationToken cancellation)
     {
         try
         {
-            await login.WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            await LockAndLogInAsync(deadline).WaitAsync(timeout, cancellation).ConfigureAwait(false);
         }
-        catch (Exception e)
-            when (e is TimeoutException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (Exception e) when (!cancellation.IsCancellationRequested && IsTimeout(e))
         {
             throw new LoginTimeoutException($"The login at {address} has timed out after {timeout.TotalSeconds} s.", e);
+        }
+
+        bool IsTimeout(Exception error)
+        {
+            // A cancelled request for a token arrives within an IOException.
+            var isCancellation = error is OperationCanceledException
+                or IOException { InnerException: OperationCanceledException };
+            return error is TimeoutException || (isCancellation && deadline.IsCancellationRequested);
         }
     }
 

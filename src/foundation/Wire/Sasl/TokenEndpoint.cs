@@ -73,10 +73,6 @@ internal sealed class TokenEndpoint(Uri address, string id, string secret, strin
 
             throw new IOException($"{address} responds without an access_token.");
         }
-        catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
-        {
-            throw new IOException($"{address} gives '{id}' no token within {Http.Timeout.TotalSeconds} s.", e);
-        }
         catch (Exception e) when (e is HttpRequestException or JsonException or InvalidOperationException)
         {
             throw new IOException($"{address} gives '{id}' no token: {e.Message}", e);
