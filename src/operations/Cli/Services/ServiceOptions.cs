@@ -78,7 +78,8 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
             if (!_clients.TryGetValue(service, out var http))
             {
                 var url = FindUrl(service)
-                    ?? throw new CommandException($"Name the {service.Name} of this cluster with {service.Option} URL.");
+                    ?? throw new CommandException(
+                        $"Name the {service.Name} of this cluster with {service.Option} URL.");
                 http = Open(url, service.Option, session.Settings);
                 _clients[service] = http;
             }

@@ -87,7 +87,8 @@ internal static partial class ServiceUrls
     {
         try
         {
-            var transport = new BootstrapTransport(servers, settings.Security, unreachable, new WaitIndicator(terminal));
+            var transport =
+                new BootstrapTransport(servers, settings.Security, unreachable, new WaitIndicator(terminal));
             return MilenaClient.Connect(transport, servers, settings.Client);
         }
         catch (FormatException e)

@@ -1,7 +1,7 @@
 namespace Milena.Operations.Groups;
 
 /// <summary>The lag of groups over the last day, in bounded memory: about 8 MB at most. Thread-safe.</summary>
-/// <remarks>A group has a series for each topic, so that a user's chart omits topics that the user may not see.</remarks>
+/// <remarks>A group has a series for each topic, so that a chart omits topics that its user may not see.</remarks>
 public sealed class LagHistory(TimeProvider time)
 {
     internal const int MaxSeries = 2000;

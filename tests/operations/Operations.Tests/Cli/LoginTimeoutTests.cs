@@ -8,7 +8,7 @@ namespace Milena.Operations.Tests.Cli;
 
 public sealed class LoginTimeoutTests
 {
-    /// <remarks>Nightly, because the broker must respond within the timeout that the login then has to exceed.</remarks>
+    /// <remarks>Nightly, because the broker must respond within the timeout that the login then exceeds.</remarks>
     [SkippableFact]
     public async Task A_login_whose_identity_provider_is_silent_says_that_it_has_timed_out()
     {

@@ -52,7 +52,8 @@ public sealed class LagHistoryTests
     [Fact]
     public void A_full_history_takes_a_further_group_only_when_a_user_looks_at_it()
     {
-        var crowd = Enumerable.Range(0, LagHistory.MaxSeries).Select(number => Lag($"{number}", ("orders", 1))).ToList();
+        var crowd = Enumerable.Range(0, LagHistory.MaxSeries).Select(number => Lag($"{number}", ("orders", 1)))
+            .ToList();
         var late = Lag("late", ("orders", 1));
         _history.Record(crowd);
         _history.RecordShown(crowd[0]);

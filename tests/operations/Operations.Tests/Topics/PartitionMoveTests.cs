@@ -13,7 +13,12 @@ public sealed class PartitionMoveTests
     public void Each_new_replica_counts_what_it_lacks_of_the_leader()
     {
         // Broker 3 is ahead of a leader that has deleted a segment, and broker 4 does not respond.
-        var sizes = new Dictionary<Replica, long> { [new(Orders, 1)] = 100, [new(Orders, 2)] = 50, [new(Orders, 3)] = 130 };
+        var sizes = new Dictionary<Replica, long>
+        {
+            [new(Orders, 1)] = 100,
+            [new(Orders, 2)] = 50,
+            [new(Orders, 3)] = 130,
+        };
 
         var move = PartitionMove.Measure(Orders, FromOneToThree, leader: 1, sizes);
 
