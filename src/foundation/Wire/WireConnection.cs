@@ -93,8 +93,7 @@ public sealed class WireConnection : IBrokerConnection
             await connection.HandshakeAsync(timeout, cancellation).ConfigureAwait(false);
             if (security is { LogsIn: true })
             {
-                await connection.LockAndLogInAsync(deadline.Token)
-                    .WaitAsync(timeout, cancellation)
+                await connection.LogInWithinAsync($"{host}:{port}", timeout, deadline.Token, cancellation)
                     .ConfigureAwait(false);
             }
 
@@ -157,6 +156,27 @@ public sealed class WireConnection : IBrokerConnection
         {
             throw new TimeoutException(
                 $"{host}:{port} did not set up TLS within {timeout}: it may have none there.", e);
+        }
+    }
+
+    private async Task LogInWithinAsync(
+        string address, TimeSpan timeout, CancellationToken deadline, CancellationToken cancellation)
+    {
+        try
+        {
+            await LockAndLogInAsync(deadline).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested && IsTimeout(e))
+        {
+            throw new LoginTimeoutException($"The login at {address} has timed out after {timeout.TotalSeconds} s.", e);
+        }
+
+        bool IsTimeout(Exception error)
+        {
+            // A cancelled request for a token arrives within an IOException.
+            var isCancellation = error is OperationCanceledException
+                or IOException { InnerException: OperationCanceledException };
+            return error is TimeoutException || (isCancellation && deadline.IsCancellationRequested);
         }
     }
 

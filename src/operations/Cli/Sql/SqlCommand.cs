@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Milena.Cli.Services;
 using Milena.Client.Sql;
 using Milena.Model;
 using Milena.Platform;
@@ -11,7 +12,6 @@ namespace Milena.Cli.Sql;
 /// <summary>SQL on a running server: typed line by line, or from arguments, files and standard input.</summary>
 public sealed class SqlCommand : ICommand
 {
-    private const string DefaultServer = "http://127.0.0.1:8088";
     private const int HttpUnauthorized = 401;
     private const int KsqlUnauthorized = 40100;
 
@@ -24,7 +24,7 @@ public sealed class SqlCommand : ICommand
 
         Opens a command line for SQL on a server of Milena or ksqlDB. With -e, -f or piped input it runs the statements and ends.
 
-          --server URL                    the server                                  (default: http://127.0.0.1:8088)
+          --server URL                    the server                                  (default: by --config, then http://127.0.0.1:8088)
           -e, --execute "STATEMENT; ..."  run these
           -f, --file FILE                 run those of a file
           --config FILE                   settings of a Kafka client: basic.auth.user.info=NAME:PASSWORD, ssl.truststore.location=ca.pem
@@ -51,7 +51,7 @@ public sealed class SqlCommand : ICommand
         using var screen = new Screen(
             terminal with { Output = pipe ?? terminal.Output },
             Console.IsOutputRedirected ? null : () => Console.WindowWidth);
-        using var shell = OpenShell(options, screen);
+        using var shell = OpenShell(options, screen, terminal);
         var scripts = ReadScripts(options, screen);
         if (scripts.Count > 0)
         {
@@ -109,17 +109,14 @@ public sealed class SqlCommand : ICommand
                 $"--output is table, json or csv, not '{output}'.{Hints.For(output, "table", "json", "csv")}");
     }
 
-    private static SqlShell OpenShell(Arguments options, Screen screen)
+    private static SqlShell OpenShell(Arguments options, Screen screen, Terminal terminal)
     {
         try
         {
-            var shell = new SqlShell(
-                options.Find("--server") ?? options.Words.FirstOrDefault() ?? DefaultServer,
-                screen,
-                ClientSettings.Read(options.Find("--config"), screen.WriteError))
-            {
-                Format = ReadOutputFormat(options),
-            };
+            var settings = ClientSettings.Read(options.Find("--config"), screen.WriteError);
+            var server = options.Find("--server") ?? options.Words.FirstOrDefault();
+            server ??= ServiceUrls.FindOrDefault(Service.Sql, settings, terminal);
+            var shell = new SqlShell(server, screen, settings) { Format = ReadOutputFormat(options) };
             foreach (var variable in options.All("-d").Concat(options.All("--define")))
             {
                 shell.Variables.Define(variable);
@@ -194,7 +191,7 @@ public sealed class SqlCommand : ICommand
             using (script)
             {
                 var exitCode = await RunAndReportErrorsAsync(
-                    shell.Server, screen, "milena: ", () => shell.RunAsync(script, file, stop.Token));
+                    shell.Server, screen, "milena: ", () => shell.RunAsync(script, file, stop.Token), stop.Token);
                 if (exitCode != ExitCodes.Success)
                 {
                     return exitCode;
@@ -216,7 +213,8 @@ public sealed class SqlCommand : ICommand
             shell.Server,
             screen,
             prefix: "",
-            () => shell.RunAsync(new StringReader("version"), file: null, CancellationToken.None));
+            () => shell.RunAsync(new StringReader("version"), file: null, CancellationToken.None),
+            CancellationToken.None);
         screen.WriteLine("Statements end with a semicolon. For more: help");
         var completion = new Completion(() => shell.Client);
         await using var editor = new LineEditor(completion);
@@ -230,7 +228,8 @@ public sealed class SqlCommand : ICommand
                     shell.Server,
                     screen,
                     prefix: "",
-                    () => shell.RunAsync(new StringReader(text), file: null, interrupt));
+                    () => shell.RunAsync(new StringReader(text), file: null, interrupt),
+                    interrupt);
                 completion.ClearCache();
             }
         }
@@ -239,7 +238,9 @@ public sealed class SqlCommand : ICommand
     }
 
     /// <summary>Runs an action, prints its error if any, and returns the exit code.</summary>
-    internal static async Task<int> RunAndReportErrorsAsync(Uri server, Screen screen, string prefix, Func<Task> run)
+    /// <param name="interrupt">Cancelled by the user. Any other cancellation is a timeout.</param>
+    internal static async Task<int> RunAndReportErrorsAsync(
+        Uri server, Screen screen, string prefix, Func<Task> run, CancellationToken interrupt)
     {
         try
         {
@@ -263,6 +264,11 @@ public sealed class SqlCommand : ICommand
         catch (Exception e) when (e is HttpRequestException or IOException || e.InnerException is TimeoutException)
         {
             screen.WriteError($"{prefix}{server} does not respond: {e.Message}");
+            return ExitCodes.Unreachable;
+        }
+        catch (OperationCanceledException e) when (!interrupt.IsCancellationRequested)
+        {
+            screen.WriteError($"{prefix}{server}: {ErrorText.OfTimeout(e)}");
             return ExitCodes.Unreachable;
         }
         catch (Exception e) when (e is OperationCanceledException or OutputClosedException)
