@@ -8,6 +8,7 @@ public sealed class ClientSecurity
 {
     private readonly SecurityOptions _options;
     private readonly CertificateStores? _stores;
+    private readonly ExternalLogin? _external;
 
     /// <summary>Loads the certificates that the options name.</summary>
     /// <exception cref="FormatException">A store of certificates cannot be read. The message names it.</exception>
@@ -17,17 +18,25 @@ public sealed class ClientSecurity
         _stores = options.Tls is { } tls ? new CertificateStores(tls, TimeProvider.System) : null;
     }
 
-    private ClientSecurity(SecurityOptions options, CertificateStores? stores)
+    private ClientSecurity(ClientSecurity original, SecurityOptions options, ExternalLogin? external)
     {
         _options = options;
-        _stores = stores;
+        _stores = original._stores;
+        _external = external;
+        FindPassword = original.FindPassword;
     }
+
+    /// <summary>Gives the password for each login, if it can change; null to use that of the options.</summary>
+    public Func<string>? FindPassword { get; init; }
+
+    /// <summary>The certificates; null without TLS.</summary>
+    public CertificateStores? Stores => _stores;
 
     /// <summary>Whether connections use TLS.</summary>
     public bool HasTls => _stores is not null;
 
     /// <summary>Whether connections log in with SASL.</summary>
-    public bool LogsIn => _options.Sasl is not null;
+    public bool LogsIn => _options.Sasl is not null || _external is not null;
 
     /// <summary>The SASL user; null without SASL.</summary>
     public string? User => _options.Sasl?.User;
@@ -40,7 +49,7 @@ public sealed class ClientSecurity
         _stores is null ? plain : await ClientTls.OpenAsync(plain, host, _stores, cancellation).ConfigureAwait(false);
 
     /// <summary>Whether this login can act on behalf of another principal.</summary>
-    public bool SpeaksForOthers => _options.Sasl is { Token: null };
+    public bool SpeaksForOthers => _options.Sasl is { Token: null } || _external is not null;
 
     /// <summary>
     /// The same login on behalf of another principal (<see cref="SaslOptions.ActAs"/>). A login by token or certificate
@@ -53,15 +62,33 @@ public sealed class ClientSecurity
             return this;
         }
 
-        return new ClientSecurity(_options with { Sasl = sasl with { ActAs = principal } }, _stores);
+        return new ClientSecurity(this, _options with { Sasl = sasl with { ActAs = principal } }, external: null);
     }
+
+    /// <summary>As <see cref="As"/>, for a broker whose login is its certificate.</summary>
+    /// <param name="isRequired">
+    /// Whether a connection fails if the other broker does not agree. Otherwise it keeps the certificate's user.
+    /// </param>
+    public ClientSecurity AsByCertificate(string principal, bool isRequired) =>
+        new(this, _options, new ExternalLogin(principal, isRequired));
 
     /// <inheritdoc cref="SaslClient.LogInAsync"/>
     public async Task<TimeSpan?> LogInAsync(SoleRequest ask, CancellationToken cancellation)
     {
+        if (_external is not null)
+        {
+            await _external.LogInAsync(ask).ConfigureAwait(false);
+            return null;
+        }
+
         if (_options.Sasl is not { } sasl)
         {
             return null;
+        }
+
+        if (FindPassword is not null)
+        {
+            sasl = sasl with { Password = FindPassword() };
         }
 
         return await SaslClient.LogInAsync(sasl, ask, cancellation).ConfigureAwait(false);

@@ -9,7 +9,11 @@ namespace Milena.Wire;
 /// <param name="Trusted">
 /// The certificates that the peer's chain must lead to; null for the system's trust store.
 /// </param>
-public sealed record LoadedCertificates(SslStreamCertificateContext? Identity, X509Certificate2Collection? Trusted);
+public sealed record LoadedCertificates(SslStreamCertificateContext? Identity, X509Certificate2Collection? Trusted)
+{
+    /// <summary>All certificates in the key store. A root among them is not sent to peers.</summary>
+    public X509Certificate2Collection KeyStoreCertificates { get; init; } = [];
+}
 
 /// <summary>
 /// Reads the stores that <see cref="TlsOptions"/> name, and reads them again when a file has changed.
@@ -26,7 +30,8 @@ public sealed class CertificateStores
     private byte[]? _keyStoreBytes;
     private byte[]? _trustStoreBytes;
     private long _checkedAt;
-    private string? _reportedFailure;
+    private string? _parseFailure;
+    private string? _problem;
     private LoadedCertificates _current;
 
     /// <summary>Loads the certificates that the options name.</summary>
@@ -69,6 +74,12 @@ public sealed class CertificateStores
     }
 
     /// <summary>
+    /// Why the files could not be used when <see cref="Current"/> last read them, so that earlier certificates stay in
+    /// use; null if they could.
+    /// </summary>
+    public string? Problem => Volatile.Read(ref _problem);
+
+    /// <summary>
     /// Reloads changed files. If a file is unusable, for example half written, the previous certificates stay in use.
     /// </summary>
     private void ReloadIfChanged()
@@ -77,26 +88,45 @@ public sealed class CertificateStores
         {
             var key = ReadFile(_options.KeyStoreFile);
             var trust = ReadFile(_options.TrustStoreFile);
-            if (key.AsSpan().SequenceEqual(_keyStoreBytes) && trust.AsSpan().SequenceEqual(_trustStoreBytes))
+            var hasSameKey = key.AsSpan().SequenceEqual(_keyStoreBytes);
+            if (!hasSameKey || !trust.AsSpan().SequenceEqual(_trustStoreBytes))
             {
-                return;
+                _keyStoreBytes = key;
+                _trustStoreBytes = trust;
+                _parseFailure = TryUseChangedFile(hasSameKey ? _options.TrustStoreFile : _options.KeyStoreFile);
             }
 
-            _keyStoreBytes = key;
-            _trustStoreBytes = trust;
-            _current = LoadCertificates();
-            _reportedFailure = null;
-            _log?.Invoke(
-                $"{_options.KeyStoreFile ?? _options.TrustStoreFile} has changed: new connections use {DescribeIdentity(_current)}");
+            ReportProblem(_parseFailure);
         }
         catch (FormatException e)
         {
-            if (_reportedFailure != e.Message)
-            {
-                _log?.Invoke($"New certificates are not used, and the ones from before stay. {e.Message}");
-                _reportedFailure = e.Message;
-            }
+            ReportProblem(e.Message);
         }
+    }
+
+    /// <returns>Null if the stores are in use now; otherwise why they are not.</returns>
+    private string? TryUseChangedFile(string? file)
+    {
+        try
+        {
+            _current = LoadCertificates();
+            _log?.Invoke($"{file} has changed: new connections use {DescribeIdentity(_current)}");
+            return null;
+        }
+        catch (FormatException e)
+        {
+            return e.Message;
+        }
+    }
+
+    private void ReportProblem(string? problem)
+    {
+        if (problem is not null && problem != _problem)
+        {
+            _log?.Invoke($"New certificates are not used, and the ones from before stay. {problem}");
+        }
+
+        _problem = problem;
     }
 
     private static string DescribeIdentity(LoadedCertificates certificates)
@@ -109,16 +139,18 @@ public sealed class CertificateStores
         return $"the certificate {identity.Subject}, valid until {identity.NotAfter.ToUniversalTime():yyyy-MM-dd HH:mm} UTC";
     }
 
-    private LoadedCertificates LoadCertificates() => new(LoadIdentity(), LoadTrusted());
-
-    private SslStreamCertificateContext? LoadIdentity()
+    private LoadedCertificates LoadCertificates()
     {
-        var contents = ParseKeyStore();
-        if (contents is null)
+        if (ParseKeyStore() is not { } keyStore)
         {
-            return null;
+            return new LoadedCertificates(Identity: null, LoadTrusted());
         }
 
+        return new(LoadIdentity(keyStore), LoadTrusted()) { KeyStoreCertificates = keyStore.Certificates };
+    }
+
+    private SslStreamCertificateContext LoadIdentity(StoreContents contents)
+    {
         var identity = contents.Identity
             ?? throw new FormatException($"The key store {_options.KeyStoreFile} has no private key.");
         if (OperatingSystem.IsWindows())
