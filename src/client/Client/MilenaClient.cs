@@ -43,7 +43,7 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <param name="addresses">
     /// One or more brokers of the cluster, separated by commas: <c>host:port</c> for any Kafka-compatible cluster,
     /// whose port is 9092 where it is left out, or <c>akka.tcp://milena@host:4053</c> for nodes of Milena over Akka
-    /// remoting.
+    /// remoting. A secured node's address begins with <c>akka.ssl.tcp://</c>.
     /// </param>
     /// <exception cref="FormatException">An address is invalid, or Kafka and Akka addresses are mixed.</exception>
     public static MilenaClient Connect(string addresses, ClientOptions? options = null)
@@ -68,7 +68,14 @@ public sealed class MilenaClient : IAsyncDisposable
                 $"'{addresses}' names actor systems of different names. The nodes of one cluster have the same.");
         }
 
-        var transport = new RemotingTransport(akkaAddresses[0].System);
+        if (!akkaAddresses.TrueForAll(address => address.HasTls == akkaAddresses[0].HasTls))
+        {
+            throw new FormatException($"'{addresses}' mixes addresses with and without TLS. Give those of one kind.");
+        }
+
+        var transport = akkaAddresses[0].HasTls
+            ? RemotingTransport.WithTls(options?.Security ?? new SecurityOptions(), akkaAddresses[0].System)
+            : new RemotingTransport(akkaAddresses[0].System);
         var brokers = akkaAddresses.Select(
             (address, index) => CreateBootstrapBroker(index, address.Host, address.Port));
         return new MilenaClient(new ClusterLink(transport, [.. brokers], options ?? new ClientOptions()));

@@ -9,6 +9,12 @@ public sealed record ClusterAddress(string System, string Host, int Port)
     /// <summary>How an address for Akka remoting begins.</summary>
     public const string Scheme = "akka.tcp://";
 
+    /// <summary>How the address of a node with <c>milena.cluster-tls</c> begins.</summary>
+    public const string TlsScheme = "akka.ssl.tcp://";
+
+    /// <summary>Whether the address begins with <see cref="TlsScheme"/>.</summary>
+    public bool HasTls { get; init; }
+
     /// <summary>Whether the string looks like an Akka address. It may still be invalid.</summary>
     public static bool IsMeantBy(string text) =>
         text.StartsWith("akka", StringComparison.OrdinalIgnoreCase) && text.Contains("://", StringComparison.Ordinal);
@@ -19,7 +25,9 @@ public sealed record ClusterAddress(string System, string Host, int Port)
     {
         var at = text.IndexOf('@');
         var colon = text.LastIndexOf(':');
-        var hasSystemName = text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) && at > Scheme.Length;
+        var hasTls = text.StartsWith(TlsScheme, StringComparison.OrdinalIgnoreCase);
+        var scheme = hasTls ? TlsScheme : Scheme;
+        var hasSystemName = text.StartsWith(scheme, StringComparison.OrdinalIgnoreCase) && at > scheme.Length;
         var hasHost = colon > at + 1;
         if (!hasSystemName || !hasHost || !TryParsePort(text.AsSpan(colon + 1).TrimEnd('/'), out var port))
         {
@@ -27,11 +35,14 @@ public sealed record ClusterAddress(string System, string Host, int Port)
                 $"'{text}' is no address of a node's Akka remoting, such as akka.tcp://milena@localhost:4053.");
         }
 
-        return new ClusterAddress(System: text[Scheme.Length..at], Host: text[(at + 1)..colon], port);
+        return new ClusterAddress(System: text[scheme.Length..at], Host: text[(at + 1)..colon], port)
+        {
+            HasTls = hasTls,
+        };
     }
 
     /// <summary>The address as it is parsed: <c>akka.tcp://milena@host:4053</c>.</summary>
-    public override string ToString() => $"{Scheme}{System}@{Host}:{Port}";
+    public override string ToString() => $"{(HasTls ? TlsScheme : Scheme)}{System}@{Host}:{Port}";
 
     private static bool TryParsePort(ReadOnlySpan<char> text, out int port) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out port)

@@ -18,6 +18,7 @@ namespace Milena.Remoting;
 internal sealed class RemotingConnection : IBrokerConnection
 {
     private readonly string? _clientId;
+    private readonly ClientSecurity? _security;
     private readonly TaskCompletionSource<OutgoingPieces> _opened =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _sendLock = new(1, 1);
@@ -28,10 +29,16 @@ internal sealed class RemotingConnection : IBrokerConnection
     private BrokerVersions _versions = new([]);
     private Exception? _closeReason;
     private int _correlationId;
+    private long? _logInAgainAt;
 
     private RemotingConnection(
-        ActorSystem system, IReadOnlyList<Address> candidates, string? clientId, SessionSettings settings)
+        ActorSystem system,
+        IReadOnlyList<Address> candidates,
+        string? clientId,
+        SessionSettings settings,
+        ClientSecurity? security)
     {
+        _security = security;
         _clientId = clientId;
         _responses = new FrameAssembler(CompletePendingRequest);
         _session = system.ActorOf(SessionActor.Props(this, candidates, settings));
@@ -43,17 +50,19 @@ internal sealed class RemotingConnection : IBrokerConnection
     /// The possible addresses of one node. Only its configured address works, because Akka drops messages that are sent
     /// to any other name.
     /// </param>
-    /// <exception cref="IOException">No gateway is reached there.</exception>
+    /// <param name="security">Null for a session without a login.</param>
+    /// <exception cref="IOException">No gateway is reached there, or it refuses the login.</exception>
     /// <exception cref="TimeoutException">No response came in time.</exception>
     public static async Task<RemotingConnection> OpenAsync(
         ActorSystem system,
         IReadOnlyList<Address> candidates,
         string? clientId,
         SessionSettings settings,
+        ClientSecurity? security,
         TimeSpan timeout,
         CancellationToken cancellation)
     {
-        var connection = new RemotingConnection(system, candidates, clientId, settings);
+        var connection = new RemotingConnection(system, candidates, clientId, settings, security);
         try
         {
             await connection._opened.Task.WaitAsync(timeout, cancellation).ConfigureAwait(false);
@@ -64,6 +73,11 @@ internal sealed class RemotingConnection : IBrokerConnection
                 timeout,
                 cancellation).ConfigureAwait(false);
             connection._versions = BrokerVersions.Of(response.Message);
+            if (security is { LogsIn: true })
+            {
+                await connection.LogInAsync(cancellation).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            }
+
             return connection;
         }
         catch (TimeoutException e)
@@ -147,7 +161,7 @@ internal sealed class RemotingConnection : IBrokerConnection
         where T : IResponseMessage
     {
         var id = Interlocked.Increment(ref _correlationId);
-        var exchange = ExchangeFramesAsync(key, version, request, id, cancellation);
+        var exchange = ExchangeFramesAsync(id, () => SendFrameAsync(key, version, request, id, cancellation));
         byte[] buffer;
         int length;
         try
@@ -184,15 +198,14 @@ internal sealed class RemotingConnection : IBrokerConnection
         }
     }
 
-    private async Task<(byte[] Buffer, int Length)> ExchangeFramesAsync(
-        ApiKey key, short version, IRequestMessage request, int id, CancellationToken cancellation)
+    private async Task<(byte[] Buffer, int Length)> ExchangeFramesAsync(int id, Func<Task> send)
     {
         var pending =
             new TaskCompletionSource<(byte[] Buffer, int Length)>(TaskCreationOptions.RunContinuationsAsynchronously);
         _pending[id] = pending;
         try
         {
-            await SendFrameAsync(key, version, request, id, cancellation).ConfigureAwait(false);
+            await send().ConfigureAwait(false);
         }
         catch
         {
@@ -213,18 +226,45 @@ internal sealed class RemotingConnection : IBrokerConnection
         ApiKey key, short version, IRequestMessage request, int correlationId, CancellationToken cancellation)
     {
         using var frame = Frames.Encode(key, version, correlationId, _clientId, request);
-        var requests = await _opened.Task.ConfigureAwait(false);
         await _sendLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            // Do not cancel in the middle of a frame: the node could not parse the following bytes.
-            await requests.WriteAsync(frame.Written).ConfigureAwait(false);
-            await requests.FlushAsync().ConfigureAwait(false);
+            if (_logInAgainAt is { } due && Environment.TickCount64 >= due)
+            {
+                await LogInAsync(cancellation).ConfigureAwait(false);
+            }
+
+            await WriteFrameAsync(frame.Written).ConfigureAwait(false);
         }
         finally
         {
             _sendLock.Release();
         }
+    }
+
+    /// <summary>Cannot be cancelled: after a partial frame, the node could not parse the following bytes.</summary>
+    private async Task WriteFrameAsync(ReadOnlyMemory<byte> frame)
+    {
+        var requests = await _opened.Task.ConfigureAwait(false);
+        await requests.WriteAsync(frame).ConfigureAwait(false);
+        await requests.FlushAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Nothing else may send meanwhile: the connection is new, or the caller holds the send lock.</summary>
+    private async Task LogInAsync(CancellationToken cancellation)
+    {
+        var lifetime = await _security!.LogInAsync(SendLoginRequestAsync, cancellation).ConfigureAwait(false);
+        _logInAgainAt = lifetime is { } time ? Environment.TickCount64 + (long)time.TotalMilliseconds : null;
+    }
+
+    private async Task<IResponseMessage> SendLoginRequestAsync(ApiKey key, IRequestMessage request)
+    {
+        var version = VersionOf(key);
+        var id = Interlocked.Increment(ref _correlationId);
+        using var frame = Frames.Encode(key, version, id, _clientId, request);
+        var (buffer, length) = await ExchangeFramesAsync(id, () => WriteFrameAsync(frame.Written))
+            .ConfigureAwait(false);
+        return Frames.Decode<IResponseMessage>(key, version, id, buffer.AsMemory(0, length));
     }
 
     private void CompletePendingRequest(byte[] frame, int length)

@@ -11,19 +11,22 @@ namespace Milena.Remoting;
 /// responses may arrive out of order and no request blocks another.
 /// </summary>
 /// <remarks>
-/// Nodes open their own connection to the client, so the client's address must be reachable from them: in the same
-/// network, without NAT.
+/// Without TLS, nodes open their own connection to the client, so the client's address must be reachable from them: in
+/// the same network, without NAT.
 /// </remarks>
 public sealed class RemotingTransport : ITransport
 {
     /// <summary>The name that the actor systems of nodes have by default.</summary>
     public const string DefaultSystemName = "milena";
 
+    private const string ClientSystemName = "milena-client";
+
     private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string _systemName;
     private readonly SessionSettings _settings;
     private readonly ActorSystem? _applicationSystem;
+    private readonly ClientSecurity? _security;
     private readonly Dictionary<IPAddress, Task<ActorSystem>> _ownedSystems = [];
     private readonly Lock _lock = new();
     private bool _isDisposed;
@@ -64,13 +67,33 @@ public sealed class RemotingTransport : ITransport
         _applicationSystem = system;
     }
 
+    private RemotingTransport(ClientSecurity security, string systemName, SessionSettings? settings)
+        : this(systemName, settings) => _security = security;
+
     /// <inheritdoc/>
     public bool RespondsInOrder => false;
+
+    /// <summary>
+    /// Creates a transport to nodes with <c>milena.cluster-tls</c>. It has its own actor system, which opens no port.
+    /// </summary>
+    /// <param name="security">
+    /// As for the listener that <c>milena.remoting-listener</c> names. Without <see cref="SecurityOptions.Tls"/>, the
+    /// system's trust store is used.
+    /// </param>
+    /// <exception cref="FormatException">A store of certificates cannot be read. The message names it.</exception>
+    public static RemotingTransport WithTls(
+        SecurityOptions security, string systemName = DefaultSystemName, SessionSettings? settings = null) =>
+        new(new ClientSecurity(security with { Tls = security.Tls ?? new TlsOptions() }), systemName, settings);
 
     /// <inheritdoc/>
     public async Task<IBrokerConnection> ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
+        if (_security is not null)
+        {
+            return await ConnectWithTlsAsync(host, port, clientId, timeout, cancellation).ConfigureAwait(false);
+        }
+
         var addresses = await ResolveHostAsync(host, cancellation).ConfigureAwait(false);
         var system = _applicationSystem;
         if (system is null)
@@ -87,7 +110,8 @@ public sealed class RemotingTransport : ITransport
             .Distinct(StringComparer.OrdinalIgnoreCase)
             .Select(name => new Address("akka.tcp", _systemName, name, port))
             .ToList();
-        return await RemotingConnection.OpenAsync(system, candidates, clientId, _settings, timeout, cancellation)
+        return await RemotingConnection
+            .OpenAsync(system, candidates, clientId, _settings, security: null, timeout, cancellation)
             .ConfigureAwait(false);
     }
 
@@ -115,6 +139,19 @@ public sealed class RemotingTransport : ITransport
                 // system needs.
             }
         }
+    }
+
+    /// <summary>A secured node responds under any name, so there is only one address to try.</summary>
+    private async Task<IBrokerConnection> ConnectWithTlsAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    {
+        var system = await GetOrCreateSystemAsync(IPAddress.None).WaitAsync(timeout, cancellation)
+            .ConfigureAwait(false);
+        var isBareIPv6 = host.Contains(':', StringComparison.Ordinal) && !host.StartsWith('[');
+        var address = new Address(TlsTransport.Protocol, _systemName, isBareIPv6 ? $"[{host}]" : host, port);
+        return await RemotingConnection
+            .OpenAsync(system, [address], clientId, _settings, _security, timeout, cancellation)
+            .ConfigureAwait(false);
     }
 
     private static async Task<IPAddress[]> ResolveHostAsync(string host, CancellationToken cancellation)
@@ -155,6 +192,7 @@ public sealed class RemotingTransport : ITransport
     /// Returns the actor system for a local address. Each local address needs its own system, because nodes connect
     /// back to the address that the system was created with. Usually there is only one.
     /// </summary>
+    /// <param name="local"><see cref="IPAddress.None"/> with TLS, where nodes do not connect back.</param>
     private Task<ActorSystem> GetOrCreateSystemAsync(IPAddress local)
     {
         lock (_lock)
@@ -162,7 +200,7 @@ public sealed class RemotingTransport : ITransport
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             if (!_ownedSystems.TryGetValue(local, out var startup) || startup.IsFaulted)
             {
-                startup = Task.Run(() => CreateActorSystem(local));
+                startup = Task.Run(() => _security is null ? CreateActorSystem(local) : CreateTlsSystem(_security));
                 _ownedSystems[local] = startup;
             }
 
@@ -170,14 +208,22 @@ public sealed class RemotingTransport : ITransport
         }
     }
 
+    private static Config CreateConfig(string transportSettings) => ConfigurationFactory.ParseString(transportSettings)
+        .WithFallback(ConfigurationFactory.ParseString(ClientSettings))
+        .WithFallback(ConfigurationFactory.ParseString(SessionSerializer.Settings));
+
+    private static ActorSystem CreateTlsSystem(ClientSecurity security)
+    {
+        var setup = BootstrapSetup.Create().WithConfig(CreateConfig(ClientTlsTransport.Settings));
+        return ActorSystem.Create(ClientSystemName, setup.And(new ClientTlsSetup(security)));
+    }
+
     private static ActorSystem CreateActorSystem(IPAddress local)
     {
         try
         {
             return ActorSystem.Create(
-                "milena-client", ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.hostname = \"{local}\"")
-                    .WithFallback(ConfigurationFactory.ParseString(ClientSettings))
-                    .WithFallback(ConfigurationFactory.ParseString(SessionSerializer.Settings)));
+                ClientSystemName, CreateConfig($"akka.remote.dot-netty.tcp.hostname = \"{local}\""));
         }
         catch (Exception e)
             when (e is SocketException or Akka.Remote.Transport.InvalidAssociationException or ConfigurationException

@@ -97,9 +97,7 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         Receive<AssociationErrorEvent>(
             error =>
                 MarkAddressFailed(error.RemoteAddress, error.Cause.InnerException?.Message ?? error.Cause.Message));
-        Receive<OpenTimedOut>(_ => CloseConnection(new IOException(
-            $"No node responds at {_candidates[0]} within {_settings.OpenTimeout.TotalSeconds} s. The name before the @ and the host must be those "
-                + $"of the node's own address (--cluster-listen), and the node must be able to reach this client at {GetOwnAddress()}.")));
+        Receive<OpenTimedOut>(_ => CloseConnection(new IOException(DescribeOpenTimeout())));
         Receive<Close>(_ => Context.Stop(Self));
         Receive<DisassociatedEvent>(_ => { });
         Receive<ISessionMessage>(_ => { });
@@ -171,7 +169,18 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
     private static IOException CreateConnectionLostError(IActorRef session) =>
         new($"The connection to {session.Path.Address} is lost.");
 
-    private string GetOwnAddress() => ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.ToString();
+    private string DescribeOpenTimeout()
+    {
+        var problem = $"No node responds at {_candidates[0]} within {_settings.OpenTimeout.TotalSeconds} s.";
+        if (_candidates[0].Protocol == TlsTransport.Protocol)
+        {
+            return problem;
+        }
+
+        var ownAddress = ((ExtendedActorSystem)Context.System).Provider.DefaultAddress;
+        return $"{problem} The name before the @ and the host must be those of the node's own address "
+            + $"(--cluster-listen), and the node must be able to reach this client at {ownAddress}.";
+    }
 
     /// <summary>
     /// Tries one address at a time. The addresses may be different host names of one node, and a node keeps only one

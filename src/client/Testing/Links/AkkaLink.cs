@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
+using Milena.Host;
 
 namespace Milena.Testing;
 
@@ -13,6 +14,7 @@ namespace Milena.Testing;
 internal sealed class AkkaLink : Transport
 {
     private const string Section = "akka.remote.dot-netty.tcp";
+    private const string PlainTransport = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote";
     private const string LinkKey = "milena-link";
     private const string CutOffReason = "the test has cut this node off";
 
@@ -26,7 +28,8 @@ internal sealed class AkkaLink : Transport
     /// <summary>Called by Akka, by reflection.</summary>
     public AkkaLink(ActorSystem system, Config config)
     {
-        var inner = Type.GetType("Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote", throwOnError: true)!;
+        var innerName = config.GetBoolean("enable-ssl") ? NodeTlsTransport.ClassName : PlainTransport;
+        var inner = Type.GetType(innerName, throwOnError: true)!;
         _inner = (Transport)Activator.CreateInstance(inner, system, config)!;
         _link = Links[config.GetString(LinkKey)];
         _log = Logging.GetLogger(system, typeof(AkkaLink));
