@@ -22,7 +22,8 @@ public sealed class GatewayActor : ReceiveActor
     {
         _services = services;
         _settings = settings;
-        Receive<OpenSession>(HandleOpenSession);
+        Receive<OpenSession>(open => HandleOpenSession(open, SessionOrigin.Of(Sender), _services.Closed()));
+        Receive<OpenSecuredSession>(secured => HandleOpenSession(secured.Open, secured.Origin, closedReason: null));
         Receive<Terminated>(ended => OnSessionTerminated(ended.ActorRef));
         Receive<Drain>(_ => DrainSessions());
         Receive<ISessionMessage>(_ => { });
@@ -42,20 +43,24 @@ public sealed class GatewayActor : ReceiveActor
         public static Drained Instance { get; } = new();
     }
 
+    /// <summary>A request of <see cref="SecuredClients"/>, whose sender stands in for the client.</summary>
+    internal sealed record OpenSecuredSession(OpenSession Open, SessionOrigin Origin)
+        : INoSerializationVerificationNeeded;
+
     public static Props Props(GatewayServices services, SessionSettings? settings = null) =>
         Akka.Actor.Props.Create(() => new GatewayActor(services, settings ?? new SessionSettings()));
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Stop);
 
-    private void HandleOpenSession(OpenSession open)
+    private void HandleOpenSession(OpenSession open, SessionOrigin origin, string? closedReason)
     {
         if (_sessionsByClient.TryGetValue(Sender, out var existingSession))
         {
             existingSession.Forward(open);
         }
-        else if (FindRejectionReason(open) is { } reason)
+        else if (FindRejectionReason(open, closedReason) is { } reason)
         {
-            GatewayLog.Refused(_services.Log, Sender.Path.Address.ToString(), reason);
+            GatewayLog.Refused(_services.Log, origin.Name, reason);
             Sender.Tell(new SessionEnded(reason), Self);
         }
         else
@@ -65,20 +70,20 @@ public sealed class GatewayActor : ReceiveActor
             var getsFullWindow = _sessionsByClient.Count < _services.MaxWideSessions;
             var window = getsFullWindow ? _settings.Window : Math.Min(SmallWindow, _settings.Window);
             var session = Context.ActorOf(
-                GatewaySessionActor.Props(id, Sender, open, window, _services, _settings), id);
+                GatewaySessionActor.Props(id, Sender, origin, open, window, _services, _settings), id);
             Context.Watch(session);
             _sessionsByClient[Sender] = session;
         }
     }
 
-    private string? FindRejectionReason(OpenSession open)
+    private string? FindRejectionReason(OpenSession open, string? closedReason)
     {
         if (_drainRequester is not null)
         {
             return "the node is stopping";
         }
 
-        if (_services.Closed() is { } closedReason)
+        if (closedReason is not null)
         {
             return closedReason;
         }

@@ -23,8 +23,8 @@ public sealed record GatewayServices(
     ILogger Log)
 {
     /// <summary>
-    /// Returns why all sessions must be rejected, or null if they are accepted. Note that sessions are not
-    /// authenticated, and the client's address is not verified.
+    /// Returns why sessions without TLS must be rejected, or null if they are accepted. These are not authenticated,
+    /// and the client's address is not verified.
     /// </summary>
     public Func<string?> Closed { get; init; } = () => null;
 

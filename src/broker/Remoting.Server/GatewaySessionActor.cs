@@ -15,8 +15,13 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
     /// </summary>
     private static readonly TimeSpan StalledRequestTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long a client may take to log in, as on a Kafka listener.</summary>
+    private static readonly TimeSpan LoginTimeout = TimeSpan.FromSeconds(30);
+
     private readonly string _id;
     private readonly IActorRef _client;
+    private readonly SessionOrigin _origin;
+    private readonly TimeSpan _openedAt = Now;
     private readonly int _window;
     private readonly GatewayServices _services;
     private readonly SessionSettings _settings;
@@ -31,9 +36,16 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
     private string? _closeReason = "the session failed on the node";
 
     public GatewaySessionActor(
-        string id, IActorRef client, OpenSession open, int window, GatewayServices services, SessionSettings settings)
+        string id,
+        IActorRef client,
+        SessionOrigin origin,
+        OpenSession open,
+        int window,
+        GatewayServices services,
+        SessionSettings settings)
     {
         _id = id;
+        _origin = origin;
         _client = client;
         _window = window;
         _services = services;
@@ -49,7 +61,7 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
             }
         });
         _responses = new OutgoingPieces(piece => client.Tell(piece, self), Math.Min(window, open.Window));
-        _session = new RequestSession(id, client.Path.Address.Host ?? "127.0.0.1", services, _requests, _responses);
+        _session = new RequestSession(id, origin, services, _requests, _responses);
 
         Receive<Piece>(OnPieceReceived);
         Receive<BytesTaken>(taken =>
@@ -88,11 +100,12 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
     public static Props Props(
         string id,
         IActorRef client,
+        SessionOrigin origin,
         OpenSession open,
         int window,
         GatewayServices services,
         SessionSettings settings) =>
-        Akka.Actor.Props.Create(() => new GatewaySessionActor(id, client, open, window, services, settings));
+        Akka.Actor.Props.Create(() => new GatewaySessionActor(id, client, origin, open, window, services, settings));
 
     protected override void PreStart()
     {
@@ -161,6 +174,10 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         {
             OnClientLost($"silent for {_settings.MaxSilence.TotalSeconds} s");
         }
+        else if (_session.IsLoginPending && Now - _openedAt > LoginTimeout)
+        {
+            EndSession($"it has not authenticated within {LoginTimeout.TotalSeconds} s");
+        }
         else if (_services.Memory.IsShort && _session.StalledRequestTime > StalledRequestTimeout)
         {
             EndSession(
@@ -170,14 +187,16 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
 
     private void EndSession(string reason)
     {
-        GatewayLog.Ending(_services.Log, _id, _client.Path.Address.ToString(), reason);
-        _closeReason = reason;
+        GatewayLog.Ending(_services.Log, _id, _origin.Name, reason);
+
+        // Only the log may say why a login has failed.
+        _closeReason = _session.HasLoginFailed ? "the authentication has failed" : reason;
         Context.Stop(Self);
     }
 
     private void OnClientLost(string reason)
     {
-        GatewayLog.Ended(_services.Log, _id, _client.Path.Address.ToString(), reason);
+        GatewayLog.Ended(_services.Log, _id, _origin.Name, reason);
         _closeReason = null;
         Context.Stop(Self);
     }

@@ -31,13 +31,22 @@ internal sealed class RequestSession
     private readonly TaskCompletionSource<string?> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _lastActivity;
     private volatile RequestFrame? _incomingFrame;
+    private volatile RequestContext? _lastLoginRequest;
 
     public RequestSession(
-        string id, string remoteAddress, GatewayServices services, IncomingPieces requests, OutgoingPieces responses)
+        string id, SessionOrigin origin, GatewayServices services, IncomingPieces requests, OutgoingPieces responses)
     {
         _services = services;
         _responses = responses;
-        _client = new ClientConnection(id, services.ListenerName, remoteAddress, _closed.Token);
+        _client = new ClientConnection(id, services.ListenerName, origin.Host, _closed.Token)
+        {
+            Principal = origin.Principal,
+        };
+        if (origin.Login is { } login)
+        {
+            _client.Login = new ClientLogin(_client, login, services.Limits.Audit, services.Time);
+        }
+
         _requests = new RequestReader(requests.ReceiveAsync, RecordActivity);
         _throttled = new(
             _client,
@@ -46,6 +55,15 @@ internal sealed class RequestSession
         _sessionBudget = new ByteBudget(services.Limits.MaxInFlightBytesPerConnection);
         _requestSlots = new SemaphoreSlim(services.MaxRequests, services.MaxRequests);
     }
+
+    /// <summary>Whether the client must log in, and has not yet.</summary>
+    public bool IsLoginPending => _client.Login is { IsDone: false };
+
+    public bool HasLoginFailed => _lastLoginRequest?.CloseReason is not null;
+
+    private int MaxRequestBytes => IsLoginPending
+        ? Math.Min(_client.Login!.MaxRequestBytes, _services.Limits.MaxRequestBytes)
+        : _services.Limits.MaxRequestBytes;
 
     /// <summary>How long the client has sent nothing in the middle of a request.</summary>
     public TimeSpan StalledRequestTime
@@ -101,7 +119,7 @@ internal sealed class RequestSession
         while (await _requests.TryBufferAsync(sizeof(int)))
         {
             var size = _requests.ReadFrameSize();
-            if (RequestRules.CheckFrameSize(size, _services.Limits.MaxRequestBytes) is { } sizeError)
+            if (RequestRules.CheckFrameSize(size, MaxRequestBytes) is { } sizeError)
             {
                 return sizeError;
             }
@@ -114,7 +132,8 @@ internal sealed class RequestSession
             var waitsForMemory = RequestRules.WaitsForMemory(size, _requests.PeekApiKey());
             await _requestSlots.WaitAsync();
             await _sessionBudget.AcquireAsync(size);
-            var frame = new RequestFrame(size, _sessionBudget, _services.Memory, waitsForMemory);
+            var frame = new RequestFrame(
+                size, _sessionBudget, _services.Memory, waitsForMemory, isTrusted: !IsLoginPending);
             var started = false;
             try
             {
@@ -131,10 +150,18 @@ internal sealed class RequestSession
                     return reason;
                 }
 
+                if (_client.Login?.GetRejectionReason(context.ApiKey) is { } rejectionReason)
+                {
+                    return rejectionReason;
+                }
+
                 started = true;
-                // Unless the client is throttled, the handler runs up to its first incomplete await before the next
-                // request is read.
-                _throttled.StartWhenAllowed(context.ApiKey, (context, request));
+                await StartRequestAsync(context, request);
+                if (HasLoginFailed)
+                {
+                    // A session gets one attempt at a password. It ends when the response is written.
+                    return await _failed.Task;
+                }
             }
             finally
             {
@@ -147,6 +174,21 @@ internal sealed class RequestSession
         }
 
         return null;
+    }
+
+    private async ValueTask StartRequestAsync(RequestContext context, IRequestMessage? request)
+    {
+        if ((ApiKey)context.ApiKey is ApiKey.SaslHandshake or ApiKey.SaslAuthenticate)
+        {
+            // What the client may send next depends on this response.
+            _lastLoginRequest = context;
+            await RespondAsync(context, request);
+            return;
+        }
+
+        // Unless the client is throttled, the handler runs up to its first incomplete await before the next request is
+        // read.
+        _throttled.StartWhenAllowed(context.ApiKey, (context, request));
     }
 
     /// <param name="request">Null where ApiVersions is asked for in a version that is not served.</param>

@@ -1,0 +1,21 @@
+using Akka.Actor;
+using Milena.Network;
+using Milena.Security;
+
+namespace Milena.Remoting.Server;
+
+/// <summary>What the node knows of a session's client before its first request.</summary>
+/// <param name="Name">The client's name in the log.</param>
+/// <param name="Host">The address that ACLs are checked against.</param>
+internal sealed record SessionOrigin(string Name, string Host)
+{
+    /// <summary>The user of the client's certificate, if that is its login.</summary>
+    public Principal Principal { get; init; } = Principal.Anonymous;
+
+    /// <summary>How the client must log in; null if it need not.</summary>
+    public LoginSettings? Login { get; init; }
+
+    /// <summary>A client without TLS. Its address is the one that it claims.</summary>
+    public static SessionOrigin Of(IActorRef client) =>
+        new(client.Path.Address.ToString(), client.Path.Address.Host ?? "127.0.0.1");
+}
