@@ -203,6 +203,9 @@ public sealed class ClientConnection(string id, string listenerName, string remo
     /// <summary>The SASL login; null on a listener without SASL.</summary>
     public ClientLogin? Login { get; internal set; }
 
+    /// <summary>Null unless the client's login is its certificate.</summary>
+    public CertificateLogin? CertificateLogin { get; internal set; }
+
     /// <summary>Cancelled when the connection closes, so that handlers can stop waiting.</summary>
     public CancellationToken Closed { get; } = closed;
 

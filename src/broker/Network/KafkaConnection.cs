@@ -180,6 +180,10 @@ internal sealed class KafkaConnection : IDisposable
                     }
 
                     _client.SetPrincipal(principal);
+                    if (_settings.External is { } external)
+                    {
+                        _client.CertificateLogin = new CertificateLogin(_client, external, _settings.Audit);
+                    }
                 }
             }
             catch (InvalidCredentialException e)

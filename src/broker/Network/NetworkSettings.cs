@@ -1,4 +1,5 @@
 using Milena.Security.Auditing;
+using Milena.Security.Authentication;
 
 namespace Milena.Network;
 
@@ -39,6 +40,9 @@ public sealed record NetworkSettings
 
     /// <summary>How clients log in with SASL; null where they do not.</summary>
     public LoginSettings? Login { get; init; }
+
+    /// <summary>Lets brokers that log in by certificate act for their services and users; null if none may.</summary>
+    public ExternalMechanism? External { get; init; }
 
     /// <summary>Records failed logins; null if auditing is off.</summary>
     public AuditTrail? Audit { get; init; }

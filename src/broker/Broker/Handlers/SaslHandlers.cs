@@ -12,6 +12,11 @@ public sealed class SaslHandshakeHandler() : ApiHandler<SaslHandshakeRequest>(Ap
 {
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, SaslHandshakeRequest request)
     {
+        if (context.Connection.CertificateLogin?.TryBegin(request) is { } external)
+        {
+            return ResponseTo(external);
+        }
+
         if (context.Connection.Login is not { } login)
         {
             return ResponseTo(new SaslHandshakeResponse { ErrorCode = ErrorCode.IllegalSaslState });
@@ -28,6 +33,11 @@ public sealed class SaslAuthenticateHandler()
     protected override async ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, SaslAuthenticateRequest request)
     {
+        if (context.Connection.CertificateLogin?.TryComplete(request) is { } external)
+        {
+            return external;
+        }
+
         if (context.Connection.Login is not { } login)
         {
             return new SaslAuthenticateResponse

@@ -41,6 +41,8 @@ public sealed class ServerTls
 
     public TlsOptions Options => _state.Stores.Options;
 
+    public CertificateStores Stores => _state.Stores;
+
     public ClientCertificates ClientCertificates => _state.ClientCertificates;
 
     /// <summary>The certificates currently in the files.</summary>
