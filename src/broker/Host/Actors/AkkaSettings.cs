@@ -12,6 +12,9 @@ namespace Milena.Host;
 /// </summary>
 internal static class AkkaSettings
 {
+    private const string TlsTransport =
+        $"akka.remote.dot-netty.tcp.transport-class = \"{NodeTlsTransport.ClassName}\"";
+
     /// <summary>Akka's timeouts after which a silent node, or the connection to it, counts as failed.</summary>
     private static readonly string[] SilenceTimeouts =
     [
@@ -39,6 +42,7 @@ internal static class AkkaSettings
         var builtIn = LoadBuiltInConfig();
         return configuration.Akka
             .WithFallback(address)
+            .WithFallback(configuration.ClusterTls ? ConfigurationFactory.ParseString(TlsTransport) : Config.Empty)
             .WithFallback(ScaleTimeouts(builtIn, configuration.Timeouts))
             .WithFallback(builtIn)
             .WithFallback(ConfigurationFactory.ParseString(SessionSerializer.Settings))

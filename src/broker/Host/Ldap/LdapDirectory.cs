@@ -43,6 +43,12 @@ internal sealed partial class LdapDirectory : IPasswords
     /// <summary>Null where the directory only verifies passwords.</summary>
     public LdapGroups? Groups { get; }
 
+    /// <summary>All servers share one trust store. Null if none of them has TLS.</summary>
+    public CertificateUse? CertificateUse => _settings.Servers
+        .Where(server => server.Tls is not null)
+        .Select(server => new CertificateUse("ldap", server.Tls!, ShowsOwn: false, ChecksPeers: true))
+        .FirstOrDefault();
+
     /// <returns>Null if the settings name no directory.</returns>
     public static LdapDirectory? Of(StaticSettings kafka, TimeProvider time, ILogger log) =>
         LdapSettings.Read(kafka, time) is { } settings ? new LdapDirectory(settings, time, log) : null;

@@ -86,7 +86,7 @@ internal sealed class ClientListeners : IAsyncDisposable
 
     /// <summary>A listener with its bound socket.</summary>
     /// <param name="Port">The port that is actually bound.</param>
-    private sealed record Running(Listener Listener, int Port, KafkaListener Socket)
+    private sealed record Running(Listener Listener, int Port, KafkaListener Socket, NetworkSettings Settings)
     {
         /// <summary>Whether the socket can be reused for a listener: only the advertised address may differ.</summary>
         public bool CanServe(Listener wanted) => wanted with { Advertised = Listener.Advertised } == Listener;
@@ -135,14 +135,21 @@ internal sealed class ClientListeners : IAsyncDisposable
     public IEnumerable<(string Listener, int Count)> Connections =>
         _running.Select(running => (running.Listener.Name, running.Socket.Connections));
 
-    /// <inheritdoc cref="ListenerSecurity.CertificateExpirations"/>
-    public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateEnds => _security.CertificateExpirations;
+    /// <inheritdoc cref="ListenerSecurity.CertificateUses"/>
+    public IReadOnlyList<CertificateUse> CertificateUses => _security.CertificateUses;
+
+    /// <summary>Whether clients may connect over Akka remoting with TLS.</summary>
+    public bool HasRemotingListener => _configuration.RemotingListener is not null;
 
     /// <summary>The listener for clients in this process; null until all ports are bound.</summary>
     public InProcessListener? InProcess { get; private set; }
 
     /// <summary>Whether clients are accepted.</summary>
     public bool IsOpen { get; private set; }
+
+    /// <returns>The TLS and logins for clients over Akka remoting; null while their listener is closed.</returns>
+    public NetworkSettings? FindRemotingSettings() =>
+        _running.Find(running => running.Listener.Name == _configuration.RemotingListener)?.Settings;
 
     /// <summary>
     /// Accepts clients, and follows the cluster's settings from now on. Call it when the node's metadata is current.
@@ -253,7 +260,7 @@ internal sealed class ClientListeners : IAsyncDisposable
     }
 
     /// <summary>
-    /// Akka remoting has no authentication, so the gateway is open only while a plaintext listener is.
+    /// Without TLS, Akka remoting has no authentication, so the gateway is open only while a plaintext listener is.
     /// </summary>
     private string? FindGatewayRejection()
     {
@@ -262,7 +269,8 @@ internal sealed class ClientListeners : IAsyncDisposable
             return null;
         }
 
-        return "clients of this node show who they are, which they cannot over Akka remoting: connect to one of its listeners";
+        return "clients of this node show who they are, which they cannot over Akka remoting without TLS: "
+            + "connect to one of its listeners";
     }
 
     private static NetworkSettings CreateNetworkSettings(NodeConfiguration configuration, AuditTrail? audit)
@@ -331,7 +339,7 @@ internal sealed class ClientListeners : IAsyncDisposable
         _security.Change(_metadata.Current);
         // In-process clients use the inter-broker listener, if there is one: they reach the other nodes there, with
         // this node's own login.
-        var (fixedListener, port, _) = _running.First(running => running.Listener == _desired.Fixed);
+        var (fixedListener, port, _, _) = _running.First(running => running.Listener == _desired.Fixed);
         InProcess = new InProcessListener(
             fixedListener.Name,
             fixedListener.Advertised.Host,
@@ -359,11 +367,11 @@ internal sealed class ClientListeners : IAsyncDisposable
                 IsForBrokers = _configuration.Listeners.Count > 1
                     && listener.Name == ReplicationSettings.From(_configs).ListenerName
             };
+            var address = listener.Bind.ToEndPoint();
+            var secured = _security.Secure(settings, listener, image);
             var socket = await KafkaListener.BindAsync(
-                listener.Name, listener.Bind.ToEndPoint(), _dispatcher, _security.Secure(settings, listener, image),
-                _quota, _budget, _disk.RunAsync,
-                _time, _logs);
-            var running = new Running(listener, socket.EndPoint.Port, socket);
+                listener.Name, address, _dispatcher, secured, _quota, _budget, _disk.RunAsync, _time, _logs);
+            var running = new Running(listener, socket.EndPoint.Port, socket, secured);
             _running = _running.Add(running);
             return running;
         }

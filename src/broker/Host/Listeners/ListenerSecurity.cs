@@ -24,16 +24,14 @@ internal sealed class ListenerSecurity(
     private readonly List<(Listener Listener, ServerTls Tls)> _tlsListeners = [];
     private readonly Dictionary<string, string> _appliedFingerprints = [];
 
-    /// <summary>When the certificate of each listener with TLS expires.</summary>
-    public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateExpirations
+    /// <summary>The certificates of each listener with TLS.</summary>
+    public IReadOnlyList<CertificateUse> CertificateUses
     {
         get
         {
             lock (_gate)
             {
-                return _tlsListeners.ConvertAll(
-                    entry => (entry.Listener.Name,
-                        (DateTimeOffset)entry.Tls.Certificates.Identity!.TargetCertificate.NotAfter));
+                return _tlsListeners.ConvertAll(entry => CertificateUse.Of(entry.Listener.Name, entry.Tls));
             }
         }
     }
@@ -54,7 +52,7 @@ internal sealed class ListenerSecurity(
                 openAddresses.Check(listener);
             }
 
-            return settings with { Tls = tls, Login = login };
+            return settings with { Tls = tls, Login = login, External = mechanisms.External };
         }
         catch (FormatException e)
         {

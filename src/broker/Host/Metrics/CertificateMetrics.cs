@@ -8,10 +8,11 @@ internal sealed class CertificateMetrics(LocalBroker broker, TimeProvider time) 
     public void Write(MetricsText text)
     {
         text.Gauge(
-            "milena_certificate_days_left", "Days until the certificate of a listener expires; below 0, it has.");
-        foreach (var (listener, end) in broker.CertificateEnds)
+            "milena_certificate_days_left",
+            "Days until the certificate of a listener expires, or a CA that it depends on; below 0, it has.");
+        foreach (var status in broker.ReadCredentialStatus().Certificates)
         {
-            text.Add(Math.Round((end - time.GetUtcNow()).TotalDays, 2), ("listener", listener));
+            text.Add(Math.Round((status.End - time.GetUtcNow()).TotalDays, 2), ("listener", status.Name));
         }
     }
 }

@@ -6,7 +6,7 @@ namespace Milena.Host;
 
 /// <summary>The user and password with which brokers log in to each other.</summary>
 /// <param name="Listener">The listener at which they log in.</param>
-internal sealed record BrokerLogin(string Listener, string User, string Password)
+internal sealed record BrokerLogin(string Listener, string User, BrokerPasswords Passwords)
 {
     /// <summary>Omits the password.</summary>
     public override string ToString() => $"{User} at {Listener}";
@@ -19,6 +19,8 @@ internal static class BrokerSecurity
 {
     private const short PlaintextProtocol = 0;
     private const string PlainMechanism = "PLAIN";
+    private const string JaasConfig = "sasl.jaas.config";
+    private const string ClientAuth = "ssl.client.auth";
 
     /// <returns>Null where that listener has neither TLS nor SASL.</returns>
     /// <exception cref="StartupException">
@@ -38,7 +40,11 @@ internal static class BrokerSecurity
         {
             var tls = listener.HasTls ? TlsOptions.From(FindSetting) : null;
             var sasl = listener.HasSasl ? SaslOptions.From(FindSetting, mechanism) : null;
-            return new ClientSecurity(new SecurityOptions { Tls = tls, Sasl = sasl });
+            var passwords = FindPlainLogin(configuration)?.Passwords;
+            return new ClientSecurity(new SecurityOptions { Tls = tls, Sasl = sasl })
+            {
+                FindPassword = passwords is null ? null : () => passwords.Current.Password,
+            };
         }
         catch (FormatException) when (configuration.Join.Count == 0)
         {
@@ -62,17 +68,42 @@ internal static class BrokerSecurity
             return null;
         }
 
-        var jaasConfig = FindListenerSetting(configuration, listener, PlainMechanism, "sasl.jaas.config") ?? "";
-        var options = SaslOptions.OptionsOf(jaasConfig);
-        var user = options.GetValueOrDefault("username");
-        var password = options.GetValueOrDefault("password");
-        if (string.IsNullOrEmpty(user) || string.IsNullOrEmpty(password))
+        var jaasConfig = FindListenerSetting(configuration, listener, PlainMechanism, JaasConfig);
+        if (NodePassword.Parse(jaasConfig) is not { } login)
         {
             return null;
         }
 
-        return new BrokerLogin(listener.Name, user, password);
+        var setting = NamePlainSetting(listener.Name);
+        var passwords = new BrokerPasswords(login, configuration.FindFileOf(setting), setting, TimeProvider.System);
+        return new BrokerLogin(listener.Name, login.User, passwords);
     }
+
+    /// <summary>The name of the setting with a listener's own PLAIN login.</summary>
+    public static string NamePlainSetting(string listener) =>
+        ListenerSettings.NameOf(listener, JaasConfig, PlainMechanism);
+
+    /// <summary>Whether other brokers ask this node for its certificate.</summary>
+    public static bool ShowsCertificate(NodeConfiguration configuration)
+    {
+        if (FindInterBrokerListener(configuration) is not { HasTls: true } listener)
+        {
+            return false;
+        }
+
+        // A listener with SASL ignores the broker-wide setting.
+        var clientAuth = configuration.Kafka.FindSet(ListenerSettings.NameOf(listener.Name, ClientAuth));
+        if (clientAuth is null && !listener.HasSasl)
+        {
+            clientAuth = configuration.Kafka.FindSet(ClientAuth);
+        }
+
+        return clientAuth is "required" or "requested";
+    }
+
+    /// <summary>Whether this node's certificate is its login at other brokers.</summary>
+    public static bool LogsInByCertificate(NodeConfiguration configuration) =>
+        FindInterBrokerListener(configuration) is { HasSasl: false } && ShowsCertificate(configuration);
 
     private static string GetInterBrokerMechanism(NodeConfiguration configuration) =>
         configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol");

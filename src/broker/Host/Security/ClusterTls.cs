@@ -1,27 +1,31 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using Akka.Remote.Transport.DotNetty;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
+using Milena.Metadata.Image;
 using Milena.Settings;
 using Milena.Wire;
 
 namespace Milena.Host;
 
 /// <summary>
-/// Mutual TLS between the nodes of a cluster, for the metadata quorum and for Akka.
+/// Mutual TLS between the nodes of a cluster, for the metadata quorum and for Akka. Each handshake uses the
+/// certificates that the files have at that time.
 /// </summary>
 internal sealed class ClusterTls
 {
-    private readonly CertificateStores _stores;
+    private readonly NodeCertificateRule _rule;
     private readonly ILogger _log;
 
-    private ClusterTls(CertificateStores stores, ILogger log)
+    private ClusterTls(CertificateStores stores, NodeCertificateRule rule, ILogger log)
     {
-        _stores = stores;
+        Stores = stores;
+        _rule = rule;
         _log = log;
     }
+
+    public CertificateStores Stores { get; }
 
     /// <returns>Null where nodes talk to each other in clear text.</returns>
     /// <exception cref="StartupException">The certificates are missing, or cannot be used.</exception>
@@ -37,14 +41,20 @@ internal sealed class ClusterTls
         {
             var options = TlsOptions.From(name => FindTlsSetting(configuration.Kafka, listener, name));
             var stores = new CertificateStores(options, time, change => NodeLog.ClusterTls(log, change));
-            if (stores.Current is not { Identity: not null, Trusted: not null })
+            if (stores.Current is not { Identity: { } identity, Trusted: not null })
             {
                 throw new FormatException(
                     "ssl.keystore.location must name this node's key and certificate, "
                         + "and ssl.truststore.location the certificates that the others' come from.");
             }
 
-            return new ClusterTls(stores, log);
+            var rule = new NodeCertificateRule(configuration.ClusterTlsName);
+            if (rule.FindMissingName(identity.TargetCertificate) is { } problem)
+            {
+                throw new FormatException($"{problem}. milena secure renew issues certificates that have it.");
+            }
+
+            return new ClusterTls(stores, rule, log);
         }
         catch (FormatException e)
         {
@@ -53,93 +63,110 @@ internal sealed class ClusterTls
         }
     }
 
-    /// <summary>When this node's certificate expires.</summary>
-    public DateTimeOffset CertificateExpiration => _stores.Current.Identity!.TargetCertificate.NotAfter;
-
-    /// <summary>The TLS setup for Akka remoting. Akka reads the certificate only once, so it misses renewals.</summary>
-    public DotNettySslSetup Akka => new(
-        _stores.Current.Identity!.TargetCertificate,
-        suppressValidation: false,
-        requireMutualAuthentication: true,
-        (certificate, sentChain, peer, _, _) => ValidateAkkaPeer(certificate, sentChain, peer));
-
     /// <summary>Wraps a quorum connection in TLS. Serves as a <see cref="Metadata.Quorum.StreamFactory"/>.</summary>
     public async ValueTask<Stream> SecureAsync(Stream plain, bool isServer, string host, CancellationToken cancellation)
     {
-        try
+        if (isServer)
         {
-            if (isServer)
-            {
-                return await AuthenticateAsServerAsync(plain, cancellation);
-            }
+            return await AcceptAsync(plain, "a peer of the quorum", cancellation);
+        }
 
-            return await ClientTls.OpenAsync(plain, host, _stores, cancellation);
-        }
-        catch (IOException e) when (!cancellation.IsCancellationRequested)
-        {
-            NodeLog.ClusterTls(_log, isServer ? e.Message : $"{host}: {e.Message}");
-            throw;
-        }
+        return await ConnectAsync(plain, host, Stores.Options.CheckHostName, cancellation);
     }
 
+    /// <summary>Checks no host name, because a node's Akka address need not be in its certificate.</summary>
+    /// <exception cref="IOException">The handshake has failed.</exception>
+    public Task<Stream> ConnectToAkkaAsync(Stream plain, string host, CancellationToken cancellation) =>
+        ConnectAsync(plain, host, checksHostName: false, cancellation);
+
+    /// <param name="peer">The peer's name in the log.</param>
+    /// <exception cref="IOException">The handshake has failed.</exception>
+    public Task<Stream> AcceptAsync(Stream plain, string peer, CancellationToken cancellation)
+    {
+        return RunHandshakeAsync(plain, peer, expectedHost: null, Authenticate, cancellation);
+
+        Task Authenticate(SslStream tls, LoadedCertificates certificates) => tls.AuthenticateAsServerAsync(
+            new SslServerAuthenticationOptions
+            {
+                ServerCertificateContext = certificates.Identity,
+                EnabledSslProtocols = Stores.Options.Protocols,
+                ClientCertificateRequired = true,
+                AllowTlsResume = false,
+                AllowRenegotiation = false,
+                CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
+            },
+            cancellation);
+    }
+
+    /// <summary>The most specific value wins: the nodes' own, the inter-broker listener's, the broker's.</summary>
     private static string? FindTlsSetting(StaticSettings kafka, string? listener, string name)
     {
-        // Use the settings of the inter-broker listener first: the trust store for all listeners may also cover client
-        // certificates.
-        if (listener is not null && kafka.FindSet(ListenerSettings.NameOf(listener, name)) is { } value)
+        if (kafka.FindSet(ListenerSettings.NameOf(BrokerEndPoint.ClusterListener, name)) is { } ofNodes)
         {
-            return value;
+            return ofNodes;
+        }
+
+        if (listener is not null && kafka.FindSet(ListenerSettings.NameOf(listener, name)) is { } ofListener)
+        {
+            return ofListener;
         }
 
         return kafka.FindSet(name);
     }
 
-    /// <summary>Builds the chain here, because Akka's own validation uses only the system's trust store.</summary>
-    private bool ValidateAkkaPeer(X509Certificate2? certificate, X509Chain? sentChain, string peer)
+    private Task<Stream> ConnectAsync(Stream plain, string host, bool checksHostName, CancellationToken cancellation)
     {
-        using var chain = new X509Chain { ChainPolicy = PeerCertificate.PolicyFor(_stores.Current.Trusted) };
-        chain.ChainPolicy.ExtraStore.AddRange(sentChain?.ChainPolicy.ExtraStore ?? []);
-        var isChainValid = certificate is not null && chain.Build(certificate);
-        var policyErrors = isChainValid ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateChainErrors;
-        var error = PeerCertificate.WhyRefused(certificate, chain, policyErrors, _stores.Current.Trusted, host: null);
-        if (error is not null)
-        {
-            NodeLog.ClusterTls(_log, $"the node at {peer} is refused: {error}");
-        }
+        return RunHandshakeAsync(plain, host, checksHostName ? host : null, Authenticate, cancellation);
 
-        return error is null;
+        Task Authenticate(SslStream tls, LoadedCertificates certificates) => tls.AuthenticateAsClientAsync(
+            new SslClientAuthenticationOptions
+            {
+                TargetHost = host,
+                ClientCertificateContext = certificates.Identity,
+                EnabledSslProtocols = Stores.Options.Protocols,
+                CipherSuitesPolicy = ClientTls.SuitesOf(Stores.Options),
+                AllowTlsResume = false,
+                AllowRenegotiation = false,
+                CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
+            },
+            cancellation);
     }
 
-    private async Task<Stream> AuthenticateAsServerAsync(Stream plain, CancellationToken cancellation)
+    private async Task<Stream> RunHandshakeAsync(
+        Stream plain,
+        string peer,
+        string? expectedHost,
+        Func<SslStream, LoadedCertificates, Task> authenticate,
+        CancellationToken cancellation)
     {
-        string? error = null;
-        var certificates = _stores.Current;
-        var tls = new SslStream(plain);
+        string? rejection = null;
+        var certificates = Stores.Current;
+        var tls = new SslStream(plain, leaveInnerStreamOpen: false, (_, certificate, chain, errors) =>
+        {
+            var presented = certificate as X509Certificate2;
+            rejection = PeerCertificate.WhyRefused(presented, chain, errors, certificates.Trusted, expectedHost)
+                ?? _rule.FindMissingName(presented!);
+            return rejection is null;
+        });
         try
         {
-            await tls.AuthenticateAsServerAsync(
-                new SslServerAuthenticationOptions
-                {
-                    ServerCertificateContext = certificates.Identity,
-                    EnabledSslProtocols = _stores.Options.Protocols,
-                    ClientCertificateRequired = true,
-                    AllowTlsResume = false,
-                    AllowRenegotiation = false,
-                    CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
-                    RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                    {
-                        error = PeerCertificate.WhyRefused(
-                            certificate as X509Certificate2, chain, errors, certificates.Trusted, host: null);
-                        return error is null;
-                    },
-                },
-                cancellation);
+            await authenticate(tls, certificates);
             return tls;
         }
-        catch (AuthenticationException e)
+        catch (Exception e)
         {
             await tls.DisposeAsync();
-            throw new IOException($"A node is refused: {error ?? e.Message}", e);
+            cancellation.ThrowIfCancellationRequested();
+            if (e is not (AuthenticationException or IOException))
+            {
+                throw;
+            }
+
+            var message = rejection is null
+                ? $"the handshake with {peer} has failed: {e.GetBaseException().Message}"
+                : $"{peer} is refused: {rejection}";
+            NodeLog.ClusterTls(_log, message);
+            throw new IOException(message, e);
         }
     }
 }

@@ -21,6 +21,13 @@ internal sealed class GatewayService(ActorSystem system, KafkaPortsService ports
     public Task StartAsync(CancellationToken stopping)
     {
         _gateway = system.ActorOf(GatewayActor.Props(ports.Listeners!.Gateway), SessionSettings.GatewayName);
+        if (ports.Listeners.HasRemotingListener)
+        {
+            var transport = system.Settings.Setup.Get<NodeTlsSetup>().Value;
+            transport.Clients =
+                new SecuredClients(system, _gateway, ports.Listeners.Gateway, ports.Listeners.FindRemotingSettings);
+        }
+
         return Task.CompletedTask;
     }
 

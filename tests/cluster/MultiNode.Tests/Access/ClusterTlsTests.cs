@@ -45,7 +45,6 @@ public sealed class ClusterTlsTests : IDisposable
         Assert.False(untrustedNodeStartup.IsCompleted);
     }
 
-    /// <remarks>Akka terminates its actor system when an outgoing handshake fails, for whatever reason.</remarks>
     [Fact]
     public async Task Nodes_bootstrap_a_cluster_after_an_interrupted_TLS_handshake()
     {

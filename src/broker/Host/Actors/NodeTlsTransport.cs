@@ -1,0 +1,135 @@
+using System.Net;
+using System.Net.Sockets;
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Remote.Transport;
+using Milena.Host.Membership;
+using Milena.Platform;
+using Milena.Remoting;
+using Milena.Remoting.Server;
+
+namespace Milena.Host;
+
+/// <summary>Connects <see cref="NodeTlsTransport"/>, which Akka creates by reflection, with its node.</summary>
+internal sealed class NodeTlsSetup(ClusterTls tls) : Setup
+{
+    public ClusterTls Tls => tls;
+
+    /// <summary>Null while the node takes no clients. The port opens long before the node can serve them.</summary>
+    public SecuredClients? Clients { get; set; }
+}
+
+/// <summary>The Akka transport of a node with <c>milena.cluster-tls</c>.</summary>
+/// <remarks>
+/// Akka gets only connections whose peer has shown a node's certificate. A peer that begins with
+/// <see cref="ClientGreeting"/> goes to <see cref="SecuredClients"/> instead.
+/// </remarks>
+internal sealed class NodeTlsTransport(ActorSystem system, Config config) : TlsTransport(system, config)
+{
+    public const string ClassName = "Milena.Host.NodeTlsTransport, Milena.Host";
+
+    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(20);
+
+    private readonly NodeTlsSetup _node = system.Settings.Setup.Get<NodeTlsSetup>().Value;
+    private readonly TimeSpan _handshakeTimeout = system.Settings.Config.GetTimeSpan("akka.remote.handshake-timeout");
+    private readonly TaskCompletionSource<IAssociationEventListener> _akka =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Address? _localAddress;
+
+    protected override Address LocalAddress => _localAddress!;
+
+    public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
+    {
+        var host = FindSetting("hostname") ?? IPAddress.Any.ToString();
+        var sockets = ListeningSockets.Bind(new IPEndPoint(await ResolveHostAsync(host), Config.GetInt("port")));
+        var publicPort = Config.GetInt("public-port");
+        _localAddress = CreateAddress(
+            FindSetting("public-hostname") ?? host, publicPort > 0 ? publicPort : sockets.EndPoint.Port);
+        StartLoop(() => AcceptConnectionsAsync(sockets));
+        return (_localAddress, _akka);
+    }
+
+    protected override Task<Stream> SecureOutgoingAsync(Stream plain, string host, CancellationToken cancellation) =>
+        _node.Tls.ConnectToAkkaAsync(plain, host, cancellation);
+
+    /// <summary>Takes the last IPv4 address, to which nodes of 0.4.0 and earlier connect.</summary>
+    private static async Task<IPAddress> ResolveHostAsync(string host)
+    {
+        if (IPAddress.TryParse(host, out var literal))
+        {
+            return literal;
+        }
+
+        var addresses = await Dns.GetHostAddressesAsync(host);
+        return Array.FindLast(addresses, address => address.AddressFamily == AddressFamily.InterNetwork)
+            ?? addresses[^1];
+    }
+
+    private string? FindSetting(string name) => Config.GetString(name) is { Length: > 0 } value ? value : null;
+
+    private Address CreateAddress(string host, int port) =>
+        NodeAddress.Of(host, port).WithProtocol(Scheme).WithSystem(System.Name);
+
+    private async Task AcceptConnectionsAsync(ListeningSockets sockets)
+    {
+        using (sockets)
+        {
+            var akka = await _akka.Task.WaitAsync(Stopping);
+            while (true)
+            {
+                try
+                {
+                    await DescriptorReserve.RestoreAsync(DescriptorReserve.Minimum, Stopping);
+                    var socket = await sockets.AcceptAsync(Stopping);
+                    StartLoop(() => ServeConnectionAsync(socket, akka));
+                }
+                catch (SocketException)
+                {
+                    // The peer gave up before it was accepted, or file descriptors ran out. Both pass.
+                    await Task.Delay(PauseAfterFailure, Stopping);
+                }
+            }
+        }
+    }
+
+    private async Task ServeConnectionAsync(Socket socket, IAssociationEventListener akka)
+    {
+        var isOwnedByAkka = false;
+        try
+        {
+            socket.TryDisableDelay();
+            socket.TryEnableKeepAlive();
+            var peer = (IPEndPoint)socket.RemoteEndPoint!;
+            var host = (peer.Address.IsIPv4MappedToIPv6 ? peer.Address.MapToIPv4() : peer.Address).ToString();
+            var plain = new NetworkStream(socket, ownsSocket: true);
+            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
+            deadline.CancelAfter(_handshakeTimeout);
+            var firstByte = new byte[1];
+            if (await socket.ReceiveAsync(firstByte, SocketFlags.Peek, deadline.Token) == 0)
+            {
+                // A probe that only checks whether this process lives.
+                return;
+            }
+
+            if (firstByte[0] != ClientGreeting.Bytes.Span[0])
+            {
+                var secured = await _node.Tls.AcceptAsync(plain, host, deadline.Token);
+                var association = StartAssociation(secured, CreateAddress(host, peer.Port), isOutgoing: false);
+                akka.Notify(new InboundAssociation(association));
+                isOwnedByAkka = true;
+            }
+            else if (await ClientGreeting.TryReadAsync(plain, deadline.Token) && _node.Clients is { } clients)
+            {
+                await clients.ServeAsync(plain, host, Stopping);
+            }
+        }
+        finally
+        {
+            if (!isOwnedByAkka)
+            {
+                socket.Dispose();
+            }
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using Milena.Security.Authentication;
+using Milena.TextFiles;
+using Milena.Wire;
+
+namespace Milena.Host;
+
+/// <summary>The passwords that a broker sends to other brokers and accepts from them.</summary>
+/// <remarks>
+/// They follow the configuration file while its login has the option <c>reload</c>, which
+/// <c>milena secure change-password</c> writes. The file is read at a login, at most once a second. Thread-safe.
+/// </remarks>
+/// <param name="file">The properties file that has the login; null if the login comes from elsewhere.</param>
+/// <param name="setting">The name of the login's setting in that file.</param>
+internal sealed class BrokerPasswords(NodePassword initial, string? file, string setting, TimeProvider time)
+    : IPasswords
+{
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private NodePassword _current = initial;
+    private long? _checkedAt;
+
+    public NodePassword Current
+    {
+        get
+        {
+            lock (_gate)
+            {
+                if (_checkedAt is not { } checkedAt || time.GetElapsedTime(checkedAt) >= CheckInterval)
+                {
+                    _checkedAt = time.GetTimestamp();
+                    ReloadLogin();
+                }
+
+                return _current;
+            }
+        }
+    }
+
+    public async ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
+    {
+        var login = Current;
+        var isAccepted = false;
+        foreach (var accepted in login.Accepted)
+        {
+            var passwords = new ConfiguredPasswords([KeyValuePair.Create(login.User, accepted)]);
+            isAccepted |= await passwords.VerifyAsync(user, password, cancellation);
+        }
+
+        return isAccepted;
+    }
+
+    private void ReloadLogin()
+    {
+        if (ReadLogin() is { Reloads: true } login && login.User == _current.User)
+        {
+            _current = login;
+        }
+    }
+
+    private NodePassword? ReadLogin()
+    {
+        if (file is null)
+        {
+            return null;
+        }
+
+        try
+        {
+            var text = TextFile.DecodeUnicode(File.ReadAllBytes(file), comments: null, out _);
+            return NodePassword.Parse(JavaProperties.Parse(text).LastOrDefault(entry => entry.Key == setting).Value);
+        }
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or FormatException or EncodingException)
+        {
+            // The file is being replaced, or is needed only at the start. The login stays, and milena doctor shows
+            // that this node has not taken the step.
+            return null;
+        }
+    }
+}
