@@ -44,6 +44,7 @@ public sealed class LocalBroker : IClusterAccess
     private readonly LdapDirectory? _ldap;
     private readonly AuditTrail? _audit;
     private readonly ClientMetrics? _clientMetrics;
+    private readonly NodeCredentials _credentials;
     private KafkaPortsService? _ports;
     private ProduceDryRun? _dryRun;
 
@@ -63,6 +64,7 @@ public sealed class LocalBroker : IClusterAccess
         _configs = new ConfigResolver(configuration.Kafka, NodeId);
         _metadata = MetadataService.Open(bootstrap, links, time, logs.CreateLogger("Milena.Metadata"), terminator);
         _security = BrokerSecurity.Of(configuration);
+        _credentials = new NodeCredentials(configuration, bootstrap.Tls, ListCertificateUses, time);
         _leaderConnector = links.Leaders(new TcpLeaderConnector(NodeId, _security, configuration.Timeouts));
         Replicas = new ReplicaHost(
             NodeId,
@@ -129,21 +131,6 @@ public sealed class LocalBroker : IClusterAccess
     /// <summary>The listeners and the ports that they are actually bound to.</summary>
     public IReadOnlyList<(Listener Listener, int Port)> Bound => _ports?.Listeners?.Bound ?? [];
 
-    /// <summary>When the listeners' certificates expire. The inter-node listener is named <c>cluster</c>.</summary>
-    public IEnumerable<(string Listener, DateTimeOffset End)> CertificateEnds
-    {
-        get
-        {
-            List<(string, DateTimeOffset)> expirations = [.. _ports?.Listeners?.CertificateEnds ?? []];
-            if (_bootstrap.Tls is { } tls)
-            {
-                expirations.Add(("cluster", tls.CertificateExpiration));
-            }
-
-            return expirations;
-        }
-    }
-
     internal NodeHttp Http { get; }
 
     internal bool IsOpen => _ports?.Listeners is { IsOpen: true };
@@ -168,6 +155,8 @@ public sealed class LocalBroker : IClusterAccess
 
     public bool MayHaveTopic(string name) => Metadata.Current.FindTopic(name) is not null;
 
+    public CredentialStatus ReadCredentialStatus() => _credentials.ReadStatus();
+
     /// <summary>Creates a client transport that reaches this broker in process, and other brokers over TCP.</summary>
     public (ITransport Transport, string Address) Reach(Requester requester)
     {
@@ -175,15 +164,24 @@ public sealed class LocalBroker : IClusterAccess
         // A service needs no host in its login: it connects from this node, whose address other brokers see.
         var login = isService ? requester.Principal.ToString() : requester.ToString();
 
+        var security = _security?.As(login);
+        var hasAuthorizer = Authorizer != AllowAllAuthorizer.Instance;
+        if (hasAuthorizer && BrokerSecurity.LogsInByCertificate(_bootstrap.Configuration))
+        {
+            // Services must keep working at brokers of 0.4.0, which cannot tell them from their node.
+            security = _security?.AsByCertificate(login, isRequired: !isService);
+        }
+
         // If this node cannot log in on behalf of the user, other brokers would authorize the user's requests as the
         // node's own. The client is then restricted to this broker.
         string? localOnlyReason = null;
-        if (Authorizer != AllowAllAuthorizer.Instance && !isService && _security is not { SpeaksForOthers: true })
+        if (hasAuthorizer && !isService && security is not { SpeaksForOthers: true })
         {
-            localOnlyReason = "this node cannot act for its users at other brokers, since these do not let it authenticate by SCRAM or PLAIN";
+            localOnlyReason = "this node cannot act for its users at other brokers, "
+                + "since these do not let it authenticate by certificate, SCRAM or PLAIN";
         }
 
-        var transport = new InProcessTransport(InProcess, _security?.As(login))
+        var transport = new InProcessTransport(InProcess, security)
         {
             Client = requester,
             LocalOnlyReason = localOnlyReason,
@@ -266,6 +264,19 @@ public sealed class LocalBroker : IClusterAccess
             new TierMetrics(Replicas.Tiers, Metadata),
             _clientMetrics!,
         ];
+    }
+
+    private IEnumerable<CertificateUse> ListCertificateUses()
+    {
+        List<CertificateUse?> uses = [.. _ports?.Listeners?.CertificateUses ?? [], Http.CertificateUse];
+        if (_security?.Stores is { } stores)
+        {
+            var showsOwn = BrokerSecurity.ShowsCertificate(_bootstrap.Configuration);
+            uses.Add(new CertificateUse("inter-broker", stores, showsOwn, ChecksPeers: true));
+        }
+
+        uses.Add(_ldap?.CertificateUse);
+        return uses.OfType<CertificateUse>();
     }
 
     private TierStoreService? CreateTierStoreService(NodeContext node)

@@ -35,8 +35,6 @@ internal sealed record NodeBootstrap(
     /// <summary>How long the actor system may take to end. Akka waits for nodes that do not respond.</summary>
     public static readonly TimeSpan SystemTimeout = TimeSpan.FromSeconds(8);
 
-    private static readonly TimeSpan PauseAfterHandshake = TimeSpan.FromSeconds(2);
-
     /// <param name="recordTime">
     /// As in
     /// <see cref="MilenaNode.StartAsync(NodeConfiguration, ILoggerFactory, TimeProvider, TimeProvider, NodeLinks, CancellationToken)"/>.
@@ -46,27 +44,6 @@ internal sealed record NodeBootstrap(
     /// A port is in use, or a directory cannot be used. The message tells the operator what to do.
     /// </exception>
     public static async Task<NodeBootstrap> RunAsync(
-        NodeConfiguration configuration,
-        ILoggerFactory logs,
-        TimeProvider time,
-        TimeProvider recordTime,
-        CancellationToken stopping)
-    {
-        while (true)
-        {
-            try
-            {
-                return await RunOnceAsync(configuration, logs, time, recordTime, stopping);
-            }
-            catch (ActorSystemEndedException)
-            {
-                MembershipLog.ConnectsAgain(logs.CreateLogger(NodeLog.Category), PauseAfterHandshake);
-                await Task.Delay(PauseAfterHandshake, time, stopping);
-            }
-        }
-    }
-
-    private static async Task<NodeBootstrap> RunOnceAsync(
         NodeConfiguration configuration,
         ILoggerFactory logs,
         TimeProvider time,
@@ -139,7 +116,7 @@ internal sealed record NodeBootstrap(
             var setup = BootstrapSetup.Create().WithConfig(settings).And(new NodeLogsSetup(logs));
             if (tls is not null)
             {
-                setup = setup.And(tls.Akka);
+                setup = setup.And(new NodeTlsSetup(tls));
             }
 
             // ActorSystem.Create would first load 4 MB of XML libraries to read an App.config, and then ignore it.

@@ -16,6 +16,7 @@ namespace Milena.Host.Configuration;
 public sealed record NodeConfiguration
 {
     private readonly List<object> _moduleSettings;
+    private readonly IReadOnlyList<KeyValuePair<string, string>> _fileSettings;
 
     private NodeConfiguration(IReadOnlyList<NodeModule> modules, GivenSettings given)
     {
@@ -39,6 +40,9 @@ public sealed record NodeConfiguration
         MetricsListen = ServiceAddress.Parse(
             settings.GetValueOrDefault(NodeKeys.MetricsListen), NodeKeys.MetricsListen);
         ClusterTls = settings.Flag(NodeKeys.ClusterTls, @default: false);
+        ClusterTlsName = ClusterTlsSettings.ReadNodeName(settings);
+        RemotingListener = hasBroker ? ClusterTlsSettings.ReadRemotingListener(settings, ClusterTls, Listeners) : null;
+        _fileSettings = given.File.Settings;
         AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, @default: true);
         Tier = KafkaSettings.ReadTier(given);
         Audit = AuditSettings.Read(settings);
@@ -112,6 +116,14 @@ public sealed record NodeConfiguration
     /// <summary>Whether nodes talk to each other over TLS.</summary>
     public bool ClusterTls { get; }
 
+    /// <inheritdoc cref="NodeKeys.ClusterTlsName"/>
+    internal string? ClusterTlsName { get; }
+
+    /// <inheritdoc cref="NodeKeys.RemotingListener"/>
+    internal string? RemotingListener { get; }
+
+    private string? ConfigFile { get; init; }
+
     /// <summary>Whether a listener that other machines can reach may accept unauthenticated clients.</summary>
     public bool AllowOpenListeners { get; }
 
@@ -182,6 +194,7 @@ public sealed record NodeConfiguration
         {
             return new NodeConfiguration(commandLine.Modules, given)
             {
+                ConfigFile = commandLine.ConfigFile,
                 Telemetry = TelemetryVariables.Of(environment),
                 EncodingNotices = [.. provided.Notices.Prepend(given.File.Notice).OfType<string>()],
             };
@@ -203,6 +216,13 @@ public sealed record NodeConfiguration
     public T SettingsOf<T>()
         where T : class =>
             FindSettings<T>() ?? throw new InvalidOperationException($"No module of this node reads {typeof(T).Name}.");
+
+    /// <returns>The configuration file, if a broker setting has its value from there; otherwise null.</returns>
+    internal string? FindFileOf(string setting)
+    {
+        var valueInFile = _fileSettings.LastOrDefault(entry => entry.Key == setting).Value;
+        return valueInFile == Kafka.FindSet(setting) ? ConfigFile : null;
+    }
 
     /// <summary>Returns the configuration with the node id that was determined during startup.</summary>
     internal NodeConfiguration WithNodeId(int id)

@@ -58,6 +58,12 @@ public static class NodeKeys
     public const string AllowOpenListeners = "milena.allow-open-listeners";
     public const string ClusterTls = "milena.cluster-tls";
 
+    /// <summary>The DNS name that a certificate needs to count as a node's.</summary>
+    public const string ClusterTlsName = "milena.cluster-tls-name";
+
+    /// <summary>The listener whose certificates and logins apply to clients over Akka remoting with TLS.</summary>
+    public const string RemotingListener = "milena.remoting-listener";
+
     /// <summary>How clients of the HTTP services log in.</summary>
     public const string HttpAuthentication = "milena.http.authentication";
 
@@ -76,6 +82,7 @@ public static class NodeKeys
         NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, Roles, BootstrapServers, ClientConfig,
         PortableSockets,
         MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve,
+        ClusterTlsName, RemotingListener,
         TierUrl, .. TierSettings.Keys,
         LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts,
         AuditTopic, AuditEvents,

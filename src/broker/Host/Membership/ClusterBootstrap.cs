@@ -20,12 +20,6 @@ public sealed record ClusterIdentity(
     string ClusterId, int NodeId, Guid DirectoryId, VoterSet FirstVoters, ImmutableArray<QuorumPeer> Bootstrap);
 
 /// <summary>
-/// Thrown when Akka terminates the actor system during bootstrap. Akka does so whenever an outgoing TLS handshake
-/// fails, even if the cause is only a dropped connection.
-/// </summary>
-internal sealed class ActorSystemEndedException() : Exception("Akka has ended its actor system.");
-
-/// <summary>
 /// Finds the cluster that this node belongs to: a single-node cluster, its previous one, an existing one that it joins,
 /// or one that it bootstraps with other nodes.
 /// </summary>
@@ -57,9 +51,6 @@ internal sealed class ClusterBootstrap(
 
     /// <exception cref="StartupException">
     /// Another node has this node's id, or the files of the directory contradict each other.
-    /// </exception>
-    /// <exception cref="ActorSystemEndedException">
-    /// No other node can be reached through this actor system any more.
     /// </exception>
     public async Task<ClusterIdentity> FindAsync(CancellationToken cancel)
     {
@@ -196,11 +187,6 @@ internal sealed class ClusterBootstrap(
                 new BootstrapFile(directoryId, identity.ClusterId, identity.NodeId, identity.FirstVoters)
                     .Write(disk, directory);
                 return identity;
-            }
-
-            if (CoordinatedShutdown.Get(system).ShutdownReason is not null)
-            {
-                throw new ActorSystemEndedException();
             }
 
             if (time.GetElapsedTime(lastReportAt) >= ReportInterval)

@@ -30,11 +30,6 @@ internal static partial class MembershipLog
     public static partial void KeepsClusterId(ILogger log, string wanted, string clusterId);
 
     [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "A TLS handshake with a node in --join has failed. This node connects again in {Pause}")]
-    public static partial void ConnectsAgain(ILogger log, TimeSpan pause);
-
-    [LoggerMessage(
         Level = LogLevel.Error, Message = "No snapshot could be written in place of the damaged metadata log: {Error}")]
     public static partial void ImageNotSaved(ILogger log, string error);
 }

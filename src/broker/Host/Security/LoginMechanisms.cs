@@ -65,6 +65,9 @@ internal sealed class LoginMechanisms(
     /// </summary>
     public bool HasClusterUsers { get; init; } = true;
 
+    /// <summary>Lets a broker that has logged in by certificate act for its services and users.</summary>
+    public ExternalMechanism External => new(_services);
+
     public static bool IsLdap(string? handler) => handler?.Split('.') is [.., "LdapAuthenticateCallbackHandler"];
 
     /// <param name="chosen">
@@ -194,8 +197,7 @@ internal sealed class LoginMechanisms(
             return new ScramPasswords(_users);
         }
 
-        var brokerPassword = new ConfiguredPasswords([KeyValuePair.Create(brokers.User, brokers.Password)]);
-        return new CombinedPasswords(brokerPassword, new ScramPasswords(_users));
+        return new CombinedPasswords(brokers.Passwords, new ScramPasswords(_users));
     }
 
     /// <returns>Names and passwords.</returns>

@@ -151,6 +151,9 @@ public sealed class NodeHttp
     /// <summary>The security settings of all HTTP services; null if none are configured.</summary>
     public HttpSecurity? Security { get; }
 
+    /// <summary>Null without TLS.</summary>
+    internal CertificateUse? CertificateUse => _tls is null ? null : CertificateUse.Of(Listener, _tls);
+
     public bool HasLogins => _logins is not null;
 
     /// <summary>How a token's claims map to a user and groups; null if authentication is off.</summary>

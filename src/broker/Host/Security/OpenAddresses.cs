@@ -69,7 +69,7 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         }
 
         var hasAuthorizer = configuration.Kafka.GetString("authorizer.class.name").Trim().Length > 0;
-        if (!hasAuthorizer || CanForwardIdentity())
+        if (!hasAuthorizer || CanForwardIdentity() || BrokerSecurity.LogsInByCertificate(configuration))
         {
             return;
         }
@@ -79,7 +79,8 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         {
             throw new StartupException(
                 $"Users that authenticate over HTTP ({names}) would have the permissions of this node at the other brokers. "
-                    + "Let brokers authenticate to each other by SCRAM or PLAIN, or switch these services off with --roles.");
+                    + "Let brokers authenticate to each other by certificate, SCRAM or PLAIN, "
+                    + "or switch these services off with --roles.");
         }
 
         WarnOrReject(
@@ -88,7 +89,7 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
     }
 
     /// <summary>
-    /// A service can identify itself to other brokers only over a password login (ClientSecurity.As).
+    /// Whether a service can identify itself to other brokers over a password login (ClientSecurity.As).
     /// </summary>
     private bool CanForwardIdentity() =>
         BrokerSecurity.FindInterBrokerListener(configuration) is { HasSasl: true }
