@@ -1,4 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
 using Milena.Host.Configuration;
 using Milena.Settings;
 using Milena.TextFiles;
@@ -30,7 +29,7 @@ public sealed class RemoteSettings
 
     private readonly Dictionary<string, string> _settings;
     private readonly Dictionary<string, Uri> _urls;
-    private readonly X509Certificate2Collection? _trusted;
+    private readonly CertificateStores? _trusted;
 
     private RemoteSettings(Dictionary<string, string> settings)
     {
@@ -49,7 +48,7 @@ public sealed class RemoteSettings
         if (security.Tls is { } tls)
         {
             // Use the same trust store for HTTP, because a cluster's services usually share the brokers' CA.
-            _trusted = new CertificateStores(tls, TimeProvider.System).Current.Trusted;
+            _trusted = new CertificateStores(tls, TimeProvider.System);
         }
 
         _urls = new[] { RegistryUrl, ConnectUrl, SqlUrl }.Where(key => FindSetting(key) is not null)

@@ -15,16 +15,13 @@ public sealed class BasicLoginHandler : DelegatingHandler
     private readonly AuthenticationHeaderValue? _login;
 
     /// <param name="login">As <c>user:password</c>; null for none.</param>
-    /// <param name="trusted">Null for the certificates that the system trusts.</param>
-    public BasicLoginHandler(string? login, X509Certificate2Collection? trusted)
+    /// <param name="trusted">Only its trust store is used. Null for the certificates that the system trusts.</param>
+    public BasicLoginHandler(string? login, CertificateStores? trusted)
     {
         _login = login is null ? null : new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
-        var chainPolicy = trusted is null ? null : PeerCertificate.PolicyFor(trusted);
-        InnerHandler = HttpClientFactory.CreateHandler(new HttpHandlerOptions
-        {
-            DrainsAbandonedResponses = false,
-            Tls = new() { CertificateChainPolicy = chainPolicy },
-        });
+        InnerHandler = trusted is null
+            ? CreateHandler(trusted: null)
+            : new RenewingHandler(trusted, certificates => CreateHandler(certificates.Trusted));
     }
 
     protected override Task<HttpResponseMessage> SendAsync(
@@ -33,4 +30,11 @@ public sealed class BasicLoginHandler : DelegatingHandler
         request.Headers.Authorization = _login;
         return base.SendAsync(request, cancellationToken);
     }
+
+    private static HttpMessageHandler CreateHandler(X509Certificate2Collection? trusted) =>
+        HttpClientFactory.CreateHandler(new HttpHandlerOptions
+        {
+            DrainsAbandonedResponses = false,
+            Tls = new() { CertificateChainPolicy = trusted is null ? null : PeerCertificate.PolicyFor(trusted) },
+        });
 }

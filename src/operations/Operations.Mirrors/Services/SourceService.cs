@@ -67,21 +67,9 @@ public static class SourceService
         {
             try
             {
-                var certificates = settings.Security.Tls is { } tls
-                    ? new CertificateStores(tls, TimeProvider.System).Current
-                    : null;
-                var handler = HttpClientFactory.CreateHandler(new HttpHandlerOptions
-                {
-                    Decompression = DecompressionMethods.GZip,
-                    ConnectTimeout = ConnectTimeout,
-                    Tls = new()
-                    {
-                        CertificateChainPolicy = certificates?.Trusted is { } trusted
-                            ? PeerCertificate.PolicyFor(trusted)
-                            : null,
-                        ClientCertificateContext = certificates?.Identity,
-                    },
-                });
+                var handler = settings.Security.Tls is { } tls
+                    ? new RenewingHandler(new CertificateStores(tls, TimeProvider.System), CreateHandler)
+                    : CreateHandler(certificates: null);
                 return new HttpMessageInvoker(handler);
             }
             catch (FormatException e)
@@ -89,5 +77,19 @@ public static class SourceService
                 throw new HttpRequestException(settings.Hide(e.Message), e);
             }
         }
+
+        private static HttpMessageHandler CreateHandler(LoadedCertificates? certificates) =>
+            HttpClientFactory.CreateHandler(new HttpHandlerOptions
+            {
+                Decompression = DecompressionMethods.GZip,
+                ConnectTimeout = ConnectTimeout,
+                Tls = new()
+                {
+                    CertificateChainPolicy = certificates?.Trusted is { } trusted
+                        ? PeerCertificate.PolicyFor(trusted)
+                        : null,
+                    ClientCertificateContext = certificates?.Identity,
+                },
+            });
     }
 }

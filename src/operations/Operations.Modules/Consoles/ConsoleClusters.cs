@@ -1,4 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
 using Milena.Client;
 using Milena.Host;
 using Milena.Host.Configuration;
@@ -42,13 +41,11 @@ internal static class ConsoleClusters
     }
 
     /// <returns>The trusted certificates, or null to use the system's trust store.</returns>
-    private static X509Certificate2Collection? LoadTrustedCertificates(ClusterFile file)
+    private static CertificateStores? LoadTrustedCertificates(ClusterFile file)
     {
         try
         {
-            return file.Security.Tls is { } tls
-                ? new CertificateStores(tls, TimeProvider.System).Current.Trusted
-                : null;
+            return file.Security.Tls is { } tls ? new CertificateStores(tls, TimeProvider.System) : null;
         }
         catch (FormatException e)
         {
