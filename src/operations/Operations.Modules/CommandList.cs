@@ -17,7 +17,10 @@ public sealed class CommandList(IReadOnlyList<NodeModule> modules, string versio
         [
             .. modules.SelectMany(module => module.CreateCommands(modules)),
             new SecureInitCommand(modules, TimeProvider.System),
+            new SecureAddNodeCommand(TimeProvider.System),
             new SecureRenewCommand(TimeProvider.System),
+            new SecureChangeAuthorityCommand(TimeProvider.System),
+            new SecureChangePasswordCommand(),
             new VersionCommand(version),
         ],
         new StartCommand(modules));

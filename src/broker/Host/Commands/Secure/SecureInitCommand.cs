@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 
@@ -10,9 +8,6 @@ namespace Milena.Host.Commands.Secure;
 /// </summary>
 public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimeProvider time) : ICommand
 {
-    internal const string AuthorityFile = "ca.pem";
-    internal const string AuthorityKeyFile = "ca.key";
-
     private const string NodesOption = "--nodes";
     private const string AdminOption = "--admin";
 
@@ -29,14 +24,14 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
           --nodes HOST,...   where the nodes run, by names or addresses that clients can reach (default: three on 127.0.0.1)
           --admin NAME       the first user, which may do everything                          (default: admin)
 
-        ca.key can make more nodes: keep it where no node is. milena secure renew issues new certificates.
+        ca.key can make more nodes: keep it where no node is. milena secure add-node and milena secure renew need it.
         """;
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var options = new Arguments(arguments, NodesOption, AdminOption);
         var folder = Path.GetFullPath(options.TheWord("FOLDER"));
-        var hosts = ParseHosts(options.Find(NodesOption) ?? "127.0.0.1,127.0.0.1,127.0.0.1");
+        var hosts = HostNames.Parse(options.Find(NodesOption) ?? "127.0.0.1,127.0.0.1,127.0.0.1", NodesOption);
         var admin = options.Find(AdminOption) ?? "admin";
         ValidateAdminName(admin);
 
@@ -72,37 +67,6 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
         return ExitCodes.Success;
     }
 
-    private static string[] ParseHosts(string text)
-    {
-        var entries = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        var hosts = Array.ConvertAll(entries, NormalizeHost);
-        if (hosts.Length == 0 || !hosts.All(IsConnectableHost))
-        {
-            throw new StartupException(
-                $"{NodesOption} takes names or addresses of hosts that clients can reach, with commas in between, not '{text}'.");
-        }
-
-        return hosts;
-    }
-
-    /// <summary>Accepts IPv6 addresses with or without brackets.</summary>
-    private static string NormalizeHost(string host)
-    {
-        if (IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6)
-        {
-            return address.ToString();
-        }
-
-        return host;
-    }
-
-    private static bool IsConnectableHost(string host)
-    {
-        var isMalformed = Uri.CheckHostName(host) is UriHostNameType.Unknown or UriHostNameType.Basic;
-        var isWildcard = host is "0.0.0.0" or "::";
-        return !isMalformed && !isWildcard;
-    }
-
     private static void ValidateAdminName(string admin)
     {
         var hasValidCharacters = admin.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
@@ -122,13 +86,13 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
     {
         var now = time.GetUtcNow();
         using var certificates = ClusterCertificates.Create(now);
-        var authority = Path.Combine(folder, AuthorityFile);
+        var authority = Path.Combine(folder, SecuredFolder.AuthoritiesFile);
         await File.WriteAllTextAsync(authority, certificates.AuthorityPem);
-        await SecretFile.WriteAsync(Path.Combine(folder, AuthorityKeyFile), certificates.AuthorityKeyPem);
+        await SecretFile.WriteAsync(Path.Combine(folder, SecuredFolder.KeyFile), certificates.AuthorityKeyPem);
         for (var number = 1; number <= hosts.Count; number++)
         {
-            await SecretFile.WriteAsync(
-                Path.Combine(folder, $"node-{number}.pem"), certificates.Issue(hosts[number - 1], now));
+            var node = NodeCertificate.ForHosts([hosts[number - 1]]);
+            await SecretFile.WriteAsync(Path.Combine(folder, $"node-{number}.pem"), certificates.Issue(node, now));
             await SecretFile.WriteAsync(
                 Path.Combine(folder, $"node-{number}.properties"), cluster.NodeProperties(number));
         }

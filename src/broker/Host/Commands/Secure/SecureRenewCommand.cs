@@ -1,6 +1,4 @@
-using System.Security.Cryptography;
-using Milena.Host.Configuration;
-using Milena.TextFiles;
+using System.Globalization;
 
 namespace Milena.Host.Commands.Secure;
 
@@ -14,70 +12,36 @@ public sealed class SecureRenewCommand(TimeProvider time) : ICommand
     public string Help => """
         FOLDER
 
-        Issues new certificates, valid for two years, for all nodes in a folder that milena secure init has written, or for those of which it has node-N.pem. A running node takes a new
-        file over by itself.
+        Issues new keys and certificates, valid for two years, for each node-N.pem in a folder that milena secure init
+        has written. They keep their host names. A running node takes a new file without a restart.
         """;
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var folder = Path.GetFullPath(new Arguments(arguments).TheWord("FOLDER"));
-        var authorityFile = Path.Combine(folder, SecureInitCommand.AuthorityFile);
-        var authorityKey = await ReadPemAsync(Path.Combine(folder, SecureInitCommand.AuthorityKeyFile));
-        using var certificates = ParsePem(
-            authorityFile, await ReadPemAsync(authorityFile), pem => ClusterCertificates.FromPem(pem, authorityKey));
-        var files = Directory.GetFiles(folder, "node-*.pem").Order(StringComparer.Ordinal).ToList();
-        if (files.Count == 0)
+        var folder = new SecuredFolder(new Arguments(arguments).TheWord("FOLDER"));
+        var now = time.GetUtcNow();
+        using var authority = folder.ReadAuthority();
+        var nodes = folder.ListNodeFiles("pem")
+            .ToDictionary(file => file, file => folder.ReadNodeCertificate(file, [authority.Authority]));
+        await folder.WriteSecretsAsync(nodes.Select(node => (node.Key, authority.Issue(node.Value, now))));
+        foreach (var (file, node) in nodes)
         {
-            throw new StartupException($"{folder} has no node-N.pem, whose certificate could be renewed.");
+            await terminal.Output.WriteLineAsync($"{folder.PathOf(file)} is new, for {node.DescribeHosts()}.");
         }
 
-        // Read all certificates first, so that an invalid one leaves every file unchanged.
-        var hostByFile = new Dictionary<string, string>();
-        foreach (var file in files)
-        {
-            hostByFile[file] = ParsePem(file, await ReadPemAsync(file), certificates.ReadHostName);
-        }
+        var end = authority.GetExpiration(now);
+        var endDate = end.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+        await terminal.Output.WriteLineAsync($"""
 
-        try
+            They are valid until {endDate}. Copy each to its node, which takes it without a restart.
+            Check: milena doctor names no certificate.
+            """);
+        if (end == authority.Authority.NotAfter)
         {
-            var renewedFiles = hostByFile.Select(
-                entry => KeyValuePair.Create(entry.Key, certificates.Issue(entry.Value, time.GetUtcNow())));
-            await SecretFile.WriteAsync([.. renewedFiles]);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StartupException($"The new certificates cannot be written: {e.Message}");
-        }
-
-        foreach (var (file, host) in hostByFile)
-        {
-            await terminal.Output.WriteLineAsync($"{file} is new, for {host}.");
+            await terminal.Output.WriteLineAsync(
+                "The CA expires on that day too. Replace it before: milena secure change-ca FOLDER --step trust");
         }
 
         return ExitCodes.Success;
-    }
-
-    private static async Task<string> ReadPemAsync(string file)
-    {
-        try
-        {
-            return TextFile.DecodePem(await File.ReadAllBytesAsync(file));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StartupException($"{file} cannot be read, and no certificate was renewed: {e.Message}");
-        }
-    }
-
-    private static T ParsePem<T>(string file, string pem, Func<string, T> parse)
-    {
-        try
-        {
-            return parse(pem);
-        }
-        catch (Exception e) when (e is CryptographicException or ArgumentException)
-        {
-            throw new StartupException($"{file} cannot be used, and no certificate was renewed: {e.Message}");
-        }
     }
 }

@@ -18,9 +18,9 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
     private const int SchemaRegistryPort = 8081;
 
     /// <summary>Each node also takes the port above its cluster port, for the metadata quorum.</summary>
-    private const int ClusterPortStep = 2;
+    public const int ClusterPortStep = 2;
 
-    private const int ServicePortStep = 10;
+    public const int ServicePortStep = 10;
 
     private const string ConnectorFiles = """
 
@@ -68,6 +68,9 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
             {NodeKeys.ClusterListen}={GetAddress(index, ClusterPort, ClusterPortStep)}
             {NodeKeys.Join}={ListAddresses(ClusterPort, ClusterPortStep)}
             {NodeKeys.ClusterTls}=true
+            {NodeKeys.ClusterTlsName}={NodeCertificate.NodeName}
+            listener.name.cluster.ssl.truststore.location=ca.pem
+            {NodeKeys.RemotingListener}=CLIENTS
             {NodeKeys.MetricsListen}=127.0.0.1:{MetricsPort + CountEarlierNodesOnHost(index)}
             {string.Join('\n', serviceAddresses)}
             {NodeKeys.HttpAuthentication}=basic
@@ -115,6 +118,6 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
     private int CountEarlierNodesOnHost(int index) => hosts.Take(index).Count(host => host == hosts[index]);
 
     /// <summary>Uses only letters and digits, which need no escaping in settings or shells.</summary>
-    private static string GeneratePassword() =>
+    public static string GeneratePassword() =>
         RandomNumberGenerator.GetString("ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789", 24);
 }

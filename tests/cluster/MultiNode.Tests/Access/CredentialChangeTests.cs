@@ -1,0 +1,118 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Actor;
+using Milena.Client;
+using Milena.Host;
+using Milena.Host.Commands.Secure;
+using Milena.Host.Configuration;
+using Milena.Support;
+using Milena.Support.Nodes;
+using Milena.Wire;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>Changes the certificates and the password of running nodes from <c>milena secure init</c>.</summary>
+[Trait("Set", "Full")]
+public sealed class CredentialChangeTests
+{
+    [Fact]
+    public async Task A_node_that_was_never_restarted_admits_one_that_knows_only_the_new_CA_and_password()
+    {
+        using var files = await SecuredFiles.CreateAsync(nodes: 2);
+        await using var cluster = new InProcessCluster(1);
+        var first = await cluster.StartAsync(1, more: files.ArgumentsOf(1));
+        var oldChain = ReadStatus(first).Trust!.Chain;
+
+        foreach (var step in new[] { "trust", "issue", "drop" })
+        {
+            await files.RunAsync(new SecureChangeAuthorityCommand(TimeProvider.System), "--step", step);
+        }
+
+        await files.RunAsync(new SecureChangePasswordCommand(), "--step", "accept");
+        await Wait.UntilAsync(() => ReadStatus(first).PasswordStep == "accept");
+        await files.RunAsync(new SecureChangePasswordCommand(), "--step", "use");
+        await files.RunAsync(new SecureChangePasswordCommand(), "--step", "drop");
+        await Wait.UntilAsync(() => ReadStatus(first).PasswordStep is null);
+        await cluster.StartAsync(2, more: files.ArgumentsOf(2));
+        await first.WhenBrokersAreAsync(1, 2);
+
+        // Each node follows one partition, so each logs in at the other. So does a client over Akka remoting.
+        await using var client = MilenaClient.Connect(
+            $"akka.ssl.tcp://milena@127.0.0.1:{cluster.ClusterPortOf(1)}",
+            new ClientOptions { Security = files.Admin });
+        var settings = new Dictionary<string, string> { ["min.insync.replicas"] = "2" };
+        await client.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 2, settings);
+        await client.SendAsync("orders", "a", "kept", partition: 0).AsTask().InTime();
+        await client.SendAsync("orders", "b", "kept", partition: 1).AsTask().InTime();
+        Assert.Empty(ReadStatus(first).Trust!.Chain.Intersect(oldChain));
+        Assert.False(first.Ended.IsCompleted);
+    }
+
+    [Fact]
+    public async Task The_ports_between_nodes_refuse_a_client_certificate_and_a_failed_handshake_ends_nothing()
+    {
+        using var files = await SecuredFiles.CreateAsync(nodes: 1);
+        using var ofClients = new TestCertificates("CA of the clients");
+        await File.AppendAllTextAsync(files.PathOf("ca.pem"), await File.ReadAllTextAsync(ofClients.Authority));
+        using var logs = new CapturedLogs();
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, logs, more: files.ArgumentsOf(1));
+        using var alice = ofClients.IssueForTls("CN=alice");
+
+        await ShowCertificateAsync(cluster.ClusterPortOf(1), alice, files);
+        await logs.WhenLoggedAsync("127.0.0.1 is refused: its certificate (CN=alice) lacks the name");
+        await ShowCertificateAsync(cluster.ClusterPortOf(1) + 1, alice, files);
+        await logs.WhenLoggedAsync("quorum is refused: its certificate (CN=alice) lacks the name");
+
+        using var peer = new TcpListener(IPAddress.Loopback, 0);
+        peer.Start();
+        node.System.ActorSelection($"akka.ssl.tcp://milena@{peer.LocalEndpoint}/user/any").Tell("a text");
+        using (var connection = await peer.AcceptSocketAsync(Wait.Token()))
+        {
+            await connection.ReceiveAsync(new byte[1], Wait.Token());
+        }
+
+        await logs.WhenLoggedAsync("the handshake with 127.0.0.1 has failed");
+        Assert.Null(CoordinatedShutdown.Get(node.System).ShutdownReason);
+    }
+
+    [Theory]
+    [InlineData("lacks the name other.example.com", "milena.cluster-tls-name=other.example.com")]
+    [InlineData("it takes one DNS name", "milena.cluster-tls-name=*.example.com")]
+    [InlineData("it takes the name of a listener", "milena.remoting-listener=OTHER")]
+    [InlineData("needs milena.cluster-tls=true", "milena.cluster-tls=false")]
+    public async Task A_setting_that_cannot_work_fails_the_start(string reason, string setting)
+    {
+        using var files = await SecuredFiles.CreateAsync(nodes: 1);
+        await using var cluster = new InProcessCluster(1);
+
+        var error = await Assert.ThrowsAsync<StartupException>(
+            () => cluster.StartAsync(1, more: files.ArgumentsOf(1, setting)));
+
+        Assert.Contains(reason, error.Message, StringComparison.Ordinal);
+    }
+
+    private static CredentialStatus ReadStatus(MilenaNode node) => node.Context.Broker!.ReadCredentialStatus();
+
+    /// <summary>Returns when the node has closed the connection.</summary>
+    private static async Task ShowCertificateAsync(int port, X509Certificate2 certificate, SecuredFiles files)
+    {
+        using var socket = new TcpClient();
+        await socket.ConnectAsync(IPAddress.Loopback, port, Wait.Token());
+        await using var tls = new SslStream(socket.GetStream());
+        var trusted = new CertificateStores(files.Admin.Tls!, TimeProvider.System).Current.Trusted;
+        var options = new SslClientAuthenticationOptions
+        {
+            TargetHost = "localhost",
+            CertificateChainPolicy = PeerCertificate.PolicyFor(trusted),
+            ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
+        };
+        await Assert.ThrowsAnyAsync<IOException>(async () =>
+        {
+            await tls.AuthenticateAsClientAsync(options, Wait.Token());
+            await tls.ReadExactlyAsync(new byte[1], Wait.Token());
+        });
+    }
+}
