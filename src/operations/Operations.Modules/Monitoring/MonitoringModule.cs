@@ -27,7 +27,7 @@ public sealed class MonitoringModule : NodeModule
 
         var usage = node.Add(new UsageRecorder(broker.Replicas.Traffic.All, node.Log));
         node.Add(new NodeReporter(
-            () => broker.CertificateEnds, broker.Replicas, () => broker.Quorum, work, settings.Limits, usage,
+            broker.ReadCredentialStatus, broker.Replicas, () => broker.Quorum, work, settings.Limits, usage,
             broker.DeadLetterFailures, node.Find<SchedulerService>()));
         var alerts = node.Add(new AlertsService(settings, node, () => broker.Quorum, node.Time, node.Log));
         if (node.Configuration.HasMetrics)

@@ -1,5 +1,6 @@
 using Milena.Broker.Sharing;
 using Milena.Data.Modules;
+using Milena.Host;
 using Milena.Host.Modules;
 using Milena.Metadata.Quorum;
 using Milena.Model;
@@ -12,10 +13,9 @@ using Milena.Scheduler;
 namespace Milena.Operations.Modules.Monitoring;
 
 /// <summary>Writes this node's <see cref="NodeReports"/>.</summary>
-/// <param name="certificates">This node's certificates, with their expiry times.</param>
 /// <param name="work">Reads connector and query states from this node's services.</param>
 internal sealed class NodeReporter(
-    Func<IEnumerable<(string Listener, DateTimeOffset End)>> certificates,
+    Func<CredentialStatus> readCredentials,
     ReplicaHost replicas,
     Func<QuorumStatus> quorum,
     WorkService work,
@@ -52,6 +52,16 @@ internal sealed class NodeReporter(
             facts.Select(query => query with { Condition = ToCompatibleCondition(query.Condition) }));
     }
 
+    private static CertificateFacts ToCertificateFacts(CertificateStatus status) =>
+        new(status.Name, status.End) { Authority = status.Authority, Problem = status.Problem };
+
+    private static NodeTrustFacts ToTrustFacts(NodeTrustStatus trust)
+    {
+        var trusted = trust.Trusted.Select(
+            authority => new AuthorityFacts(authority.KeyId, authority.Subject, authority.End));
+        return new NodeTrustFacts(trust.Chain, [.. trusted], trust.IsSharedWithClients);
+    }
+
     private static DamageFacts ToDamageFacts(ReplicaDamage damage)
     {
         var (from, to, reason) = damage.Range;
@@ -64,12 +74,12 @@ internal sealed class NodeReporter(
 
     private NodeReport CreateNodeReport()
     {
+        var credentials = readCredentials();
         return new NodeReport
         {
-            Certificates =
-            [
-                .. certificates().Select(certificate => new CertificateFacts(certificate.Listener, certificate.End)),
-            ],
+            Certificates = [.. credentials.Certificates.Select(ToCertificateFacts)],
+            Trust = credentials.Trust is { } trust ? ToTrustFacts(trust) : null,
+            PasswordStep = credentials.PasswordStep,
             FullDirectories = [.. replicas.FindFullDirectories()],
             Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(ToDamageFacts)],
             AcceptsLossByRange = true,

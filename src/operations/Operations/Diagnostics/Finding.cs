@@ -106,6 +106,7 @@ public static class Checks
         new IncompleteMirrors(),
         new SilentServices(),
         new ExpiringCertificates(),
+        new UnusableCertificates(),
         new LateGroups(),
         new UnwrittenDeadLetters(),
         new OverdueSchedules(),
@@ -119,6 +120,9 @@ public static class Checks
     [
         new OpenListeners(),
         new FileSystems(),
+        new SharedNodeTrust(),
+        new UnfinishedAuthorityChange(),
+        new UnfinishedPasswordChange(),
         new OpenFiles(),
         new SingleCopies(),
         new NoBrokerToSpare(),

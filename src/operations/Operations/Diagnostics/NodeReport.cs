@@ -7,8 +7,21 @@ using Milena.Operations.Usage;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <param name="Listener">The listener's name, or <c>cluster</c> for the listener between nodes.</param>
-public sealed record CertificateFacts(string Listener, DateTimeOffset End);
+/// <param name="Listener">
+/// The listener's name: <c>cluster</c> between nodes, and <c>inter-broker</c> or <c>ldap</c> for outgoing connections.
+/// </param>
+/// <param name="End">When the first certificate expires that the handshakes depend on.</param>
+public sealed record CertificateFacts(string Listener, DateTimeOffset End)
+{
+    /// <summary>The subject of that certificate if it is a CA's; null if it is the broker's own.</summary>
+    public string? Authority { get; init; }
+
+    /// <summary>Why the next start or handshake would fail; null for no reason but the dates.</summary>
+    public string? Problem { get; init; }
+
+    internal string DescribeUser() =>
+        Listener is "inter-broker" or "ldap" ? $"the {Listener} client" : $"the listener {Listener}";
+}
 
 /// <summary>Records that a broker cannot serve.</summary>
 /// <param name="Partition">The partition, in the form <c>topic-0</c>.</param>
@@ -45,6 +58,12 @@ public sealed record NodeReport
     private static readonly JsonSerializerOptions Json = new() { Converters = { new JsonStringEnumConverter() } };
 
     public IReadOnlyList<CertificateFacts> Certificates { get; init; } = [];
+
+    /// <summary>Null without <c>milena.cluster-tls</c>, or if the node is too old to say.</summary>
+    public NodeTrustFacts? Trust { get; init; }
+
+    /// <summary>The step of <c>milena secure change-password</c> that the node has taken; null for none.</summary>
+    public string? PasswordStep { get; init; }
 
     /// <summary>The log directories whose disks are so full that the broker refuses records.</summary>
     public IReadOnlyList<string> FullDirectories { get; init; } = [];

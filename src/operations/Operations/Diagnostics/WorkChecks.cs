@@ -101,30 +101,3 @@ internal sealed class SilentServices : ICheck
             "Start the node that serves them, or read its log.")
         { About = service.What };
 }
-
-internal sealed class ExpiringCertificates : ICheck
-{
-    private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(14), Day = TimeSpan.FromDays(1);
-
-    public IEnumerable<Finding> Check(Facts facts) =>
-        from broker in facts.Brokers
-        from certificate in broker.Report?.Certificates ?? []
-        where certificate.End - facts.At < WarningPeriod
-        select CreateFinding(broker, certificate, facts.At);
-
-    private static Finding CreateFinding(BrokerFacts broker, CertificateFacts certificate, DateTimeOffset now)
-    {
-        var timeLeft = certificate.End - now;
-        var danger = timeLeft < Day ? Danger.Serious : Danger.Warning;
-        var verb = timeLeft < TimeSpan.Zero ? "has expired" : "expires";
-        var problem = string.Create(
-            CultureInfo.InvariantCulture,
-            $"The certificate of the listener {certificate.Listener} of broker {broker.Id} {verb} "
-                + $"on {certificate.End.UtcDateTime:yyyy-MM-dd HH:mm} UTC.");
-        return new Finding(
-            danger,
-            problem,
-            "Replace the file that ssl.keystore.location names: the node takes it without a restart. That of the listener cluster needs one.")
-        { About = $"{broker.Id} {certificate.Listener}", Subject = Subject.Broker(broker.Id) };
-    }
-}

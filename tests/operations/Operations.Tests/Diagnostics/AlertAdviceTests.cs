@@ -222,7 +222,7 @@ public sealed class AlertAdviceTests : IDisposable
     }
 
     [SkippableFact]
-    [FollowsAdvice(typeof(ExpiringCertificates), typeof(FailedDirectories))]
+    [FollowsAdvice(typeof(ExpiringCertificates), typeof(UnusableCertificates), typeof(FailedDirectories))]
     public async Task A_certificate_is_replaced_and_a_disk_repaired()
     {
         Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
@@ -239,6 +239,11 @@ public sealed class AlertAdviceTests : IDisposable
         await using var alerts = new AlertWatch(_node.Address);
         await using var client = MilenaClient.Connect(_node.Address);
         await alerts.WaitForAlertAsync<ExpiringCertificates>("Replace the file that ssl.keystore.location names");
+        _files.IssueFile("node.pem", "CN=node");
+        await alerts.WaitUntilClearedAsync();
+
+        _files.Write("node.pem", "half written");
+        await alerts.WaitForAlertAsync<UnusableCertificates>("Replace its key store or trust store");
         _files.IssueFile("node.pem", "CN=node");
         await alerts.WaitUntilClearedAsync();
 

@@ -1,0 +1,115 @@
+using System.Globalization;
+
+namespace Milena.Operations.Diagnostics;
+
+/// <summary>Finds the certificates that expire soon, among all that a broker's handshakes depend on.</summary>
+internal sealed class ExpiringCertificates : ICheck
+{
+    private const string OwnRemedy =
+        "Replace the file that ssl.keystore.location names: the node takes it without a restart. "
+            + "In a cluster from milena secure init, milena secure renew FOLDER issues it.";
+
+    private const string AuthorityRemedy =
+        "Replace it in the key store and in the trust stores, or remove it if nothing depends on it. "
+            + "In a cluster from milena secure init, begin with milena secure change-ca FOLDER --step trust";
+
+    private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(14), Day = TimeSpan.FromDays(1);
+
+    /// <remarks>Several ports of a broker mostly share one certificate, which is reported once.</remarks>
+    public IEnumerable<Finding> Check(Facts facts) =>
+        from broker in facts.Brokers
+        from certificate in (broker.Report?.Certificates ?? []).DistinctBy(entry => (entry.End, entry.Authority))
+        where certificate.End - facts.At < WarningPeriod
+        select CreateFinding(broker, certificate, facts.At);
+
+    private static Finding CreateFinding(BrokerFacts broker, CertificateFacts certificate, DateTimeOffset now)
+    {
+        var timeLeft = certificate.End - now;
+        var danger = timeLeft < Day ? Danger.Serious : Danger.Warning;
+        var verb = timeLeft < TimeSpan.Zero ? "has expired" : "expires";
+        var user = $"{certificate.DescribeUser()} of broker {broker.Id}";
+        var subject = certificate.Authority is { } authority
+            ? $"The CA certificate {authority}, on which {user} depends,"
+            : $"The certificate of {user}";
+        var problem = string.Create(
+            CultureInfo.InvariantCulture, $"{subject} {verb} on {certificate.End.UtcDateTime:yyyy-MM-dd HH:mm} UTC.");
+        return new Finding(danger, problem, certificate.Authority is null ? OwnRemedy : AuthorityRemedy)
+        {
+            About = $"{broker.Id} {certificate.Listener}",
+            Subject = Subject.Broker(broker.Id),
+        };
+    }
+}
+
+/// <summary>Finds certificates with which the next start or handshake fails. Open connections still work.</summary>
+internal sealed class UnusableCertificates : ICheck
+{
+    public IEnumerable<Finding> Check(Facts facts) => FindLocalProblems(facts).Concat(FindUntrustedBrokers(facts));
+
+    private static IEnumerable<Finding> FindLocalProblems(Facts facts) =>
+        from broker in facts.Brokers
+        from certificate in (broker.Report?.Certificates ?? []).DistinctBy(entry => entry.Problem)
+        where certificate.Problem is not null
+        select new Finding(
+            Danger.Warning,
+            $"Broker {broker.Id} has unusable certificates for {certificate.DescribeUser()}. "
+                + Checks.EndSentence(certificate.Problem!),
+            "Replace its key store or trust store before the next restart of any node.")
+        {
+            About = $"{broker.Id} {certificate.Listener}",
+            Subject = Subject.Broker(broker.Id),
+        };
+
+    private static IEnumerable<Finding> FindUntrustedBrokers(Facts facts)
+    {
+        foreach (var broker in facts.Brokers)
+        {
+            if (broker.Report?.Trust?.Chain is not [_, ..] chain)
+            {
+                continue;
+            }
+
+            var rejecting = facts.Brokers
+                .Where(other => other.Report?.Trust is { } trust && !chain.Any(trust.Trusts))
+                .Select(other => $"{other.Id}")
+                .ToList();
+            if (rejecting.Count > 0)
+            {
+                yield return new Finding(
+                    Danger.Warning,
+                    $"These brokers do not trust the certificate of broker {broker.Id}, and refuse its next "
+                        + $"connection: {Checks.Names(rejecting)}.",
+                    $"Give them the trust store of broker {broker.Id} before the next restart of any node.")
+                {
+                    About = $"{broker.Id} untrusted",
+                    Subject = Subject.Broker(broker.Id),
+                };
+            }
+        }
+    }
+}
+
+/// <summary>Finds brokers that would take a client's certificate for a node's.</summary>
+internal sealed class SharedNodeTrust : ICheck
+{
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        var brokers = facts.Brokers.Where(broker => broker.Report?.Trust is { IsSharedWithClients: true }).ToList();
+        if (brokers.Count == 0)
+        {
+            return [];
+        }
+
+        return [new(
+            brokers.Exists(TakesClientCertificates) ? Danger.Warning : Danger.Notice,
+            "These brokers take every certificate from a CA that they trust for a node's, also a client's: "
+                + $"{Checks.Names(brokers.ConvertAll(broker => $"{broker.Id}"))}.",
+            "Run milena secure renew FOLDER, and give each node its new certificate. Then set "
+                + "milena.cluster-tls-name=node.milena.internal on each, and restart one at a time. "
+                + "With a CA of your own, see docs/operate/certificates.md.")];
+    }
+
+    private static bool TakesClientCertificates(BrokerFacts broker) => broker.Settings.Any(setting =>
+        setting.Key.EndsWith("ssl.client.auth", StringComparison.Ordinal)
+        && setting.Value is "required" or "requested");
+}
