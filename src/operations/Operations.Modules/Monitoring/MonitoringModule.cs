@@ -32,7 +32,7 @@ public sealed class MonitoringModule : NodeModule
 
         var usage = node.Add(new UsageRecorder(broker.Replicas.Traffic.All, node.Log));
         node.Add(new NodeReporter(
-            () => broker.CertificateEnds, broker.Replicas, () => broker.Quorum, work, new NodeEndpoints(node),
+            broker.ReadCredentialStatus, broker.Replicas, () => broker.Quorum, work, new NodeEndpoints(node),
             settings.Limits, usage, broker.DeadLetterFailures, node.Find<SchedulerService>(),
             new ServiceReporter(node)));
         var alerts = node.Add(new AlertsService(settings, node, () => broker.Quorum, node.Time, node.Log));
