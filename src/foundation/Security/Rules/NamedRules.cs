@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Milena.Security.Rules;
 
 /// <summary>The rules for one resource type, indexed by resource name and prefix. Immutable.</summary>
@@ -101,6 +103,12 @@ internal sealed class NamedRules
 /// <summary>The permissions for one resource name or prefix, indexed by client address.</summary>
 internal sealed class HostRules
 {
+    /// <summary>
+    /// A rule for one of these holds for all, because a client of <c>localhost</c> may connect from either address.
+    /// The last is Java's way to write the second.
+    /// </summary>
+    private static readonly string[] LoopbackHosts = ["127.0.0.1", "::1", "0:0:0:0:0:0:0:1"];
+
     private readonly Permissions _forAllHosts;
     private readonly Dictionary<string, Permissions>? _byHost;
 
@@ -115,8 +123,11 @@ internal sealed class HostRules
             }
 
             _byHost ??= new(StringComparer.Ordinal);
-            System.Runtime.InteropServices.CollectionsMarshal.GetValueRefOrAddDefault(_byHost, rule.Host, out _)
-                .Add(rule);
+            var hosts = LoopbackHosts.Contains(rule.Host) ? LoopbackHosts : [rule.Host];
+            foreach (var host in hosts)
+            {
+                CollectionsMarshal.GetValueRefOrAddDefault(_byHost, host, out _).Add(rule);
+            }
         }
     }
 
