@@ -13,6 +13,9 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
     /// <summary>The user directory for group lookups; null if groups come only from tokens.</summary>
     public IUserGroups? Directory { get; init; }
 
+    /// <summary>Null if wildcards and prefixes cover the services' topics like all others.</summary>
+    public ProtectedTopics? Protected { get; init; }
+
     /// <summary>Parses <c>super.users</c>. The separator is a semicolon, because names may contain commas.</summary>
     public static string[] SuperUsersIn(string setting) =>
         setting.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
@@ -24,8 +27,20 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
 
     /// <summary>The authorizer of a broker with these settings.</summary>
     /// <param name="rules">Returns the current rules: the same object until they change.</param>
-    public IAuthorizer AuthorizerOf(Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules) =>
-        new ServiceAuthorizer(new RuleAuthorizer(rules, SuperUsers, AllowWithoutRule, Directory), AuditTopic);
+    public IAuthorizer AuthorizerOf(Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules)
+    {
+        IAuthorizer authorizer = new RuleAuthorizer(rules, SuperUsers, AllowWithoutRule, Directory);
+        if (Protected is { } topics)
+        {
+            var namingRules = new RuleAuthorizer(rules, superUsers: [], allowWithoutRule: false, Directory)
+            {
+                Filter = rule => rule.Pattern == RulePattern.Literal && topics.Contains(rule.ResourceName),
+            };
+            authorizer = new ProtectedTopicAuthorizer(authorizer, namingRules, topics);
+        }
+
+        return new ServiceAuthorizer(authorizer, AuditTopic);
+    }
 
     /// <summary>
     /// Makes the same decision as a broker, and gives the reason. For diagnostics only: it is too slow for request
@@ -59,7 +74,8 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
 
         if (!isAllowed && isAllowedByRules)
         {
-            return new(IsAllowed: false, AccessReason.AuditTopic, []);
+            var writesAudit = operation == Operation.Write && resource.Name == AuditTopic;
+            return new(IsAllowed: false, writesAudit ? AccessReason.AuditTopic : AccessReason.ProtectedTopic, []);
         }
 
         var reason = decidingRules.Count > 0 ? AccessReason.Rule : AccessReason.NoRule;
@@ -84,6 +100,9 @@ public enum AccessReason
 
     /// <summary>Only brokers may write to the audit topic.</summary>
     AuditTopic,
+
+    /// <summary>The topic is one of the <see cref="ProtectedTopics"/>, and no ACL has its whole name.</summary>
+    ProtectedTopic,
 }
 
 /// <param name="Ground">The reason for the decision.</param>

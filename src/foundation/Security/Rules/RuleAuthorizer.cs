@@ -32,6 +32,9 @@ public sealed class RuleAuthorizer(
     private readonly Lock _compileLock = new();
     private volatile Compilation? _compilation;
 
+    /// <summary>Selects the rules that count.</summary>
+    internal Func<AccessRule, bool> Filter { get; init; } = _ => true;
+
     private sealed record Compilation(object Source, CompiledRules Rules);
 
     public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource) =>
@@ -104,7 +107,8 @@ public sealed class RuleAuthorizer(
             var source = rules();
             if (_compilation is not { } compilation || !ReferenceEquals(compilation.Source, source))
             {
-                compilation = new Compilation(source, new CompiledRules(source.Select(rule => rule.Value), directory));
+                var selected = source.Select(rule => rule.Value).Where(Filter);
+                compilation = new Compilation(source, new CompiledRules(selected, directory));
                 _compilation = compilation;
             }
 
