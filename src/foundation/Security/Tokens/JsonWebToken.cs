@@ -40,6 +40,11 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
     /// <returns>Null if the claim is missing or is not a string.</returns>
     public string? GetString(string claim) => ReadString(Claims, claim);
 
+    /// <summary>Accepts the text <c>true</c> too, because some providers write every claim as a text.</summary>
+    public bool IsTrue(string claim) =>
+        GetString(claim) == "true"
+        || (Claims.TryGetProperty(claim, out var value) && value.ValueKind == JsonValueKind.True);
+
     /// <summary>
     /// The members of a claim that is a string, a list, or a space-separated string such as <c>scope</c>.
     /// </summary>

@@ -32,6 +32,12 @@ public sealed record TokenRules
     /// </summary>
     public TimeSpan ClockSkew { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>Whether a name belongs to a user of the cluster itself, for whom no token may speak.</summary>
+    public Func<string, bool>? IsLocalUser { get; init; }
+
+    /// <summary>Whether a name from the claim <c>email</c> counts only with <c>email_verified</c>.</summary>
+    public bool NeedsVerifiedEmail { get; init; }
+
     internal TokenValidation Validate(JsonWebToken token, DateTimeOffset now)
     {
         if (!token.TryGetTime("exp", out var expires)
@@ -77,9 +83,24 @@ public sealed record TokenRules
             return TokenValidation.Reject($"the token does not list its groups as texts ({GroupsClaim})");
         }
 
+        return IdentifyUser(token, groups, validUntil);
+    }
+
+    private TokenValidation IdentifyUser(JsonWebToken token, IEnumerable<string> groups, DateTimeOffset validUntil)
+    {
         if (token.GetString(SubjectClaim) is not { Length: > 0 } user)
         {
             return TokenValidation.Reject($"the token names no user ({SubjectClaim})");
+        }
+
+        if (NeedsVerifiedEmail && SubjectClaim == "email" && !token.IsTrue("email_verified"))
+        {
+            return TokenValidation.Reject("the provider has not verified the user's address (email_verified)");
+        }
+
+        if (IsLocalUser?.Invoke(user) == true)
+        {
+            return TokenValidation.Reject($"the token names one of the cluster's own users ({SubjectClaim})");
         }
 
         return new TokenValidation(Principal.User(user).In(groups), validUntil, null);
