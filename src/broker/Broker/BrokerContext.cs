@@ -34,6 +34,9 @@ public sealed record BrokerContext(
     /// </summary>
     public Func<string, Task<string>>? Report { get; init; }
 
+    /// <summary>Null if the broker is not hosted in a full node, or has no authorizer.</summary>
+    public Func<AccessReport>? ReportAccess { get; init; }
+
     /// <summary>The directory whose groups the authorizer uses; null for none.</summary>
     public IUserGroups? UserGroups { get; init; }
 

@@ -4,13 +4,12 @@ using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
 using Milena.Security;
-using Milena.Security.Rules;
 using Milena.Settings;
 
 namespace Milena.Broker.Handlers;
 
 /// <summary>
-/// Adds the <see cref="NodeReports"/> and the <see cref="GroupsReport"/> to a DescribeConfigs response, as read-only
+/// Adds the <see cref="NodeReports"/> and the <see cref="AccessReports"/> to a DescribeConfigs response, as read-only
 /// broker settings, if the client has requested them by name.
 /// </summary>
 internal static class ReportConfigs
@@ -21,58 +20,44 @@ internal static class ReportConfigs
         // Reports are expensive, so only the first resource that names this broker gets them.
         var (resource, result) = request.Resources.Zip(response.Results)
             .FirstOrDefault(pair => IsSingleBroker(pair.First) && pair.Second.ErrorCode == ErrorCode.None);
-        var names = GetReportNames(broker, resource?.ConfigurationKeys ?? []);
+        var names = resource?.ConfigurationKeys?.FindAll(IsReportName) ?? [];
 
         // Describe on the cluster suffices, because that permission already reveals comparable data: connector failures
-        // through the REST API, and the ACLs of user groups through DescribeAcls.
-        if (names.Count == 0
-            || broker.Report is not { } report
-            || context.Check(Operation.Describe, Resource.Cluster) != ErrorCode.None)
+        // through the REST API, and the ACLs of users and groups through DescribeAcls.
+        if (names.Count == 0 || context.Check(Operation.Describe, Resource.Cluster) != ErrorCode.None)
         {
             return;
         }
 
-        foreach (var name in names)
+        foreach (var (name, text) in AccessReports.Write(broker, context.Authorizer!, names))
         {
-            string text;
-            if (GroupsReport.UserOf(name) is { } user)
-            {
-                text = new GroupsReport(broker.UserGroups!.Of(user)).ToString();
-            }
-            else
-            {
-                text = await report(name);
-            }
+            result.Configs.AddRange(SplitIntoSettings(name, text));
+        }
 
-            var pieces = NodeReports.Split(name, text);
-            result.Configs.AddRange(pieces.Select(piece => new DescribeConfigsResponse.DescribeConfigsResourceResult
-            {
-                Name = piece.Name,
-                Value = piece.Value,
-                ReadOnly = true,
-                ConfigSource = (sbyte)ConfigSource.Default,
-                ConfigType = (sbyte)SettingType.String,
-            }));
+        if (broker.Report is not { } report)
+        {
+            return;
+        }
+
+        foreach (var name in NodeReports.All.Intersect(names))
+        {
+            result.Configs.AddRange(SplitIntoSettings(name, await report(name)));
         }
     }
 
     private static bool IsSingleBroker(DescribeConfigsRequest.DescribeConfigsResource resource) =>
         resource is { ResourceType: (sbyte)ConfigResourceType.Broker, ResourceName.Length: > 0 };
 
-    private static List<string> GetReportNames(BrokerContext broker, List<string> requestedKeys)
-    {
-        var names = NodeReports.All.Intersect(requestedKeys).ToList();
-        if (broker.UserGroups is null)
-        {
-            return names;
-        }
+    private static bool IsReportName(string name) => name.StartsWith("milena.report.", StringComparison.Ordinal);
 
-        var groupsReportName = requestedKeys.Find(name => GroupsReport.UserOf(name) is not null);
-        if (groupsReportName is not null)
+    private static IEnumerable<DescribeConfigsResponse.DescribeConfigsResourceResult> SplitIntoSettings(
+        string name, string text) =>
+        NodeReports.Split(name, text).Select(piece => new DescribeConfigsResponse.DescribeConfigsResourceResult
         {
-            names.Add(groupsReportName);
-        }
-
-        return names;
-    }
+            Name = piece.Name,
+            Value = piece.Value,
+            ReadOnly = true,
+            ConfigSource = (sbyte)ConfigSource.Default,
+            ConfigType = (sbyte)SettingType.String,
+        });
 }
