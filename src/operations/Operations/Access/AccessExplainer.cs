@@ -7,7 +7,8 @@ using Milena.Security.Rules;
 namespace Milena.Operations.Access;
 
 /// <summary>
-/// Serves an <see cref="AccessQuery"/> by running the brokers' authorizer on the cluster's rules and settings.
+/// Serves an <see cref="AccessQuery"/>. A broker decides, and this class finds the reasons and the fixes by running the
+/// brokers' authorizer on the cluster's rules and settings. That result also stands in where no broker tells its own.
 /// </summary>
 public sealed class AccessExplainer
 {
@@ -44,7 +45,7 @@ public sealed class AccessExplainer
     /// permissions imply it.
     /// </summary>
     private IEnumerable<(AclRule Need, AccessDecision Decision)> Decisions =>
-        _query.Needs.SelectMany(need => new[] { need, need with { Operation = AclOperation.Describe } })
+        _query.NeedsWithDescribe
             .Select(need => (Need: need, Decision: Decide(need, _rules)))
             .Where(
                 entry => entry.Need.Operation != AclOperation.Describe
@@ -76,22 +77,30 @@ public sealed class AccessExplainer
                 ["The cluster has no authorizer, so every client may do everything."]);
         }
 
-        var policies = await ReadPoliciesAsync(admin, ParsePrincipal(query), cancellation).ConfigureAwait(false);
-        var firstPolicy = policies.Count > 0 ? policies[0].Policy : AclsOnlyPolicy;
-        var explainer = new AccessExplainer(query, rules, firstPolicy);
-        var result = explainer.ExplainAccess();
-        var notes = result.Notes.ToList();
-        foreach (var (broker, policy) in policies.Skip(1))
+        var client = new Requester(ParsePrincipal(query), query.Host ?? "");
+        var brokers = await BrokerVerdict.ReadAllAsync(admin, query, client, cancellation).ConfigureAwait(false);
+        var first = brokers.Count > 0 ? brokers[0] : null;
+        if (query.Produces)
         {
-            if (new AccessExplainer(query, rules, policy).IsAllowed != result.IsAllowed)
+            var target = await FindScheduleTargetAsync(admin, first, query.Topic, cancellation).ConfigureAwait(false);
+            query = query with { ScheduleTarget = target };
+        }
+
+        var explainer = new AccessExplainer(query, rules, first?.Policy ?? AclsOnlyPolicy);
+        var result = explainer.ExplainDecision(first?.IsAllowed);
+        var notes = result.Notes.ToList();
+        foreach (var other in brokers.Skip(1))
+        {
+            var isAllowedThere = other.IsAllowed ?? new AccessExplainer(query, rules, other.Policy).IsAllowed;
+            if (isAllowedThere != result.IsAllowed)
             {
-                var ending = policy.Directory is null ? "." : ", and check that both reach the directory.";
+                var ending = other.Policy.Directory is null ? "." : ", and check that both reach the directory.";
                 notes.Add(
-                    $"Broker {broker} responds differently from broker {policies[0].Broker}: give all brokers the same settings{ending}");
+                    $"Broker {other.Broker} responds differently from broker {first!.Broker}: give all brokers the same settings{ending}");
             }
         }
 
-        if (policies.Count == 0)
+        if (first is null)
         {
             notes.Add(
                 $"The brokers do not show you {AccessPolicy.SuperUsersSetting} and {AccessPolicy.AllowWithoutRuleSetting}, "
@@ -117,34 +126,28 @@ public sealed class AccessExplainer
     private static Principal ParsePrincipal(AccessQuery query) =>
         Principal.Parse(AccessGrant.PrincipalOf(query.User)).In(query.MemberOf);
 
-    /// <summary>Reads each broker's policy, including the user's groups from that broker's directory.</summary>
-    private static async Task<IReadOnlyList<(int Broker, AccessPolicy Policy)>> ReadPoliciesAsync(
-        AdminClient admin, Principal user, CancellationToken cancellation)
+    /// <returns>Null unless this is a schedule topic, or if the caller may not see that.</returns>
+    private static async Task<string?> FindScheduleTargetAsync(
+        AdminClient admin, BrokerVerdict? broker, string topic, CancellationToken cancellation)
     {
-        var policies = await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false);
-        if (policies.Count == 0 || user.Type != "User")
+        if (broker?.ScheduleTargets is { } targets)
         {
-            return policies;
+            return targets.GetValueOrDefault(topic);
         }
 
-        var name = GroupsReport.NameFor(user.Name);
+        var topics = await admin.DescribeTopicsAsync(
+            [topic], includeAuthorizedOperations: true, cancellation: cancellation).ConfigureAwait(false);
+        var operations = topics.Values.GetValueOrDefault(topic)?.AuthorizedOperations;
+        if (operations?.Contains(AclOperation.DescribeConfigs) != true)
+        {
+            return null;
+        }
+
+        var resource = ConfigResource.Topic(topic);
         var described = await admin.DescribeConfigsAsync(
-            [.. policies.Select(policy => ConfigResource.Broker(policy.Broker))],
-            [name],
-            cancellation: cancellation).ConfigureAwait(false);
-        described.ThrowIfFailed();
-        return
-        [
-            .. policies.Select(
-                policy => (policy.Broker, policy.Policy with { Directory = ParseGroupsReport(policy.Broker) })),
-        ];
-
-        GroupsReport? ParseGroupsReport(int broker)
-        {
-            var text = NodeReports.Join(
-                name, piece => described.Values[ConfigResource.Broker(broker)].GetValueOrDefault(piece)?.Value);
-            return text is null ? null : GroupsReport.Parse(text);
-        }
+            [resource], [Schedules.TargetSetting], cancellation: cancellation).ConfigureAwait(false);
+        var target = described.Values.GetValueOrDefault(resource)?.GetValueOrDefault(Schedules.TargetSetting)?.Value;
+        return string.IsNullOrEmpty(target) ? null : target;
     }
 
     private static bool IsForGroup(string principal) => Principal.Parse(principal).Type == Principal.GroupType;
@@ -193,6 +196,24 @@ public sealed class AccessExplainer
     private static string FormatRules(IEnumerable<AccessRule> rules) =>
         string.Join("; ", rules.Select(rule => RuleText.Of(ToClientRule(rule))));
 
+    /// <param name="isAllowedByBroker">Null if no broker has told its decision.</param>
+    private AccessResult ExplainDecision(bool? isAllowedByBroker)
+    {
+        var result = ExplainAccess();
+        if (isAllowedByBroker is not { } isAllowed || isAllowed == result.IsAllowed)
+        {
+            return result;
+        }
+
+        return new AccessResult(
+            isAllowed,
+            FormatSummary(_query, isAllowed),
+            Checks: [],
+            Fixes: [],
+            ["The ACLs do not explain the broker's decision. It follows a built-in rule, such as a service's own permissions, "
+                + "or has not applied the latest ACLs yet."]);
+    }
+
     private AccessResult ExplainAccess()
     {
         var decisions = Decisions.ToList();
@@ -230,6 +251,8 @@ public sealed class AccessExplainer
         { Ground: AccessReason.Service } => "The service has this permission without an ACL.",
         { Ground: AccessReason.AuditTopic } =>
             "This is the audit topic. Only brokers may write to it, whatever ACLs for topics allow.",
+        { Ground: AccessReason.ProtectedTopic } =>
+            "A service keeps its state in this topic. Only an ACL with its whole name counts, and no wildcard or prefix.",
         { Ground: AccessReason.Rule, IsAllowed: true } => $"An ACL allows it: {FormatRules(decision.Rules)}.",
         { Ground: AccessReason.Rule } => $"An ACL denies it, whatever others allow: {FormatRules(decision.Rules)}.",
         { IsAllowed: true } => $"No ACL is for this {RuleText.WordOf(need.ResourceType)}, and {AccessPolicy.AllowWithoutRuleSetting} is true.",
@@ -323,6 +346,11 @@ public sealed class AccessExplainer
         foreach (var note in CreateGroupNotes(isAllowed))
         {
             yield return note;
+        }
+
+        if (_query.ScheduleTarget is { } target)
+        {
+            yield return $"'{_query.Topic}' is a schedule topic, so its producers also need write on its target '{target}'.";
         }
 
         if (_query is { Produces: false, Group: null })

@@ -17,19 +17,32 @@ public sealed record AccessQuery(string User, bool Produces, string Topic)
 
     public string? TransactionalId { get; init; }
 
+    /// <summary>Where the produced records are delivered; null unless they go to a schedule topic.</summary>
+    internal string? ScheduleTarget { get; init; }
+
     /// <summary>
     /// The rights that the client needs, each as the rule that would grant it. It also needs Describe on each of these
-    /// resources.
+    /// resources, except on the <see cref="ScheduleTarget"/>.
     /// </summary>
     internal IEnumerable<AclRule> Needs =>
         new (AclResourceType Type, string? Name, AclOperation Operation)[]
         {
             (AclResourceType.Topic, Topic, Produces ? AclOperation.Write : AclOperation.Read),
+            (AclResourceType.Topic, ScheduleTarget, AclOperation.Write),
             (AclResourceType.Group, Group, AclOperation.Read),
             (AclResourceType.TransactionalId, TransactionalId, AclOperation.Write),
         }
         .Where(need => need.Name is not null)
         .Select(need => new AclRule(need.Type, need.Name!, AccessGrant.PrincipalOf(User), need.Operation));
+
+    /// <summary>The <see cref="Needs"/>, each followed by the Describe that goes with it.</summary>
+    internal IEnumerable<AclRule> NeedsWithDescribe => Needs.SelectMany(AddDescribe);
+
+    private AclRule[] AddDescribe(AclRule need)
+    {
+        var isOnTarget = need.ResourceType == AclResourceType.Topic && need.ResourceName == ScheduleTarget;
+        return isOnTarget ? [need] : [need, need with { Operation = AclOperation.Describe }];
+    }
 }
 
 /// <summary>One right that a client needs, and whether it has it.</summary>
