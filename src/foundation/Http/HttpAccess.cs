@@ -110,6 +110,18 @@ public static class HttpAccess
         }
     }
 
+    /// <summary>Requires a login and a permission on the cluster, on a port that is otherwise open.</summary>
+    /// <param name="api">The port's name in the audit trail.</param>
+    /// <exception cref="RejectedException">The client is not authenticated, or lacks the permission.</exception>
+    public static async Task RequireLoginAsync(
+        this HttpContext context, IHttpLogins logins, Operation operation, AuditTrail? audit, string api)
+    {
+        var request = context.Request;
+        var caller = await LogInAsync(context, logins, HostOf(context.Connection.RemoteIpAddress));
+        var auditedCaller = caller with { Audit = audit, Request = ($"{api}.{request.Method}", request.Path) };
+        Require(auditedCaller, operation, Resource.Cluster);
+    }
+
     /// <exception cref="RejectedException">
     /// The client is not authenticated, or lacks the cluster permission that the route needs.
     /// </exception>

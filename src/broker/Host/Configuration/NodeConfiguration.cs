@@ -40,6 +40,7 @@ public sealed record NodeConfiguration
             settings.GetValueOrDefault(NodeKeys.MetricsListen), NodeKeys.MetricsListen);
         ClusterTls = settings.Flag(NodeKeys.ClusterTls, @default: false);
         AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, @default: true);
+        IsStrict = settings.Flag(NodeKeys.StrictSecurity, @default: false);
         Tier = KafkaSettings.ReadTier(given);
         Audit = AuditSettings.Read(settings);
         Kafka = KafkaSettings.Complete(given, NodeId, Audit);
@@ -75,6 +76,7 @@ public sealed record NodeConfiguration
 
         _moduleSettings = [.. modules.Select(module => module.ReadSettings(given)).OfType<object>()];
         Warnings = given.Warnings;
+        StrictSecurity.Check(this);
     }
 
     public IReadOnlyList<NodeModule> Modules { get; }
@@ -114,6 +116,9 @@ public sealed record NodeConfiguration
 
     /// <summary>Whether a listener that other machines can reach may accept unauthenticated clients.</summary>
     public bool AllowOpenListeners { get; }
+
+    /// <summary>Whether the node follows the rules of <see cref="NodeKeys.StrictSecurity"/>.</summary>
+    public bool IsStrict { get; }
 
     public StaticSettings Kafka { get; private init; }
 

@@ -56,6 +56,7 @@ public static class NodeKeys
     public const string Loggers = "milena.loggers";
     public const string LogFormat = "milena.log-format";
     public const string AllowOpenListeners = "milena.allow-open-listeners";
+    public const string StrictSecurity = Security.SecurityGaps.StrictSetting;
     public const string ClusterTls = "milena.cluster-tls";
 
     /// <summary>How clients of the HTTP services log in.</summary>
@@ -78,7 +79,7 @@ public static class NodeKeys
         MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve,
         TierUrl, .. TierSettings.Keys,
         LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts,
-        AuditTopic, AuditEvents,
+        AuditTopic, AuditEvents, StrictSecurity,
         .. DurabilitySettings.Keys,
     ];
 }

@@ -32,6 +32,9 @@ internal sealed class LoginMechanisms(
     /// <summary>The setting that enables LDAP password checks for PLAIN, as on Confluent's brokers.</summary>
     public const string CallbackHandlerSetting = "sasl.server.callback.handler.class";
 
+    /// <summary>The setting with the address of the keys that sign tokens.</summary>
+    public const string KeysUrlSetting = "sasl.oauthbearer.jwks.endpoint.url";
+
     private const string Plain = "PLAIN";
     private const string Bearer = "OAUTHBEARER";
     private const string Jaas = "sasl.jaas.config";
@@ -65,7 +68,24 @@ internal sealed class LoginMechanisms(
     /// </summary>
     public bool HasClusterUsers { get; init; } = true;
 
+    /// <summary>
+    /// Whether a name belongs to a user that only the brokers know, for a node without the broker role.
+    /// </summary>
+    public Func<string, bool> IsUserOfBrokers { get; init; } = _ => false;
+
+    /// <summary>Whether tokens must be signed, must not name a local user, and must have a verified address.</summary>
+    public bool HasStrictTokens { get; init; }
+
+    /// <summary>The names for which <see cref="IsLocalUser"/> holds on a broker.</summary>
+    public IEnumerable<string> LocalUsers => ConfiguredUsers.Union(metadata.Current.Access.Users.Keys);
+
+    private HashSet<string> ConfiguredUsers => field ??= ListConfiguredUsers();
+
     public static bool IsLdap(string? handler) => handler?.Split('.') is [.., "LdapAuthenticateCallbackHandler"];
+
+    /// <summary>Whether the cluster keeps the password of this user, or reserves the name.</summary>
+    public bool IsLocalUser(string user) =>
+        ConfiguredUsers.Contains(user) || metadata.Current.Access.Users.ContainsKey(user) || IsUserOfBrokers(user);
 
     /// <param name="chosen">
     /// The names in <c>sasl.enabled.mechanisms</c>; null if it is not set. SCRAM is then used: it needs no further
@@ -131,6 +151,16 @@ internal sealed class LoginMechanisms(
     private static bool HasJaasOrLdapUsers(Func<string, string?> find) =>
         ParseJaasUsers(find(Jaas)).Any() || IsLdap(find(CallbackHandlerSetting));
 
+    private HashSet<string> ListConfiguredUsers()
+    {
+        var jaasUsers = Settings.SetNames
+            .Where(name => name.EndsWith(Jaas, StringComparison.Ordinal))
+            .Select(Settings.FindSet)
+            .SelectMany(ParseJaasUsers)
+            .Select(user => user.Key);
+        return [.. jaasUsers.Append(Principal.Anonymous.Name).Append(Brokers?.User).OfType<string>()];
+    }
+
     private IMechanism CreateMechanism(Listener listener, string name, Func<string, string?> find) => name switch
     {
         Plain =>
@@ -155,13 +185,6 @@ internal sealed class LoginMechanisms(
     private IPasswords CreatePasswords(Func<string, string?> find, BrokerLogin? brokers = null)
     {
         var configured = ParseJaasUsers(find(Jaas)).ToList();
-        var configuredNames = Settings.SetNames
-            .Where(name => name.EndsWith(Jaas, StringComparison.Ordinal))
-            .Select(Settings.FindSet)
-            .SelectMany(ParseJaasUsers)
-            .Concat(configured)
-            .Select(user => user.Key)
-            .ToHashSet();
         var localPasswords = CreateLocalPasswords(configured, brokers);
         if (!IsLdap(find(CallbackHandlerSetting)))
         {
@@ -174,12 +197,6 @@ internal sealed class LoginMechanisms(
         }
 
         return new OwnOrDirectoryPasswords(IsLocalUser, localPasswords, Directory);
-
-        bool IsLocalUser(string user) =>
-            user == Brokers?.User
-            || user == Principal.Anonymous.Name
-            || configuredNames.Contains(user)
-            || metadata.Current.Access.Users.ContainsKey(user);
     }
 
     private IPasswords CreateLocalPasswords(List<KeyValuePair<string, string>> configured, BrokerLogin? brokers)
@@ -205,7 +222,7 @@ internal sealed class LoginMechanisms(
             .Select(option => KeyValuePair.Create(option.Key[UserPrefix.Length..], option.Value));
 
     /// <param name="find">Looks up a setting for the OAUTHBEARER mechanism.</param>
-    public static TokenRules ReadTokenRules(Func<string, string?> find) => new()
+    public TokenRules ReadTokenRules(Func<string, string?> find) => new()
     {
         Issuer = find("sasl.oauthbearer.expected.issuer"),
         Audiences = SettingDefinition.SplitList(find("sasl.oauthbearer.expected.audience") ?? ""),
@@ -214,6 +231,8 @@ internal sealed class LoginMechanisms(
         GroupsClaim = find("confluent.oauth.groups.claim.name") is { Length: > 0 } claim ? claim : null,
         ClockSkew = TimeSpan.FromSeconds(
             int.Parse(find("sasl.oauthbearer.clock.skew.seconds")!, CultureInfo.InvariantCulture)),
+        IsLocalUser = HasStrictTokens ? IsLocalUser : null,
+        NeedsVerifiedEmail = HasStrictTokens,
     };
 
     /// <param name="isLocal">Whether only this machine can reach the listener, which allows unsigned tokens.</param>
@@ -222,13 +241,13 @@ internal sealed class LoginMechanisms(
     public ITokens CreateTokenValidator(bool isLocal, Func<string, string?> find)
     {
         var rules = ReadTokenRules(find);
-        if (find("sasl.oauthbearer.jwks.endpoint.url") is not { Length: > 0 } address)
+        if (find(KeysUrlSetting) is not { Length: > 0 } address)
         {
-            if (!isLocal)
+            if (!isLocal || HasStrictTokens)
             {
                 throw new FormatException(
-                    $"{Bearer} needs sasl.oauthbearer.jwks.endpoint.url. Without it every client could make its own token, "
-                        + "which only a listener on 127.0.0.1 takes.");
+                    $"{Bearer} needs {KeysUrlSetting}. Without it every client could make its own token, "
+                        + $"which only a listener on 127.0.0.1 takes, and none with {NodeKeys.StrictSecurity}.");
             }
 
             return new UnsecuredTokens(rules, time);

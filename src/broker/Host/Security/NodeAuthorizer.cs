@@ -20,26 +20,39 @@ internal static class NodeAuthorizer
             "kafka.security.auth.SimpleAclAuthorizer"
         ];
 
-    /// <exception cref="StartupException">
-    /// The settings name another authorizer, or a super user without a type.
-    /// </exception>
-    /// <param name="auditTopic">Null if auditing is off.</param>
-    /// <param name="directory">The users' LDAP groups; null if groups come only from token claims.</param>
-    public static IAuthorizer Of(
-        StaticSettings settings, MetadataStore metadata, string? auditTopic = null, IUserGroups? directory = null)
+    public static bool IsEnabled(StaticSettings settings) =>
+        !string.IsNullOrWhiteSpace(settings.GetString("authorizer.class.name"));
+
+    /// <exception cref="StartupException">The settings name another authorizer than the built-in one.</exception>
+    public static void CheckClassName(StaticSettings settings)
     {
         var name = settings.GetString("authorizer.class.name").Trim();
-        if (name.Length == 0)
-        {
-            return AllowAllAuthorizer.Instance;
-        }
-
         if (!KnownClassNames.Contains(name))
         {
             throw new StartupException(
                 $"'{name}' is no value for authorizer.class.name: the one that is built in is {KnownClassNames[0]}.");
         }
+    }
 
+    /// <exception cref="StartupException">
+    /// The settings name another authorizer, or a super user without a type.
+    /// </exception>
+    /// <param name="auditTopic">Null if auditing is off.</param>
+    /// <param name="directory">The users' LDAP groups; null if groups come only from token claims.</param>
+    /// <param name="protectedTopics">Null if wildcards and prefixes cover the services' topics.</param>
+    public static IAuthorizer Of(
+        StaticSettings settings,
+        MetadataStore metadata,
+        string? auditTopic = null,
+        IUserGroups? directory = null,
+        ProtectedTopics? protectedTopics = null)
+    {
+        if (!IsEnabled(settings))
+        {
+            return AllowAllAuthorizer.Instance;
+        }
+
+        CheckClassName(settings);
         var superUsers = AccessPolicy.SuperUsersIn(settings.GetString(AccessPolicy.SuperUsersSetting));
         if (superUsers.FirstOrDefault(user => !user.Contains(':')) is { } untypedUser)
         {
@@ -48,7 +61,11 @@ internal static class NodeAuthorizer
         }
 
         var allowsWithoutAcl = settings.GetBool(AccessPolicy.AllowWithoutRuleSetting);
-        var policy = new AccessPolicy(superUsers, allowsWithoutAcl, auditTopic) { Directory = directory };
+        var policy = new AccessPolicy(superUsers, allowsWithoutAcl, auditTopic)
+        {
+            Directory = directory,
+            Protected = protectedTopics,
+        };
         var rules = policy.AuthorizerOf(() => metadata.Current.Access.Rules);
         return new MirrorAuthorizer(new SchedulerAuthorizer(rules, metadata, auditTopic), metadata, auditTopic);
     }

@@ -24,6 +24,9 @@ public sealed class NodeHttp
 {
     private const string Listener = "http";
 
+    /// <summary>How often a strict node checks open tabs and streams, unless its settings give an interval.</summary>
+    private const long StrictSessionMs = 60_000;
+
     private readonly HttpLogins? _logins;
     private readonly IAuthorizer _authorizer;
     private readonly AuditTrail? _audit;
@@ -84,7 +87,7 @@ public sealed class NodeHttp
                         Protocol = (protocol, auditName),
                     };
 
-                TokenRules = LoginMechanisms.ReadTokenRules(name => Find(name, "OAUTHBEARER"));
+                TokenRules = mechanisms.ReadTokenRules(name => Find(name, "OAUTHBEARER"));
                 _logins = CreateLogins("HTTP", "http");
                 _loginsFor = (protocol, auditName) =>
                 {
@@ -104,6 +107,11 @@ public sealed class NodeHttp
         }
 
         var sessionMs = long.Parse(Find("connections.max.reauth.ms")!, CultureInfo.InvariantCulture);
+        if (sessionMs <= 0 && configuration.IsStrict)
+        {
+            sessionMs = StrictSessionMs;
+        }
+
         var hasDefaults = _logins is null
             && _tls is null
             && audit is null

@@ -46,8 +46,9 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
     {
         if (configuration.MetricsListen is { } metrics && IsReachableRemotely(metrics))
         {
+            var draining = configuration.IsStrict ? "" : "can drain this node, and ";
             WarnOrReject(
-                $"every client at {metrics} (metrics) can drain this node, and reads the names of all topics and groups",
+                $"every client at {metrics} (metrics) {draining}reads the names of all topics and groups",
                 "let it listen on 127.0.0.1, behind a proxy that lets in GET /metrics and GET /health alone");
         }
     }

@@ -98,6 +98,7 @@ internal sealed class KafkaPortsService(
             Brokers = BrokerSecurity.FindPlainLogin(configuration),
             Directory = directory,
             Settings = configuration.Kafka,
+            HasStrictTokens = configuration.IsStrict,
             Delegated = TokenHandlers.TokensOf(broker),
         };
 

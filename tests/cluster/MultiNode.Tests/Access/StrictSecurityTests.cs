@@ -1,0 +1,204 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.Http;
+using Milena.Metadata.Image;
+using Milena.Node;
+using Milena.Security;
+using Milena.Security.Tokens;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>What <c>milena.security.strict</c> refuses, and what a node without it reports instead.</summary>
+public sealed class StrictSecurityTests : IDisposable
+{
+    private const string Strict = "milena.security.strict=true";
+    private const string Logins = "milena.http.authentication=basic";
+    private const string Authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-strict-");
+
+    private string Data => Path.Combine(_folder.FullName, "data");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Theory]
+    [InlineData("create.topic.policy.class.name")]
+    [InlineData("alter.config.policy.class.name")]
+    [InlineData("principal.builder.class")]
+    [InlineData("listener.name.clients.oauthbearer.sasl.oauthbearer.jwt.validator.class")]
+    [InlineData("listener.name.clients.plain.sasl.server.callback.handler.class")]
+    public void A_foreign_class_is_refused_or_reported(string name)
+    {
+        var error = Assert.Throws<StartupException>(() => Load(Strict, Logins, $"{name}=com.example.Checks"));
+
+        Assert.Contains(name, error.Message, StringComparison.Ordinal);
+        Assert.Equal([name], FindGaps($"{name}=com.example.Checks").IgnoredClassSettings);
+        Assert.Empty(FindGaps(Strict, Logins, $"{name}=org.apache.kafka.common.Default").IgnoredClassSettings);
+    }
+
+    [Fact]
+    public void A_service_without_logins_is_refused_or_reported()
+    {
+        var error = Assert.Throws<StartupException>(() => Load(Strict));
+
+        Assert.Contains("would need no login", error.Message, StringComparison.Ordinal);
+        Assert.NotEmpty(FindGaps(Authorizer).OpenServices);
+        Assert.Empty(FindGaps(Authorizer, Logins).OpenServices);
+        Assert.Empty(FindGaps().OpenServices);
+    }
+
+    [Fact]
+    public void Only_a_secured_node_without_the_setting_is_lenient()
+    {
+        Assert.True(FindGaps(Authorizer).IsLenient);
+        Assert.False(FindGaps(Authorizer, Strict, Logins).IsLenient);
+        Assert.False(FindGaps().IsLenient);
+    }
+
+    [Fact]
+    public void Super_users_without_a_password_are_reported_if_tokens_can_name_them()
+    {
+        string[] settings =
+        [
+            Authorizer,
+            "super.users=User:node;User:root;Group:admins;Service:sql",
+            "sasl.jaas.config=PlainLoginModule required user_node=secret;",
+        ];
+
+        Assert.Empty(FindGaps(settings).ExternalSuperUsers);
+        Assert.Equal(
+            ["root"], FindGaps([.. settings, "sasl.oauthbearer.jwks.endpoint.url=file:///keys"]).ExternalSuperUsers);
+    }
+
+    [Fact]
+    public void Unsigned_tokens_are_refused_also_on_loopback()
+    {
+        var lenient = Load();
+        var strict = Load(Strict, Logins);
+
+        Assert.NotNull(CreateLogins(lenient).CreateTokenValidator(isLocal: true, lenient.Kafka.Find));
+        Assert.Throws<FormatException>(
+            () => CreateLogins(strict).CreateTokenValidator(isLocal: true, strict.Kafka.Find));
+    }
+
+    [Theory]
+    [InlineData("sub", """ "sub":"alice" """, null)]
+    [InlineData("sub", """ "sub":"node" """, "own users")]
+    [InlineData("sub", """ "sub":"ANONYMOUS" """, "own users")]
+    [InlineData("email", """ "email":"a@example.com","email_verified":true """, null)]
+    [InlineData("email", """ "email":"a@example.com","email_verified":"true" """, null)]
+    [InlineData("email", """ "email":"a@example.com","email_verified":false """, "email_verified")]
+    [InlineData("email", """ "email":"a@example.com" """, "email_verified")]
+    public async Task A_token_with_a_local_name_or_an_unverified_address_is_rejected(
+        string claim, string claims, string? reason)
+    {
+        string[] settings =
+        [
+            Logins,
+            $"sasl.oauthbearer.sub.claim.name={claim}",
+            "sasl.jaas.config=PlainLoginModule required user_node=secret;",
+        ];
+
+        var byLenient = await ValidateClaimsAsync(Load(settings), claims);
+        var byStrict = await ValidateClaimsAsync(Load([.. settings, Strict]), claims);
+
+        Assert.NotNull(byLenient.Principal);
+        Assert.Equal(reason is null, byStrict.Principal is not null);
+        Assert.Contains(reason ?? "", byStrict.Wrong ?? "", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Open_tabs_and_streams_are_checked_every_minute_unless_an_interval_is_set()
+    {
+        Assert.Equal(TimeSpan.Zero, GetMaxSession(Logins));
+        Assert.Equal(TimeSpan.FromMinutes(1), GetMaxSession(Logins, Strict));
+        Assert.Equal(TimeSpan.FromSeconds(5), GetMaxSession(Logins, Strict, "connections.max.reauth.ms=5000"));
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", true)]
+    [InlineData("::1", true)]
+    [InlineData("::ffff:127.0.0.1", true)]
+    [InlineData("192.0.2.1", false)]
+    public async Task A_node_without_logins_is_drained_only_from_loopback(string client, bool isAllowed)
+    {
+        var context = new DefaultHttpContext { Connection = { RemoteIpAddress = IPAddress.Parse(client) } };
+
+        var error = await Record.ExceptionAsync(() => new DrainGuard(security: null).AuthorizeAsync(context));
+
+        Assert.Equal(isAllowed, error is not RejectedException);
+    }
+
+    [SkippableTheory]
+    [InlineData(null, false, "700")]
+    [InlineData("755", false, "755")]
+    [InlineData("755", true, "750")]
+    [InlineData("1777", true, "1777")]
+    public void A_data_directory_is_closed_if_it_is_new_or_the_node_is_strict(
+        string? mode, bool isStrict, string expected)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            throw new SkipException("Windows has no modes");
+        }
+
+        if (mode is not null)
+        {
+            Directory.CreateDirectory(Data).UnixFileMode = (UnixFileMode)Convert.ToInt32(mode, 8);
+        }
+
+        PrivateDirectories.Protect(Load(Logins, $"milena.security.strict={isStrict}"), NullLogger.Instance);
+
+        Assert.Equal(expected, Convert.ToString((int)File.GetUnixFileMode(Data), 8));
+
+        // The test's own folder keeps other accounts out.
+        Assert.False(PrivateDirectories.IsOpenToAll(Data));
+    }
+
+    private static LoginMechanisms CreateLogins(NodeConfiguration configuration) =>
+        new(new MetadataStore(), AllowAllAuthorizer.Instance, TimeProvider.System, NullLogger.Instance)
+        {
+            Settings = configuration.Kafka,
+            HasStrictTokens = configuration.IsStrict,
+        };
+
+    private static ValueTask<TokenValidation> ValidateClaimsAsync(NodeConfiguration configuration, string claims)
+    {
+        var header = Base64Url.EncodeToString("""{"alg":"none"}"""u8);
+        var payload = Base64Url.EncodeToString(Encoding.UTF8.GetBytes($$"""{{{claims}},"exp":9999999999}"""));
+        var rules = CreateLogins(configuration).ReadTokenRules(configuration.Kafka.Find);
+        var tokens = new UnsecuredTokens(rules, TimeProvider.System);
+        return tokens.ValidateAsync($"{header}.{payload}.", CancellationToken.None);
+    }
+
+    private TimeSpan GetMaxSession(params string[] settings)
+    {
+        var configuration = Load(settings);
+        var http = new NodeHttp(
+            configuration,
+            CreateLogins(configuration),
+            AllowAllAuthorizer.Instance,
+            audit: null,
+            TimeProvider.System,
+            NullLogger.Instance);
+        return http.Security!.MaxSession;
+    }
+
+    private SecurityGaps FindGaps(params string[] settings)
+    {
+        var configuration = Load(settings);
+        var logins = CreateLogins(configuration);
+        return new SecurityReporter(configuration, new MetadataStore(), logins, hasDirectory: false).FindGaps();
+    }
+
+    private NodeConfiguration Load(params string[] settings)
+    {
+        string[] arguments = ["--data", Data, .. settings.SelectMany(setting => new[] { "--set", setting })];
+        return NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, arguments), []);
+    }
+}
