@@ -73,6 +73,7 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
             {NodeKeys.HttpAuthentication}=basic
             {NodeKeys.HttpTls}=true
             {NodeKeys.AllowOpenListeners}=false
+            {NodeKeys.StrictSecurity}=true
             {connectorSettings}
             """;
     }
