@@ -43,6 +43,7 @@ public sealed class LocalBroker : IClusterAccess
     private readonly BrokerLifecycle _lifecycle;
     private readonly LdapDirectory? _ldap;
     private readonly AuditTrail? _audit;
+    private readonly SecurityReporter _securityReporter;
     private readonly ClientMetrics? _clientMetrics;
     private KafkaPortsService? _ports;
     private ProduceDryRun? _dryRun;
@@ -89,13 +90,20 @@ public sealed class LocalBroker : IClusterAccess
         _ldap = LdapDirectory.Of(configuration.Kafka, time, log);
         _audit = configuration.Audit is { } audit ? new AuditTrail(audit.Topic, audit.Events, recordTime) : null;
         _clientMetrics = configuration.HasMetrics ? new ClientMetrics(time) : null;
-        Authorizer = NodeAuthorizer.Of(configuration.Kafka, Metadata, configuration.Audit?.Topic, _ldap?.Groups);
+        Authorizer = NodeAuthorizer.Of(
+            configuration.Kafka,
+            Metadata,
+            configuration.Audit?.Topic,
+            _ldap?.Groups,
+            StrictSecurity.FindProtectedTopics(configuration));
         var logins = new LoginMechanisms(Metadata, Authorizer, time, log)
         {
             Brokers = BrokerSecurity.FindPlainLogin(configuration),
             Directory = _ldap,
             Settings = configuration.Kafka,
+            HasStrictTokens = configuration.IsStrict,
         };
+        _securityReporter = new SecurityReporter(configuration, Metadata, logins, _ldap?.Groups is not null);
         Http = new NodeHttp(configuration, logins, Authorizer, _audit, time, log);
     }
 
@@ -165,6 +173,8 @@ public sealed class LocalBroker : IClusterAccess
         () => _lifecycle.ReturnAsync(_lifecycle.HandOverTimeout));
 
     private string InProcessAddress => new HostPort(InProcess.Host, InProcess.Port).ToString();
+
+    public SecurityGaps FindSecurityGaps() => _securityReporter.FindGaps();
 
     public bool MayHaveTopic(string name) => Metadata.Current.FindTopic(name) is not null;
 
@@ -287,6 +297,7 @@ public sealed class LocalBroker : IClusterAccess
         {
             Report = node.Find<INodeReports>() is { } reports ? reports.WriteAsync : null,
             UserGroups = _ldap?.Groups,
+            ReportAccess = NodeAuthorizer.IsEnabled(kafka) ? _securityReporter.ReportAccess : null,
             LeftTierStore = () => tierStore?.PreviousStores,
             TryCatchUpAsync = new MetadataCatchUp(Controller, node.Time).TryAsync,
             LogLevels = (node.Logs as StandardErrorLogs)?.Levels,
@@ -311,7 +322,7 @@ public sealed class LocalBroker : IClusterAccess
 
     /// <summary>A separate method, so that the client assembly is loaded only if auditing is on.</summary>
     private AuditService CreateAudit(AuditTrail audit, NodeContext node, KafkaPortsService ports) =>
-        new(audit, ClusterId, () =>
+        new(audit, () => ClusterId, () =>
             node.CreateClient(AuditTrail.Writer.Name), ports.CloseClientConnectionsAsync, node.Time, node.Log);
 
     /// <summary>Used without the schema module. Rejects all records for topics that require a schema.</summary>

@@ -18,10 +18,29 @@ internal sealed class PinnedTransport(ITransport inner) : ITransport
 
     public bool RespondsInOrder => inner.RespondsInOrder;
 
-    public async Task<IBrokerConnection> ConnectAsync(
-        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    public Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+        ConnectAndVerifyAsync(inner, host, port, clientId, timeout, cancellation);
+
+    /// <summary>Pins a transport with another login to the same cluster.</summary>
+    public ITransport Pin(ITransport other) => new OtherLogin(this, other);
+
+    /// <returns>Null unless the last response at each of the addresses came from another cluster.</returns>
+    public string? FindRejectionOfAll(IEnumerable<string> addresses)
     {
-        var connection = await inner.ConnectAsync(host, port, clientId, timeout, cancellation);
+        var reasons = addresses.Select(address => _rejections.GetValueOrDefault(address)).ToList();
+        return reasons.Contains(null) ? null : reasons[0];
+    }
+
+    /// <summary>
+    /// Does nothing: all clients of the node share this transport, and each closes its own connections.
+    /// </summary>
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private async Task<IBrokerConnection> ConnectAndVerifyAsync(
+        ITransport transport, string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    {
+        var connection = await transport.ConnectAsync(host, port, clientId, timeout, cancellation);
         try
         {
             var request = new MetadataRequest { Topics = [], AllowAutoTopicCreation = false };
@@ -44,18 +63,6 @@ internal sealed class PinnedTransport(ITransport inner) : ITransport
         }
     }
 
-    /// <returns>Null unless the last response at each of the addresses came from another cluster.</returns>
-    public string? FindRejectionOfAll(IEnumerable<string> addresses)
-    {
-        var reasons = addresses.Select(address => _rejections.GetValueOrDefault(address)).ToList();
-        return reasons.Contains(null) ? null : reasons[0];
-    }
-
-    /// <summary>
-    /// Does nothing: all clients of the node share this transport, and each closes its own connections.
-    /// </summary>
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
-
     private void PinOrVerifyClusterId(string address, string? clusterId)
     {
         if (clusterId is null)
@@ -72,5 +79,16 @@ internal sealed class PinnedTransport(ITransport inner) : ITransport
         }
 
         _rejections.TryRemove(address, out _);
+    }
+
+    private sealed class OtherLogin(PinnedTransport pinned, ITransport inner) : ITransport
+    {
+        public bool RespondsInOrder => inner.RespondsInOrder;
+
+        public Task<IBrokerConnection> ConnectAsync(
+            string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+            pinned.ConnectAndVerifyAsync(inner, host, port, clientId, timeout, cancellation);
+
+        public ValueTask DisposeAsync() => inner.DisposeAsync();
     }
 }

@@ -12,8 +12,8 @@ using Milena.Wire;
 namespace Milena.Host.Remote;
 
 /// <summary>
-/// Gives a node without the broker role access to a Milena or Kafka cluster over TCP. All services and their users
-/// share the node's login.
+/// Gives a node without the broker role access to a Milena or Kafka cluster over TCP. Without an authorizer, all
+/// services and their users share the node's login.
 /// </summary>
 internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 {
@@ -24,6 +24,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly RemoteSettings _settings;
+    private readonly RemoteSecurity _security;
     private readonly PinnedTransport _transport;
     private readonly NodeTerminator _terminator;
     private readonly MilenaClient _client;
@@ -47,6 +48,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
         _terminator = terminator;
         _time = time;
         _log = logs.CreateLogger(NodeLog.Category);
+        _security = new RemoteSecurity(configuration, settings, time, _log);
         _transport = new PinnedTransport(new TcpTransport(settings.Security));
         _client = MilenaClient.Connect(
             _transport, settings.Servers, new ClientOptions { ClientId = "milena-node", CallTimeout = CheckTimeout });
@@ -75,13 +77,30 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 
     public ActorSystem System => _system.Value;
 
-    public IAuthorizer? Authorizer => null;
+    public IAuthorizer? Authorizer => _security.Authorizer;
+
+    public NodeHttp Http => _security.Http;
 
     public bool ReportsForCluster => true;
 
     public bool MayHaveTopic(string name) => true;
 
-    public (ITransport Transport, string Address) Reach(Requester requester) => (_transport, _settings.Servers);
+    public (ITransport Transport, string Address) Reach(Requester requester)
+    {
+        if (Authorizer is null)
+        {
+            return (_transport, _settings.Servers);
+        }
+
+        // A service needs no host in its login: it connects from this node, whose address the brokers see.
+        var isService = requester.Principal.Type == Principal.ServiceType;
+        var login = isService ? requester.Principal.ToString() : requester.ToString();
+        return (_transport.Pin(new TcpTransport(_settings.Security.As(login))), _settings.Servers);
+    }
+
+    /// <returns>The host's own services, in start order.</returns>
+    public List<INodeService> CreateServices(NodeContext node) =>
+        [new HttpPortsService(node.Ports), this, .. _security.CreateServices(node, Name)];
 
     /// <summary>Waits for the cluster without a limit, because its nodes may start later than this one.</summary>
     public async Task StartAsync(CancellationToken stopping)
@@ -92,6 +111,12 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
             {
                 throw new StartupException(
                     $"The cluster at {_settings.Servers} refuses this node's credentials: {error.Message} Check --client-config.");
+            }
+
+            if (error.Code == ErrorCode.SecurityDisabled)
+            {
+                throw new StartupException(
+                    $"This node has authorizer.class.name, and cannot apply the ACLs of the cluster at {_settings.Servers}. {error.Message}");
             }
 
             await Task.Delay(CheckInterval, _time, stopping);
@@ -133,8 +158,14 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
     {
         try
         {
-            var cluster = await _client.Admin.DescribeClusterAsync(cancellation: cancellation);
+            var cluster = await _client.Admin.DescribeClusterAsync(
+                includeAuthorizedOperations: Authorizer is not null, cancellation: cancellation);
             ClusterId = cluster.Id ?? "";
+            if (_security.Authorizer is { } authorizer)
+            {
+                await authorizer.RefreshAsync(_client.Admin, cluster, cancellation);
+            }
+
             await LearnIdentitySlotAsync(cancellation);
             if (_lastError is not null)
             {

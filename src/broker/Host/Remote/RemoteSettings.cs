@@ -60,6 +60,9 @@ public sealed class RemoteSettings
 
     internal ClientSecurity Security { get; }
 
+    /// <summary>Whether the node logs in to the services of other nodes.</summary>
+    internal bool HasServiceLogin => FindSetting("basic.auth.user.info") is not null;
+
     /// <param name="key"><see cref="RegistryUrl"/>, <see cref="ConnectUrl"/> or <see cref="SqlUrl"/>.</param>
     public Uri? UrlOf(string key) => _urls.GetValueOrDefault(key);
 
@@ -69,12 +72,9 @@ public sealed class RemoteSettings
     /// </summary>
     public HttpMessageHandler CreateHandler() => new BasicLoginHandler(FindSetting("basic.auth.user.info"), _trusted);
 
-    /// <exception cref="StartupException">
-    /// The address is missing, a value does not fit, or a setting needs a broker.
-    /// </exception>
+    /// <exception cref="StartupException">The address is missing, or a value does not fit.</exception>
     internal static RemoteSettings Read(GivenSettings given)
     {
-        RejectBrokerOnlySettings(given);
         var file = given.Own.GetValueOrDefault(NodeKeys.ClientConfig);
         var settings = string.IsNullOrEmpty(file) ? [] : ReadFile(file, given.Warnings);
         foreach (var key in GetClientKeys(given))
@@ -150,23 +150,6 @@ public sealed class RemoteSettings
 
     private static IEnumerable<string> GetClientKeys(GivenSettings given) =>
         given.Own.Keys.Where(key => key.StartsWith(NodeKeys.Client.Prefix, StringComparison.Ordinal));
-
-    /// <summary>Rejects security settings that need a broker. Ignoring them would silently drop protection.</summary>
-    private static void RejectBrokerOnlySettings(GivenSettings given)
-    {
-        if (!string.IsNullOrWhiteSpace(given.Kafka.GetValueOrDefault("authorizer.class.name")))
-        {
-            throw new StartupException(
-                $"authorizer.class.name needs the role '{NodeRoles.Broker}'. Without it, every user of this node's services has the permissions of "
-                    + "the node's own user at the cluster. Limit that user with ACLs, and remove the setting; or add the role.");
-        }
-
-        if (!string.IsNullOrEmpty(given.Own.GetValueOrDefault(NodeKeys.AuditTopic)))
-        {
-            throw new StartupException(
-                $"{NodeKeys.AuditTopic} needs the role '{NodeRoles.Broker}'. Remove the setting, or add the role.");
-        }
-    }
 
     private static Dictionary<string, string> ReadFile(string path, List<string> warnings)
     {

@@ -10,13 +10,14 @@ namespace Milena.Host.Services;
 /// <remarks>
 /// Failed writes are retried until they succeed. Meanwhile the trail fills up, and drops the events that do not fit.
 /// </remarks>
+/// <param name="clusterId">Not called before the start, because a node without a broker learns the id late.</param>
 /// <param name="connect">Creates a client that is connected to this node.</param>
 /// <param name="closeClientConnections">
 /// Closes client connections at shutdown, so that their last events are written too.
 /// </param>
 internal sealed class AuditService(
     AuditTrail trail,
-    string clusterId,
+    Func<string> clusterId,
     Func<MilenaClient> connect,
     Func<Task> closeClientConnections,
     TimeProvider time,
@@ -37,7 +38,7 @@ internal sealed class AuditService(
     private static readonly KeyValuePair<string, byte[]?>[] Headers =
         [new(CloudEvents.ContentTypeHeader, System.Text.Encoding.UTF8.GetBytes(CloudEvents.ContentType))];
 
-    private readonly CloudEvents _events = new(clusterId);
+    private readonly Lazy<CloudEvents> _events = new(() => new CloudEvents(clusterId()));
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _killed = new(Timeout.InfiniteTimeSpan, time);
 
@@ -61,7 +62,7 @@ internal sealed class AuditService(
 
     public string Name => AuditTrail.Writer.Name;
 
-    public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
+    public IReadOnlyList<string> After { get; init; } = [KafkaListenersService.ServiceName];
 
     public Task StartAsync(CancellationToken stopping)
     {
@@ -165,7 +166,7 @@ internal sealed class AuditService(
         {
             var dropped = trail.Dropped;
             var newlyDropped = dropped - _dropsReportedInEvents;
-            _unwritten.Add(new Unwritten(_events.Write(auditEvent, newlyDropped), newlyDropped));
+            _unwritten.Add(new Unwritten(_events.Value.Write(auditEvent, newlyDropped), newlyDropped));
             _dropsReportedInEvents = dropped;
         }
 

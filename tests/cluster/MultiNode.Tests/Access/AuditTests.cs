@@ -132,7 +132,7 @@ public sealed class AuditTests : IDisposable
         using var logs = new CapturedLogs();
         var trail = new AuditTrail(Topic, AuditedKinds.Management, time);
         var service =
-            new AuditService(trail, "cluster", () => node.CreateClient(), () => Task.CompletedTask, time, logs);
+            new AuditService(trail, () => "cluster", () => node.CreateClient(), () => Task.CompletedTask, time, logs);
         await service.StartAsync(default);
         AddDenial("first");
         await time.NextPauseAsync();

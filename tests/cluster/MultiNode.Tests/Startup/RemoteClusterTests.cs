@@ -22,6 +22,8 @@ namespace Milena.MultiNode.Tests.Startup;
 /// </remarks>
 public sealed class RemoteClusterTests : IDisposable
 {
+    private const string Authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-no-broker-");
 
     [Theory]
@@ -31,10 +33,6 @@ public sealed class RemoteClusterTests : IDisposable
     [InlineData("takes HOST:PORT", "--bootstrap-server", "broker:0")]
     [InlineData("takes HOST:PORT", "--bootstrap-server", "a/b:9092")]
     [InlineData("would serve nothing", "--registry-listen", "none")]
-    [InlineData(
-        "authorizer.class.name needs", "--set",
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")]
-    [InlineData("milena.audit.topic needs", "--set", "milena.audit.topic=audit")]
     [InlineData("security.protocol", "--set", "milena.client.security.protocol=TLS")]
     [InlineData("connect.url must be one URL", "--set", "milena.client.connect.url=worker:8083")]
     [InlineData("cannot be read", "--client-config", "missing.properties")]
@@ -43,6 +41,27 @@ public sealed class RemoteClusterTests : IDisposable
             reason,
             Assert.Throws<StartupException>(() => Load("127.0.0.1:1", options)).Message,
             StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("needs a login by SCRAM or PLAIN", Authorizer)]
+    [InlineData("Set authorizer.class.name", "milena.security.strict=true", "milena.http.authentication=bearer")]
+    [InlineData(
+        "permissions of basic.auth.user.info",
+        Authorizer,
+        "milena.roles=console",
+        "milena.client.basic.auth.user.info=node:secret",
+        "milena.client.security.protocol=SASL_PLAINTEXT",
+        "milena.client.sasl.mechanism=PLAIN",
+        "milena.client.sasl.jaas.config=PlainLoginModule required username=node password=secret;")]
+    public async Task Settings_that_would_let_users_past_the_ACLs_fail_startup(string reason, params string[] settings)
+    {
+        var configuration = Load("127.0.0.1:1", [.. settings.SelectMany(setting => new[] { "--set", setting })]);
+
+        var error = await Assert.ThrowsAsync<StartupException>(
+            () => MilenaNode.StartAsync(configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token()));
+
+        Assert.Contains(reason, error.Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void A_bootstrap_address_may_begin_with_the_name_of_a_listener() =>

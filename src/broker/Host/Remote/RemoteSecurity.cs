@@ -1,0 +1,105 @@
+using Microsoft.Extensions.Logging;
+using Milena.Host.Configuration;
+using Milena.Host.Ldap;
+using Milena.Host.Modules;
+using Milena.Host.Services;
+using Milena.Metadata.Image;
+using Milena.Security;
+using Milena.Security.Auditing;
+
+namespace Milena.Host.Remote;
+
+/// <summary>The logins, ACLs and audit trail of a node without the broker role.</summary>
+internal sealed partial class RemoteSecurity
+{
+    private readonly LdapGroups? _groups;
+    private readonly AuditTrail? _audit;
+
+    /// <exception cref="StartupException">A setting cannot be used, or would let users past the ACLs.</exception>
+    public RemoteSecurity(NodeConfiguration configuration, RemoteSettings remote, TimeProvider time, ILogger log)
+    {
+        var ldap = LdapDirectory.Of(configuration.Kafka, time, log);
+        if (NodeAuthorizer.IsEnabled(configuration.Kafka))
+        {
+            NodeAuthorizer.CheckClassName(configuration.Kafka);
+            RequireForwardedIdentities(configuration, remote);
+            _groups = ldap?.Groups;
+            Authorizer = new RemoteAuthorizer(_groups);
+        }
+        else if (configuration.IsStrict)
+        {
+            throw new StartupException(
+                $"All users of this node would have the permissions of its own user, which {NodeKeys.StrictSecurity} refuses. "
+                    + "Set authorizer.class.name as on the brokers.");
+        }
+
+        _audit = configuration.Audit is { } audit ? new AuditTrail(audit.Topic, audit.Events, time) : null;
+        var authorizer = (IAuthorizer?)Authorizer ?? AllowAllAuthorizer.Instance;
+        var logins = new LoginMechanisms(new MetadataStore(), authorizer, time, log)
+        {
+            Directory = ldap,
+            Settings = configuration.Kafka,
+            HasClusterUsers = false,
+            IsUserOfBrokers = user => Authorizer?.IsLocalUser(user) == true,
+            // The brokers believe this node when it names a user, so it must not be more lenient than any of them.
+            HasStrictTokens = Authorizer is not null,
+        };
+        Http = new NodeHttp(configuration, logins, authorizer, _audit, time, log);
+        if (Http.HasLogins && Authorizer is null)
+        {
+            UsersShareRights(log);
+        }
+    }
+
+    /// <summary>Null if all users have the permissions of the node's own user.</summary>
+    public RemoteAuthorizer? Authorizer { get; }
+
+    public NodeHttp Http { get; }
+
+    /// <param name="cluster">The name of the service that connects the node to its cluster.</param>
+    public IEnumerable<INodeService> CreateServices(NodeContext node, string cluster)
+    {
+        if (_groups is not null)
+        {
+            yield return _groups;
+        }
+
+        if (_audit is not null)
+        {
+            yield return new AuditService(
+                _audit,
+                () => node.Cluster.ClusterId,
+                () => node.CreateClient(AuditTrail.Writer.Name),
+                closeClientConnections: () => Task.CompletedTask,
+                node.Time,
+                node.Log)
+            {
+                After = [cluster],
+            };
+        }
+    }
+
+    /// <summary>The REST proxy and the console leave decisions to the brokers and services that they call.</summary>
+    private static void RequireForwardedIdentities(NodeConfiguration configuration, RemoteSettings remote)
+    {
+        if (!remote.Security.SpeaksForOthers)
+        {
+            throw new StartupException(
+                "authorizer.class.name needs a login by SCRAM or PLAIN in --client-config, by which this node acts for its users.");
+        }
+
+        var actsForUsers = configuration.OpenPorts.Any(open => open.Port.Rights == PortRights.User);
+        if (actsForUsers && remote.HasServiceLogin)
+        {
+            throw new StartupException(
+                "Users of the console and the REST proxy would have the permissions of basic.auth.user.info at other nodes' services, "
+                    + "whatever the ACLs say. Remove that setting, and run those services on this node.");
+        }
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "All users of this node have the permissions of its own user at the cluster. To apply the ACLs of "
+            + "a Milena cluster to them, set authorizer.class.name")]
+    private static partial void UsersShareRights(ILogger log);
+}
