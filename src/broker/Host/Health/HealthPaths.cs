@@ -136,8 +136,9 @@ internal sealed class HealthPaths
     private async Task ChangeDrainStateAsync(HttpContext context, Func<BrokerHealth, Task<bool>> change)
     {
         var isDone = false;
-        if (_node?.Broker is { } broker)
+        if (_node is { Broker: { } broker } node)
         {
+            await (node.DrainGuard?.AuthorizeAsync(context) ?? Task.CompletedTask);
             isDone = await change(broker);
         }
 
