@@ -3,7 +3,6 @@ using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Host.Configuration;
 using Milena.Host.Health;
-using Milena.Host.Ldap;
 using Milena.Host.Metrics;
 using Milena.Host.Modules;
 using Milena.Host.Remote;
@@ -11,7 +10,6 @@ using Milena.Host.Services;
 using Milena.Metadata.Image;
 using Milena.Network;
 using Milena.Replication;
-using Milena.Security;
 using Milena.Storage;
 
 namespace Milena.Host;
@@ -68,7 +66,10 @@ public sealed class MilenaNode : IAsyncDisposable
     public IReadOnlyList<(Listener Listener, int Port)> Bound => Context.Broker?.Bound ?? [];
 
     /// <summary>The state of this node as its health endpoints report it.</summary>
-    public NodeHealth Health => new(() => _services.Problems, [.. Context.All<IHealthCheck>()], Context.Broker?.Health);
+    public NodeHealth Health => new(() => _services.Problems, [.. Context.All<IHealthCheck>()], Context.Broker?.Health)
+    {
+        DrainGuard = Context.Configuration.IsStrict ? new DrainGuard(Context.Http.Security) : null,
+    };
 
     public ActorSystem System => Context.Cluster.System;
 
@@ -184,20 +185,10 @@ public sealed class MilenaNode : IAsyncDisposable
         var log = logs.CreateLogger(NodeLog.Category);
         IdleSettings.Log(configuration, log);
         new OpenAddresses(configuration, log).CheckNonKafkaAddresses();
-        var ldap = LdapDirectory.Of(configuration.Kafka, time, log);
-        var logins = new LoginMechanisms(new MetadataStore(), AllowAllAuthorizer.Instance, time, log)
-        {
-            Directory = ldap,
-            Settings = configuration.Kafka,
-            HasClusterUsers = false,
-        };
-        var http = new NodeHttp(configuration, logins, AllowAllAuthorizer.Instance, audit: null, time, log);
         var terminator = new NodeTerminator();
         var cluster = new RemoteCluster(configuration, remote, terminator, logs, time);
         return new MilenaNode(
-            new NodeContext(configuration, cluster, http, logs, time),
-            terminator,
-            node => [new HttpPortsService(node.Ports), cluster]);
+            new NodeContext(configuration, cluster, cluster.Http, logs, time), terminator, cluster.CreateServices);
     }
 
     private static async Task<MilenaNode> CreateWithBrokerAsync(
