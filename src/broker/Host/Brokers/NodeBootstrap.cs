@@ -85,6 +85,7 @@ internal sealed record NodeBootstrap(
 
         IdleSettings.Log(configuration, logger);
         new OpenAddresses(configuration, logger).CheckNonKafkaAddresses();
+        PrivateDirectories.Protect(configuration, logger);
         var tls = ClusterTls.Of(configuration, time, logger);
         var transport = MetadataService.Bind(configuration, tls, time, logger);
         var system = await CreateSystemAsync(configuration, tls, transport, logs);
