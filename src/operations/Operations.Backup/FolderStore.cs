@@ -16,7 +16,7 @@ public sealed class FolderStore(string folder) : IBackupStore
 
     public IDisposable Enter()
     {
-        Directory.CreateDirectory(folder);
+        CreateFolder();
         try
         {
             return new FileStream(
@@ -97,6 +97,19 @@ public sealed class FolderStore(string folder) : IBackupStore
     public void Dispose()
     {
         // Nothing is held between calls.
+    }
+
+    /// <summary>Closes a new folder to all but its owner and group. An existing one keeps its mode.</summary>
+    private void CreateFolder()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            Directory.CreateDirectory(folder);
+            return;
+        }
+
+        const UnixFileMode ofOwner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        Directory.CreateDirectory(folder, ofOwner | UnixFileMode.GroupRead | UnixFileMode.GroupExecute);
     }
 
     private static FileStream CreateManifestFile(string path, bool hasSecrets)
