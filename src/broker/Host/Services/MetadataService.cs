@@ -207,6 +207,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
             InitialFeatures = _node.Configuration.NewCluster.Features,
             InitialUser = _node.Configuration.NewCluster.User,
             ServiceTopics = GetServiceTopics(_node.Configuration),
+            EndsTokensWithUser = _node.Configuration.IsStrict,
             Logger = _logger,
         };
         var props = ControllerActor.Props(_log, Store.Current, context, _node.Identity.ClusterId, epoch)

@@ -272,7 +272,8 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
                 AlterPartitionReassignmentsDecision.Decide(_latestImage, alter, _context),
             UpdateFeaturesRequest update => UpdateFeaturesDecision.Decide(_latestImage, update, _context),
             UnregisterBrokerRequest unregister => UnregisterBrokerDecision.Decide(_latestImage, unregister, _context),
-            AlterUserScramCredentialsRequest alter => AlterUserScramCredentialsDecision.Decide(_latestImage, alter),
+            AlterUserScramCredentialsRequest alter =>
+                AlterUserScramCredentialsDecision.Decide(_latestImage, alter, _context),
             SetScramKeysRequest set => AlterUserScramCredentialsDecision.SetKeys(_latestImage, set),
             CreateAclsRequest create => CreateAclsDecision.Decide(_latestImage, create, _context),
             DeleteAclsRequest delete => DeleteAclsDecision.Decide(_latestImage, delete),

@@ -2,6 +2,7 @@ using Milena.Metadata.Image;
 using Milena.Metadata.Snapshots;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Security;
 using Milena.Security.Authentication;
 
 namespace Milena.Metadata.Controller;
@@ -13,6 +14,23 @@ public static class AlterUserScramCredentialsDecision
 {
     /// <summary>Limited because a longer salt has no benefit, and the salt is sent on every login.</summary>
     private const int MaxSaltBytes = 256;
+
+    /// <summary>Also removes the delegation tokens of deleted users, if the context asks for that.</summary>
+    public static Decision Decide(
+        MetadataImage image, AlterUserScramCredentialsRequest request, ControllerContext context)
+    {
+        var decision = Decide(image, request);
+        if (!context.EndsTokensWithUser)
+        {
+            return decision;
+        }
+
+        var deletedUsers = decision.Records.OfType<RemoveUserScramCredentialRecord>()
+            .Where(removal => IsLastCredential(image, removal))
+            .Select(removal => Principal.User(removal.Name).ToString())
+            .ToHashSet();
+        return decision with { Records = [.. decision.Records, .. TokenDecisions.RemoveAllOf(image, deletedUsers)] };
+    }
 
     public static Decision Decide(MetadataImage image, AlterUserScramCredentialsRequest request)
     {
@@ -65,6 +83,9 @@ public static class AlterUserScramCredentialsDecision
             error == ErrorCode.None ? [AccessRecords.Of(request.Name, (ScramHash)request.Mechanism, credential)] : [],
             new SetScramKeysResponse { ErrorCode = error, ErrorMessage = message });
     }
+
+    private static bool IsLastCredential(MetadataImage image, RemoveUserScramCredentialRecord removal) =>
+        image.Access.Users[removal.Name].With((ScramHash)removal.Mechanism, credential: null) == UserCredentials.None;
 
     private static (ErrorCode Error, string? Message) ValidateKeys(MetadataImage image, SetScramKeysRequest request)
     {

@@ -95,6 +95,12 @@ public static class TokenDecisions
             .Select(token => new RemoveDelegationTokenRecord { TokenId = token.Id })
     ];
 
+    /// <summary>Removes the tokens that these principals own, and those whose secrets they got for others.</summary>
+    internal static IEnumerable<IMessage> RemoveAllOf(MetadataImage image, IReadOnlySet<string> principals) =>
+        image.Access.Tokens.Values
+            .Where(token => principals.Contains(token.Owner) || principals.Contains(token.Requester))
+            .Select(token => new RemoveDelegationTokenRecord { TokenId = token.Id });
+
     private static (IMessage[] Records, ErrorCode Error, long ExpiryMs) ChangeExpiry(
         IssuedToken? token, long periodMs, long now)
     {

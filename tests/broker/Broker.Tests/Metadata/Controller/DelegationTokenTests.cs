@@ -4,6 +4,7 @@ using Milena.Metadata.Image;
 using Milena.Metadata.Snapshots;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Security.Authentication;
 using Milena.Settings;
 
 namespace Milena.Broker.Tests.Metadata.Controller;
@@ -65,6 +66,28 @@ public sealed class DelegationTokenTests
                 TokenDecisions.Renew(_image, new() { Hmac = id, RenewPeriodMs = periodMs }, CreateContextAt(at)));
             return (response.ErrorCode, response.ExpiryTimestampMs);
         }
+    }
+
+    [Theory]
+    [InlineData("alice", true, 0)]
+    [InlineData("admin", true, 0)]
+    [InlineData("bob", true, 1)]
+    [InlineData("alice", false, 1)]
+    public void A_token_ends_with_the_last_password_of_its_owner_or_requester(string user, bool isStrict, int left)
+    {
+        var context = CreateContextAt(0) with { EndsTokensWithUser = isStrict };
+        _image = _image.Apply(
+            [.. ScramHashes.All.Select(hash => AccessRecords.Of(user, hash, ScramCredential.Of(hash, "secret")))]);
+        ApplyDecision<CreateDelegationTokenResponse>(TokenDecisions.Create(_image, Request, context));
+
+        DeletePassword(ScramHash.Sha256);
+        Assert.Single(_image.Access.Tokens);
+        DeletePassword(ScramHash.Sha512);
+        Assert.Equal(left, _image.Access.Tokens.Count);
+
+        void DeletePassword(ScramHash hash) => ApplyDecision<AlterUserScramCredentialsResponse>(
+            AlterUserScramCredentialsDecision.Decide(
+                _image, new() { Deletions = [new() { Name = user, Mechanism = (sbyte)hash }] }, context));
     }
 
     private static ControllerContext CreateContextAt(long nowMs) =>
