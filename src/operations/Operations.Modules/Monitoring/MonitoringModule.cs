@@ -28,7 +28,10 @@ public sealed class MonitoringModule : NodeModule
         var usage = node.Add(new UsageRecorder(broker.Replicas.Traffic.All, node.Log));
         node.Add(new NodeReporter(
             () => broker.CertificateEnds, broker.Replicas, () => broker.Quorum, work, settings.Limits, usage,
-            broker.DeadLetterFailures, node.Find<SchedulerService>()));
+            broker.DeadLetterFailures, node.Find<SchedulerService>())
+        {
+            FindSecurityGaps = broker.FindSecurityGaps,
+        });
         var alerts = node.Add(new AlertsService(settings, node, () => broker.Quorum, node.Time, node.Log));
         if (node.Configuration.HasMetrics)
         {

@@ -27,6 +27,8 @@ internal sealed class NodeReporter(
     /// <summary>A dying disk may have thousands of damaged ranges. The node's log names them all.</summary>
     private const int MaxDamageReported = 100;
 
+    public required Func<Security.SecurityGaps> FindSecurityGaps { get; init; }
+
     public async Task<string> WriteAsync(string name) => name switch
     {
         NodeReports.Connectors => await WriteConnectorsAsync(),
@@ -89,6 +91,7 @@ internal sealed class NodeReporter(
             HasQueries = work.Reader.HasSql,
             Limits = limits,
             Process = usage.ReadProcess(),
+            SecurityGaps = FindSecurityGaps(),
         };
     }
 

@@ -118,6 +118,7 @@ public static class Checks
     internal static IReadOnlyList<ICheck> Setup { get; } =
     [
         new OpenListeners(),
+        new SecuritySetup(),
         new FileSystems(),
         new OpenFiles(),
         new SingleCopies(),

@@ -78,6 +78,9 @@ public sealed record NodeReport
     /// <summary>The process's version, uptime and resource usage; null if the node is too old to report them.</summary>
     public ProcessFacts? Process { get; init; }
 
+    /// <summary>Null if the node is too old to report them.</summary>
+    public Security.SecurityGaps? SecurityGaps { get; init; }
+
     /// <summary>Serializes a report of any kind to JSON.</summary>
     public static string Write<T>(T report) => JsonSerializer.Serialize(report, Json);
 

@@ -153,6 +153,31 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     }
 
     [Fact]
+    public async Task The_explanation_knows_the_target_of_a_schedule_topic_and_follows_the_brokers_own_rules()
+    {
+        (await RunAsync(
+            "admin",
+            "topic create later --set cleanup.policy=compact --set milena.schedule.target=reminders")).Succeeded();
+        (await RunAsync("admin", "acl allow sam write --topic later")).Succeeded();
+
+        var rejected = await RunAsync("admin", "acl why sam produce --topic later");
+        Assert.Equal(ExitCodes.Failure, rejected.ExitCode);
+        Assert.Contains("milena acl allow sam write --topic reminders", rejected.Output);
+
+        (await RunAsync("admin", "acl allow sam write --topic reminders")).Succeeded();
+        (await RunAsync("admin", "acl why sam produce --topic later")).Succeeded();
+
+        // No ACL or setting shows the scheduler's permissions.
+        Assert.Contains(
+            "It follows a built-in rule",
+            (await RunAsync("admin", "acl why Service:scheduler produce --topic reminders")).Succeeded());
+    }
+
+    [Fact]
+    public async Task The_doctor_gives_a_secured_cluster_the_command_for_the_strict_rules() =>
+        Assert.Contains("--set milena.security.strict=true", (await RunAsync("admin", "doctor")).Output);
+
+    [Fact]
     public async Task The_explanation_applies_given_groups_and_names_groups_that_would_change_the_result()
     {
         (await RunAsync("admin", "role grant Group:sales DeveloperRead --topic leads")).Succeeded();
