@@ -72,5 +72,13 @@ ingress:
   # Allows an Ingress without milena.http.authentication, for one that authenticates users itself.
   withoutLogins: false
 
+# Keeps other pods from the ports between nodes and from port 9404. The ports for clients stay open, and the kubelet's probes still arrive.
+networkPolicy:
+  enabled: false
+  # The peers, as in a NetworkPolicy, that may reach port 9404, such as Prometheus.
+  metricsFrom: []
+  # The peers that may reach port 4053: clients over Akka remoting.
+  remotingFrom: []
+
 # How many seconds a pod that is to stop waits for GET /health/safe-to-restart. All nodes of a cluster that is deleted wait as long.
 safeSeconds: 300

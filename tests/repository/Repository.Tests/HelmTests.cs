@@ -68,6 +68,21 @@ public sealed class HelmTests
     }
 
     [SkippableFact]
+    public void The_network_policy_opens_the_metrics_port_only_to_the_named_peers()
+    {
+        DeploymentTools.SkipIfMissing("helm");
+        string[] arguments = ["template", "streams", Chart, "-f", "-", "-s", "templates/network-policy.yaml"];
+
+        var closed = Clients.Run("helm", "networkPolicy: { enabled: true }"u8.ToArray(), arguments);
+        var opened = Clients.Run(
+            "helm", "networkPolicy: { enabled: true, metricsFrom: [{ podSelector: {} }] }"u8.ToArray(), arguments);
+
+        Assert.Contains("{ port: 9092 }", closed, StringComparison.Ordinal);
+        Assert.DoesNotMatch("9404|4053|4054", closed);
+        Assert.Contains("""from: [{"podSelector":{}}], ports: [{ port: 9404 }]""", opened, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
     public void Kubernetes_accepts_every_kind_of_access_and_the_pods_serve_clients_at_their_node_ports()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts Kubernetes' API server and three nodes; PROFILE=nightly has it");
@@ -82,6 +97,7 @@ public sealed class HelmTests
             tls: { secret: certificates }
             variablesSecret: passwords
             storage: { className: fast }
+            networkPolicy: { enabled: true, metricsFrom: [{ podSelector: { matchLabels: { app: prometheus } } }] }
             settings: { milena.http.authentication: basic }
             http: { enabled: true }
             external: { type: LoadBalancer, hosts: [a.example.com, 192.0.2.1, "[2001:db8::1]"], sourceRanges: [10.0.0.0/8], annotations: { a: 1 } }
