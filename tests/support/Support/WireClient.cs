@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Net.Security;
 using System.Net.Sockets;
 using Milena.Protocol;
 using Milena.Wire;
@@ -11,7 +12,7 @@ public sealed class WireClient : IDisposable
     private const string DefaultClientId = "wire-client";
 
     private readonly TcpClient _client;
-    private readonly NetworkStream _stream;
+    private Stream _stream;
     private int _correlation;
 
     /// <param name="timeout">
@@ -26,6 +27,14 @@ public sealed class WireClient : IDisposable
     }
 
     public string ClientId { get; init; } = DefaultClientId;
+
+    /// <summary>Encrypts the connection. Call it before the first request.</summary>
+    public void StartTls(SslClientAuthenticationOptions options)
+    {
+        var encrypted = new SslStream(_stream);
+        _stream = encrypted;
+        encrypted.AuthenticateAsClient(options);
+    }
 
     /// <returns>Null when the broker closed the connection instead of responding.</returns>
     public IResponseMessage? Ask(ApiKey key, short version, IRequestMessage request)
@@ -47,7 +56,11 @@ public sealed class WireClient : IDisposable
         return [.. requests.Select((request, index) => Read(request.Key, request.Version, first + index))];
     }
 
-    public void Dispose() => _client.Dispose();
+    public void Dispose()
+    {
+        _stream.Dispose();
+        _client.Dispose();
+    }
 
     /// <summary>A whole request, with its size in front.</summary>
     public static byte[] Frame(ApiKey key, short version, int correlation, IRequestMessage request) =>

@@ -110,7 +110,7 @@ public sealed partial class AuthorizationTests : IDisposable
     /// One sample request for each API, where possible in a version that identifies topics by name rather than id.
     /// Each access creates new requests, because handlers remove denied entries from a request.
     /// </summary>
-    private static (ApiKey Key, short Version, IRequestMessage Request)[] Requests =>
+    internal static (ApiKey Key, short Version, IRequestMessage Request)[] Requests =>
     [
         (ApiKey.Produce, 12,
             new ProduceRequest
@@ -263,7 +263,7 @@ public sealed partial class AuthorizationTests : IDisposable
     ];
 
     /// <summary>The APIs that are allowed before authentication, and the two client telemetry APIs.</summary>
-    private static readonly ApiKey[] UnrestrictedApis =
+    internal static readonly ApiKey[] UnrestrictedApis =
         [
             ApiKey.ApiVersions,
             ApiKey.SaslHandshake,
@@ -635,7 +635,7 @@ public sealed partial class AuthorizationTests : IDisposable
     /// <summary>
     /// Whether a response has an authorization error or, for APIs without such an error, omits the requested data.
     /// </summary>
-    private static bool IsRejection(IResponseMessage response) => response switch
+    internal static bool IsRejection(IResponseMessage response) => response switch
     {
         ListGroupsResponse groups => groups.Groups.Count == 0,
         ListTransactionsResponse transactions => transactions.TransactionStates.Count == 0,

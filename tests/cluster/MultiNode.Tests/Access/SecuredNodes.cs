@@ -1,0 +1,226 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Client;
+using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
+using Milena.Node;
+using Milena.Support;
+using Milena.Wire;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>
+/// A node process with the files of <c>milena secure init</c>, and a node without a broker in this process. Both have
+/// all services. The topic <c>secret</c> has a record, a schema, a stream and a connector.
+/// </summary>
+public sealed class SecuredNodes : IAsyncLifetime, IDisposable
+{
+    public const string Secret = "secret";
+
+    /// <summary>A user without ACLs.</summary>
+    public const string Nobody = "nobody";
+
+    /// <summary>A user who may do everything with all topics.</summary>
+    public const string Wildcard = "wildcard";
+
+    /// <summary>A user who may do everything.</summary>
+    public const string Operator = "operator";
+
+    private const string Password = "password";
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-secured-").FullName;
+    private readonly Dictionary<string, int> _ports = ServicePorts.ToDictionary(port => port.Key, _ => FreePorts.One());
+    private readonly int _metricsPort = FreePorts.One();
+    private HttpClient? _http;
+
+    public SecuredNodes() => Process = new NodeProcess(_folder) { WorkingDirectory = _folder };
+
+    public static IEnumerable<ServicePort> ServicePorts => NodeModules.All.SelectMany(module => module.Ports);
+
+    public NodeProcess Process { get; }
+
+    public MilenaNode NodeWithoutBroker { get; private set; } = null!;
+
+    /// <summary>The client of the administrator.</summary>
+    public MilenaClient Client { get; private set; } = null!;
+
+    public Uri MetricsAddress => new($"http://127.0.0.1:{_metricsPort}");
+
+    private string ClientFile => Path.Combine(_folder, "client.properties");
+
+    private string FilesFolder => Path.Combine(_folder, "files");
+
+    /// <summary>The address of a service of the node process.</summary>
+    public Uri AddressOf(string service) => new($"https://127.0.0.1:{_ports[service]}");
+
+    public async Task InitializeAsync()
+    {
+        (await NodeProcess.RunAsync("secure", "init", _folder, "--nodes", "127.0.0.1")).EnsureSuccess();
+        Directory.CreateDirectory(FilesFolder);
+        await Task.Run(StartProcess);
+        _http = new HttpClient(new SocketsHttpHandler { SslOptions = CreateTlsOptions(), AllowAutoRedirect = false })
+        {
+            Timeout = Wait.Timeout,
+        };
+        Client = MilenaClient.Connect(
+            Process.Address, new ClientOptions { Security = SecurityOptions.Read(ClientFile) });
+        await CreateUsersAsync();
+        await CreateSecretsAsync();
+        NodeWithoutBroker = await StartNodeWithoutBrokerAsync();
+    }
+
+    public async Task DisposeAsync()
+    {
+        if (NodeWithoutBroker is not null)
+        {
+            await NodeWithoutBroker.KillAsync();
+        }
+
+        if (Client is not null)
+        {
+            await Client.DisposeAsync();
+        }
+    }
+
+    public void Dispose()
+    {
+        _http?.Dispose();
+        Process.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    /// <summary>The options of a client that trusts the cluster, and has no certificate.</summary>
+    public SslClientAuthenticationOptions CreateTlsOptions() => new()
+    {
+        TargetHost = "127.0.0.1",
+        CertificateChainPolicy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            CustomTrustStore = { X509CertificateLoader.LoadCertificateFromFile(Path.Combine(_folder, "ca.pem")) },
+        },
+    };
+
+    /// <param name="user">Null for a client that does not log in.</param>
+    public async Task<WireClient> ConnectAsync(string? user)
+    {
+        var client = new WireClient(Process.Host, Process.Port);
+        client.StartTls(CreateTlsOptions());
+        if (user is not null)
+        {
+            await SaslClient.LogInAsync(
+                new SaslOptions { Mechanism = "PLAIN", User = user, Password = Password },
+                (step, message) => Task.FromResult(client.Ask(step, 1, message)!),
+                CancellationToken.None);
+        }
+
+        return client;
+    }
+
+    /// <param name="user">Null for a request without a login.</param>
+    public async Task<(HttpStatusCode Status, string Body)> RequestAsync(
+        string? user, string method, Uri address, string? body = null, string mediaType = "application/json")
+    {
+        using var request = new HttpRequestMessage(new HttpMethod(method), address);
+        if (user is not null)
+        {
+            var login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{Password}"));
+            request.Headers.Authorization = new AuthenticationHeaderValue("Basic", login);
+        }
+
+        request.Content = body is null ? null : new StringContent(body, new MediaTypeHeaderValue(mediaType));
+        using var response = await _http!.SendAsync(request);
+        return (response.StatusCode, await response.Content.ReadAsStringAsync());
+    }
+
+    private void StartProcess()
+    {
+        var clusterAddress = $"127.0.0.1:{FreePorts.InARow(2)}";
+        Process.StartCommand(
+        [
+            NodeProcess.Program, "start", "--config", "node-1.properties",
+            "--set", $"listeners=CLIENTS://{Process.Address}",
+            "--cluster-listen", clusterAddress,
+            "--join", clusterAddress,
+            "--metrics-listen", MetricsAddress.Authority,
+            .. ServicePorts.SelectMany(port => new[] { port.Option, $"127.0.0.1:{_ports[port.Key]}" }),
+            "--set", "milena.audit.topic=audit",
+            "--set", $"milena.connect.files.folders={FilesFolder}",
+            "--set", "connection.failed.authentication.delay.ms=0",
+            "--set", "broker.session.timeout.ms=120000",
+            .. NodeProcess.SmallCoordinators,
+        ]);
+    }
+
+    private async Task CreateUsersAsync()
+    {
+        foreach (var user in new[] { Nobody, Wildcard, Operator })
+        {
+            await Client.Admin.SetScramPasswordAsync(user, Password);
+        }
+
+        var created = await Client.Admin.CreateAclsAsync(
+        [
+            new(AclResourceType.Topic, "*", $"User:{Wildcard}", AclOperation.All),
+            new(AclResourceType.Topic, "*", $"User:{Operator}", AclOperation.All),
+            new(AclResourceType.Cluster, "kafka-cluster", $"User:{Operator}", AclOperation.All),
+        ]);
+        created.ThrowIfFailed();
+    }
+
+    private async Task CreateSecretsAsync()
+    {
+        await Client.Admin.CreateTopicAsync(Secret);
+        await Client.SendAsync(Secret, "key", """{"item":"tea"}""");
+        await UntilServedAsync(
+            "POST", new Uri(AddressOf("registry"), $"subjects/{Secret}-key/versions"), """{"schema":"\"string\""}""");
+        var connector = new Dictionary<string, string>
+        {
+            ["connector.class"] = "FileStreamSource",
+            ["file"] = Path.Combine(FilesFolder, "lines.txt"),
+            ["topic"] = Secret,
+        };
+        await File.WriteAllTextAsync(connector["file"], "");
+        await UntilServedAsync(
+            "PUT", new Uri(AddressOf("connect"), $"connectors/{Secret}/config"), JsonSerializer.Serialize(connector));
+        await UntilServedAsync(
+            "POST",
+            new Uri(AddressOf("sql"), "ksql"),
+            """{"ksql":"CREATE STREAM IF NOT EXISTS secret (item STRING) WITH (KAFKA_TOPIC='secret', VALUE_FORMAT='JSON');"}""");
+    }
+
+    /// <summary>Repeats a request of the operator while its service starts.</summary>
+    private Task UntilServedAsync(string method, Uri address, string body) => Wait.UntilAsync(
+        () => RequestAsync(Operator, method, address, body),
+        response => response.Status is HttpStatusCode.OK or HttpStatusCode.Created,
+        response => $"{method} {address}: {response}");
+
+    private Task<MilenaNode> StartNodeWithoutBrokerAsync()
+    {
+        var users = string.Join(' ', new[] { Nobody, Wildcard, Operator }.Select(user => $"user_{user}={Password}"));
+        string[] arguments =
+        [
+            "--roles", string.Join(',', ServicePorts.Select(port => port.Role).Distinct()),
+            "--data", Path.Combine(_folder, "services"),
+            "--client-config", ClientFile,
+            "--bootstrap-server", Process.Address,
+            .. ServicePorts.SelectMany(port => new[] { port.Option, "127.0.0.1:0" }),
+            "--set", "milena.client.schema.registry.url=",
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "milena.audit.topic=audit",
+            "--set", "milena.http.authentication=basic",
+            "--set", $"listener.name.http.plain.sasl.jaas.config=PlainLoginModule required {users};",
+            "--set", "connect.group.id=other",
+            "--set", "connect.config.storage.topic=other-connect-configs",
+            "--set", "connection.failed.authentication.delay.ms=0",
+        ];
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, arguments), []);
+        return MilenaNode.StartAsync(configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
+    }
+}

@@ -1,0 +1,220 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Milena.Client;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>
+/// Tries every port, Kafka API, internal topic and HTTP route of a secured node, without a login and as a user without
+/// rights. The node itself supplies the lists, so that a new entry is closed, or gets a reason here.
+/// </summary>
+[Trait("Set", "Full")]
+public sealed partial class SideEntranceTests(SecuredNodes nodes) : IClassFixture<SecuredNodes>
+{
+    /// <summary>The state of a listening socket in the tables of Linux.</summary>
+    private const string Listening = "0A";
+
+    private const int PostgresVersion3 = 3 << 16;
+    private const int PostgresTlsRequest = 80877103;
+
+    [SkippableFact]
+    public async Task Every_port_has_logins_or_demands_a_certificate()
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "it reads the node's sockets from /proc");
+        int[] portsWithLogins =
+        [
+            nodes.Process.Port,
+            nodes.MetricsAddress.Port,
+            .. SecuredNodes.ServicePorts.Select(port => nodes.AddressOf(port.Key).Port),
+        ];
+
+        var ports = ListListeningPorts(nodes.Process.ProcessId);
+
+        // The other tests try the ports with logins.
+        Assert.Equal(["postgres"], SecuredNodes.ServicePorts.Where(port => !port.IsHttp).Select(port => port.Key));
+        Assert.Empty(portsWithLogins.Except(ports));
+        Assert.NotEmpty(ports.Except(portsWithLogins));
+        foreach (var port in ports.Except(portsWithLogins))
+        {
+            Assert.True(await EndsTlsWithoutCertificateAsync(port), $"Port {port} talks to a client without a login.");
+        }
+    }
+
+    [Fact]
+    public async Task The_PostgreSQL_port_asks_for_a_password()
+    {
+        using var socket = new TcpClient();
+        await socket.ConnectAsync(IPAddress.Loopback, nodes.AddressOf("postgres").Port, Wait.Token());
+        await socket.GetStream().WriteAsync(CreatePostgresPacket(PostgresTlsRequest, []), Wait.Token());
+        await socket.GetStream().ReadExactlyAsync(new byte[1], Wait.Token());
+        await using var tls = new SslStream(socket.GetStream());
+        await tls.AuthenticateAsClientAsync(nodes.CreateTlsOptions(), Wait.Token());
+
+        await tls.WriteAsync(CreatePostgresPacket(PostgresVersion3, "user\0admin\0\0"u8), Wait.Token());
+
+        // An authentication message has a type, a length, and the method. Method 0 lets the client in.
+        var response = new byte[9];
+        await tls.ReadExactlyAsync(response, Wait.Token());
+        Assert.Equal((byte)'R', response[0]);
+        Assert.NotEqual(0, BinaryPrimitives.ReadInt32BigEndian(response.AsSpan(5)));
+    }
+
+    [Fact]
+    public async Task Every_Kafka_API_closes_the_connection_of_a_client_without_a_login()
+    {
+        (ApiKey Key, short Version, IRequestMessage Request)[] requests =
+        [
+            .. AuthorizationTests.Requests,
+            (ApiKey.GetTelemetrySubscriptions, 0, new GetTelemetrySubscriptionsRequest()),
+            (ApiKey.PushTelemetry, 0, new PushTelemetryRequest()),
+        ];
+        ApiKey[] neededToLogIn = [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate];
+        using var first = await nodes.ConnectAsync(user: null);
+        var served = (ApiVersionsResponse)first.Ask(ApiKey.ApiVersions, 0, new ApiVersionsRequest())!;
+        var tried = requests.Select(request => request.Key).Concat(neededToLogIn);
+        Assert.Empty(served.ApiKeys.Select(api => (ApiKey)api.ApiKey).Except(tried));
+
+        foreach (var (key, version, request) in requests)
+        {
+            using var client = await nodes.ConnectAsync(user: null);
+            Assert.True(client.Ask(key, version, request) is null, $"{key} responds without a login.");
+        }
+    }
+
+    [Fact]
+    public async Task Every_Kafka_API_rejects_a_user_without_rights()
+    {
+        var topicId = (await nodes.Client.Admin.DescribeTopicAsync(SecuredNodes.Secret)).Id;
+        using var client = await nodes.ConnectAsync(SecuredNodes.Nobody);
+
+        foreach (var (key, version, request) in AuthorizationTests.Requests)
+        {
+            SetTopicId(request, topicId);
+            Assert.True(AuthorizationTests.IsRejection(client.Ask(key, version, request)!), $"{key} is served.");
+        }
+    }
+
+    [Fact]
+    public async Task Every_internal_topic_rejects_a_user_without_rights_and_one_with_a_wildcard()
+    {
+        using var nobody = await nodes.ConnectAsync(SecuredNodes.Nobody);
+        using var wildcard = await nodes.ConnectAsync(SecuredNodes.Wildcard);
+        string[] expected = ["_schemas", "connect-configs", "_confluent-ksql-default__command_topic", "audit"];
+
+        // This denial creates the audit topic. Each service creates its topics a moment after it has started.
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, Fetch(nobody, SecuredNodes.Secret));
+        await Wait.UntilAsync(
+            () => Task.FromResult(ListTopics(wildcard)),
+            topics => !expected.Except(topics).Any(),
+            topics => string.Join(", ", topics));
+
+        Assert.Equal(ErrorCode.None, Fetch(wildcard, SecuredNodes.Secret));
+        foreach (var topic in ListTopics(wildcard).Where(topic => topic != SecuredNodes.Secret))
+        {
+            Assert.Equal((topic, ErrorCode.TopicAuthorizationFailed), (topic, Fetch(nobody, topic)));
+            Assert.Equal((topic, ErrorCode.TopicAuthorizationFailed), (topic, Produce(nobody, topic)));
+            if (TopicNames.IsInternal(topic))
+            {
+                // As in Kafka, an ACL lets a client read a coordinator's topic, but none lets it write.
+                Assert.Equal((topic, ErrorCode.InvalidTopicException), (topic, Produce(wildcard, topic)));
+                continue;
+            }
+
+            Assert.Equal((topic, ErrorCode.TopicAuthorizationFailed), (topic, Fetch(wildcard, topic)));
+            Assert.Equal((topic, ErrorCode.TopicAuthorizationFailed), (topic, Produce(wildcard, topic)));
+        }
+    }
+
+    private static List<int> ListListeningPorts(int process)
+    {
+        var files = new DirectoryInfo($"/proc/{process}/fd").GetFiles().Select(file => file.LinkTarget).ToHashSet();
+
+        // The columns 1, 3 and 9 are the local address in hexadecimal, the state and the inode.
+        var ports =
+            from table in new[] { $"/proc/{process}/net/tcp", $"/proc/{process}/net/tcp6" }
+            where File.Exists(table)
+            from line in File.ReadLines(table).Skip(1)
+            let columns = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            where columns[3] == Listening && files.Contains($"socket:[{columns[9]}]")
+            select int.Parse(columns[1].Split(':')[1], NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+        return [.. ports.Distinct()];
+    }
+
+    private static byte[] CreatePostgresPacket(int code, ReadOnlySpan<byte> content)
+    {
+        byte[] packet = [.. new byte[8], .. content];
+        BinaryPrimitives.WriteInt32BigEndian(packet, packet.Length);
+        BinaryPrimitives.WriteInt32BigEndian(packet.AsSpan(4), code);
+        return packet;
+    }
+
+    private static void SetTopicId(IRequestMessage request, Guid id)
+    {
+        switch (request)
+        {
+            case AppendToKeysRequest append:
+                append.Appends[0].TopicId = id;
+                break;
+            case ReadKeyRequest read:
+                read.TopicId = id;
+                break;
+            case RestoreRecordsRequest restore:
+                restore.TopicId = id;
+                break;
+        }
+    }
+
+    private static List<string> ListTopics(WireClient client)
+    {
+        var response = (MetadataResponse)client.Ask(ApiKey.Metadata, 12, new MetadataRequest { Topics = null })!;
+        return response.Topics.ConvertAll(topic => topic.Name!);
+    }
+
+    private static ErrorCode Fetch(WireClient client, string topic)
+    {
+        var request = new FetchRequest { MaxBytes = 1, Topics = [new() { Topic = topic, Partitions = [new()] }] };
+        return ((FetchResponse)client.Ask(ApiKey.Fetch, 12, request)!).Responses[0].Partitions[0].ErrorCode;
+    }
+
+    private static ErrorCode Produce(WireClient client, string topic)
+    {
+        var request = new ProduceRequest
+        {
+            Acks = 1,
+            TopicData = [new() { Name = topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }],
+        };
+        return ((ProduceResponse)client.Ask(ApiKey.Produce, 12, request)!).Responses[0].PartitionResponses[0].ErrorCode;
+    }
+
+    /// <summary>Whether the port asks for a certificate, and ends the connection of a client that has none.</summary>
+    private async Task<bool> EndsTlsWithoutCertificateAsync(int port)
+    {
+        using var socket = new TcpClient();
+        await socket.ConnectAsync(IPAddress.Loopback, port, Wait.Token());
+        await using var tls = new SslStream(socket.GetStream());
+        var options = nodes.CreateTlsOptions();
+        var isAskedForCertificate = false;
+        options.LocalCertificateSelectionCallback = (_, _, _, serverCertificate, _) =>
+        {
+            isAskedForCertificate |= serverCertificate is not null;
+            return null;
+        };
+        try
+        {
+            // With TLS 1.3, a client learns of its rejection only after the handshake.
+            await tls.AuthenticateAsClientAsync(options, Wait.Token());
+            return await tls.ReadAsync(new byte[1], Wait.Token()) == 0 && isAskedForCertificate;
+        }
+        catch (Exception e) when (e is AuthenticationException or IOException)
+        {
+            return isAskedForCertificate;
+        }
+    }
+}
