@@ -19,6 +19,18 @@ internal static partial class IdleSettings
         ["controller.listener.names"] = "these listeners are not opened, since nodes talk to each other at --cluster-listen and --quorum-listen",
     }.ToFrozenDictionary();
 
+    /// <summary>The settings whose classes may reject what Kafka itself would accept.</summary>
+    public static IReadOnlyList<string> CheckingClassSettings { get; } =
+    [
+        "alter.config.policy.class.name",
+        "client.quota.callback.class",
+        "create.topic.policy.class.name",
+        "principal.builder.class",
+        "sasl.oauthbearer.jwt.validator.class",
+        LoginMechanisms.CallbackHandlerSetting,
+        "ssl.engine.factory.class",
+    ];
+
     public static void Log(NodeConfiguration configuration, ILogger logger)
     {
         foreach (var name in configuration.Kafka.SetNames.Where(ReplacedSettings.ContainsKey)

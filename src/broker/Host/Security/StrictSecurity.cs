@@ -10,18 +10,6 @@ namespace Milena.Host;
 /// </summary>
 internal static class StrictSecurity
 {
-    /// <summary>The settings whose classes may reject what Kafka itself would accept.</summary>
-    private static readonly string[] CheckingClassSettings =
-    [
-        "alter.config.policy.class.name",
-        "client.quota.callback.class",
-        "create.topic.policy.class.name",
-        "principal.builder.class",
-        "sasl.oauthbearer.jwt.validator.class",
-        LoginMechanisms.CallbackHandlerSetting,
-        "ssl.engine.factory.class",
-    ];
-
     /// <exception cref="StartupException">The node is strict, and its settings leave a way around logins.</exception>
     public static void Check(NodeConfiguration configuration)
     {
@@ -75,7 +63,7 @@ internal static class StrictSecurity
 
     /// <param name="name">A broker setting, with or without a listener's prefix.</param>
     private static bool IsCheckingClassSetting(string name) =>
-        Array.Exists(CheckingClassSettings, setting => name.EndsWith(setting, StringComparison.Ordinal));
+        IdleSettings.CheckingClassSettings.Any(setting => name.EndsWith(setting, StringComparison.Ordinal));
 
     /// <summary>The node itself does what Kafka's own classes and Confluent's handler for LDAP do.</summary>
     private static bool IsBuiltIn(string className) =>
