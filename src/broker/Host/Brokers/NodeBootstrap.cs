@@ -66,6 +66,7 @@ internal sealed record NodeBootstrap(
 
         IdleSettings.Log(configuration, logger);
         new OpenAddresses(configuration, logger).CheckNonKafkaAddresses();
+        PrivateDirectories.Protect(configuration, logger);
         var tls = ClusterTls.Of(configuration, time, logger);
         var transport = MetadataService.Bind(configuration, tls, time, logger);
         var claims = new AddressClaims(transport, configuration, time);

@@ -56,6 +56,7 @@ public static class NodeKeys
     public const string Loggers = "milena.loggers";
     public const string LogFormat = "milena.log-format";
     public const string AllowOpenListeners = "milena.allow-open-listeners";
+    public const string StrictSecurity = Security.SecurityGaps.StrictSetting;
     public const string ClusterTls = "milena.cluster-tls";
 
     /// <summary>The DNS name that a certificate needs to count as a node's.</summary>
@@ -85,7 +86,7 @@ public static class NodeKeys
         ClusterTlsName, RemotingListener,
         TierUrl, .. TierSettings.Keys,
         LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts,
-        AuditTopic, AuditEvents,
+        AuditTopic, AuditEvents, StrictSecurity,
         .. DurabilitySettings.Keys,
     ];
 }

@@ -34,7 +34,10 @@ public sealed class MonitoringModule : NodeModule
         node.Add(new NodeReporter(
             broker.ReadCredentialStatus, broker.Replicas, () => broker.Quorum, work, new NodeEndpoints(node),
             settings.Limits, usage, broker.DeadLetterFailures, node.Find<SchedulerService>(),
-            new ServiceReporter(node)));
+            new ServiceReporter(node))
+        {
+            FindSecurityGaps = broker.FindSecurityGaps,
+        });
         var alerts = node.Add(new AlertsService(settings, node, () => broker.Quorum, node.Time, node.Log));
         if (node.Configuration.HasMetrics)
         {

@@ -120,6 +120,7 @@ public static class Checks
     internal static IReadOnlyList<ICheck> Setup { get; } =
     [
         new OpenListeners(),
+        new SecuritySetup(),
         new FileSystems(),
         new SharedNodeTrust(),
         new UnfinishedAuthorityChange(),
