@@ -130,6 +130,7 @@ public static class DynamicBrokerSettings
     /// </summary>
     public static bool IsOfAllBrokers(string name) =>
         name is OwnBrokerSettings.BalancerEnable or OwnBrokerSettings.PartitionsInFlight
+        or OwnBrokerSettings.Voters
         or OwnBrokerSettings.SettleMs or OwnBrokerSettings.LeaderReturnMs;
 
     /// <summary>

@@ -24,6 +24,9 @@ public static class OwnBrokerSettings
     /// <summary>Whether all replicas are to be moved off a broker.</summary>
     public const string Decommission = "milena.broker.decommission";
 
+    /// <summary>How many voters the metadata quorum keeps. If it is not set, a larger quorum keeps its size.</summary>
+    public const string Voters = "milena.quorum.voters";
+
     public static IReadOnlyList<SettingDefinition> All { get; } =
     [
         new(BalancerEnable, SettingType.Boolean, Default: "false", Valid: "", BrokerSynonyms: []),
@@ -31,5 +34,6 @@ public static class OwnBrokerSettings
         new(SettleMs, SettingType.Long, Default: "60000", Valid: "0..", BrokerSynonyms: []),
         new(LeaderReturnMs, SettingType.Int, Default: "1000", Valid: "-1..", BrokerSynonyms: []),
         new(Decommission, SettingType.Boolean, Default: "false", Valid: "", BrokerSynonyms: []),
+        new(Voters, SettingType.Int, Default: "3", Valid: "1..", BrokerSynonyms: []),
     ];
 }

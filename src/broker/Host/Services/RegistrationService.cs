@@ -107,6 +107,7 @@ internal sealed class RegistrationService(
         }
 
         yield return CreateOnOffFeature(MirrorsImage.Feature);
+        yield return CreateOnOffFeature(VoterLedger.Feature);
         yield return CreateOnOffFeature(AlterConfigsDecision.ListenerLimitsFeature);
         yield return CreateOnOffFeature(ScheduleTopics.Feature);
         yield return CreateOnOffFeature(KeyIndexFeature.Name);

@@ -173,6 +173,7 @@ public static class AlterConfigsDecision
         {
             var restriction = CheckMinInSyncChange(image, target, change)
                 ?? CheckCordonChange(image, target, change)
+                ?? (change.Operation == Operation.Delete ? null : VoterLedger.CheckSetting(image, change.Name))
                 ?? CheckBrokerVersions(image, target, change);
             if (restriction is not null)
             {

@@ -60,6 +60,9 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         public static SweepTokens Instance { get; } = new();
     }
 
+    /// <summary>Write the ledger, unless the metadata has it already.</summary>
+    public sealed record StoreVoterLedger(VoterLedger Ledger) : INoSerializationVerificationNeeded;
+
     private static readonly TimeSpan ReconcileInterval = TimeSpan.FromSeconds(1);
 
     private readonly IMetadataLog _log;
@@ -81,6 +84,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         _appliedOffset = image.Offset;
         Receive<Decide>(OnDecide);
         Receive<Applied>(OnApplied);
+        Receive<StoreVoterLedger>(store => RunPeriodicDecision((latest, _) => store.Ledger.CreateRecords(latest)));
         Receive<ReconcileInternalTopics>(_ =>
         {
             RunPeriodicDecision(InitialUsers.Reconcile);
