@@ -1,3 +1,5 @@
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Settings;
 using Milena.Storage;
@@ -6,9 +8,9 @@ namespace Milena.Host.Membership;
 
 /// <summary>Decides whether this node may be made a voter of the metadata quorum automatically.</summary>
 /// <remarks>
-/// A current or former voter is never added automatically: if an administrator removed it, an administrator must add it
-/// again. The file <c>milena-voted</c> beside the metadata log remembers this after a snapshot has replaced the start
-/// of the log. Thread-safe.
+/// A former voter is added again only if the cluster itself took its vote. If an administrator removed it, an
+/// administrator must add it. The file <c>milena-voted</c> beside the metadata log remembers the vote after a snapshot
+/// has replaced the start of the log. Thread-safe.
 /// </remarks>
 internal sealed class VoterEligibility
 {
@@ -29,7 +31,11 @@ internal sealed class VoterEligibility
         _hasVoted = disk.FileExists(_path);
     }
 
-    public bool CanBecomeVoter(QuorumStatus status) => _isAutoJoinEnabled && !_hasVoted && !status.HasVoted;
+    public bool CanBecomeVoter(QuorumStatus status, MetadataImage image, ReplicaKey self)
+    {
+        var isFormerVoter = _hasVoted || status.HasVoted;
+        return isFormerVoter ? VoterLedger.Of(image).Released.Contains(self) : _isAutoJoinEnabled;
+    }
 
     /// <summary>Persists the fact that this node is or was a voter, if the status shows it.</summary>
     public void Observe(QuorumStatus status)

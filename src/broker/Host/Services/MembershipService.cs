@@ -41,14 +41,9 @@ internal sealed class MembershipService(
             terminator.RequestRestart,
             terminator.FailAsMisconfigured);
         _membership = node.System.ActorOf(MembershipActor.Props(dependencies), "membership");
-        var quorumGrowthProps = QuorumGrowthActor.Props(
-            metadata.Quorum,
-            metadata.Store,
-            node.Identity.ClusterId,
-            metadata.Eligibility,
-            node.Configuration.Timeouts.QuorumRequest,
-            time);
-        node.System.ActorOf(quorumGrowthProps, "quorum-growth");
+        var voterKeeperProps = VoterKeeperActor.Props(
+            metadata, node.Identity.ClusterId, node.Configuration.Timeouts.QuorumRequest, time);
+        node.System.ActorOf(voterKeeperProps, "voter-keeper");
         return Task.CompletedTask;
     }
 

@@ -79,6 +79,9 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
     public VoterEligibility Eligibility { get; }
 
+    public bool CanBecomeVoter =>
+        Eligibility.CanBecomeVoter(Status, Store.Current, new(_node.Configuration.NodeId, _node.Identity.DirectoryId));
+
     /// <summary>
     /// Binds the quorum's port. An explicitly configured port must be free. If the default port is in use, a standalone
     /// node falls back to any free port.
@@ -165,7 +168,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     /// </summary>
     public Task StartAsync(CancellationToken stopping)
     {
-        _node.Self.Knows(() => Status, () => Eligibility.CanBecomeVoter(Status), Controller);
+        _node.Self.Knows(() => Status, () => CanBecomeVoter, Controller);
         return Task.CompletedTask;
     }
 

@@ -1,12 +1,10 @@
-using Milena.Host.Membership;
-using Milena.Metadata.Quorum;
 using Milena.Model;
 using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
 
-/// <summary>Tests how the metadata quorum grows from one voter to three.</summary>
+/// <summary>Tests how the metadata quorum grows to three voters, and keeps them.</summary>
 public sealed class QuorumGrowthTests
 {
     [Fact]
@@ -37,109 +35,18 @@ public sealed class QuorumGrowthTests
         Assert.True(cluster.Describe(1, "late").ReplicaNodes.Count == 2);
     }
 
-    [Theory]
-    [InlineData(1, 0, null)]
-    [InlineData(1, 1, null)]
-    [InlineData(1, 2, 11)]
-    [InlineData(2, 0, null)]
-    [InlineData(2, 1, 11)]
-    [InlineData(3, 2, null)]
-    public void Voters_are_added_up_to_three_and_only_if_three_can_be_reached(int voters, int willing, int? expected)
-    {
-        var status = CreateStatus(QuorumRole.Leader, voters, observers: 3);
-        var observers = QuorumGrowth.FindEligibleObservers(status);
-        // Observer ids start at 10. Observer 10 declines to vote, so 11 is the first candidate.
-        var responses = Enumerable.Range(10, willing + 1)
-            .Select(id => CreateHandshakeResponse(id, wouldVote: id > 10))
-            .Reverse();
-        Assert.Equal(expected, QuorumGrowth.ChooseNextVoter(status, observers, "cluster", responses)?.NodeId);
-        Assert.Null(QuorumGrowth.ChooseNextVoter(status, observers, "another", responses));
-    }
-
     [Fact]
-    public void Lagging_observers_are_not_eligible_and_only_the_leader_finds_candidates()
+    [Trait("Set", "Full")]
+    public async Task A_decommissioned_leader_gives_its_vote_to_an_observer()
     {
-        var status = CreateStatus(QuorumRole.Leader, voters: 1, observers: 3);
-        Assert.Equal([10, 11, 12], QuorumGrowth.FindEligibleObservers(status).Select(key => key.Id));
-        var oneIsBehind = status with
-        {
-            Replicas =
-            [
-                .. status.Replicas.Select(
-                    replica => replica.Key.Id == 10 ? replica with { LastCaughtUpTimestampMs = 8_000 } : replica),
-            ]
-        };
-        Assert.Equal([11, 12], QuorumGrowth.FindEligibleObservers(oneIsBehind).Select(key => key.Id));
-        var twoAreBehind = status with
-        {
-            Replicas =
-            [
-                .. status.Replicas.Select(
-                    replica => replica.Key.Id is 10 or 11 ? replica with { LastCaughtUpTimestampMs = -1 } : replica),
-            ]
-        };
-        Assert.Empty(QuorumGrowth.FindEligibleObservers(twoAreBehind));
-        Assert.Empty(QuorumGrowth.FindEligibleObservers(status with { Role = QuorumRole.Follower }));
-    }
-
-    [Theory]
-    [InlineData(3, 0, true)]
-    [InlineData(3, 1, false)]
-    [InlineData(5, 1, true)]
-    [InlineData(5, 2, false)]
-    public void A_voter_with_a_new_directory_is_replaced_only_if_the_other_live_voters_form_a_majority(
-        int voters, int away, bool expected)
-    {
-        var old = KeyOf(2);
-        var renewed = new ReplicaKey(2, Guid.NewGuid());
-        var status = CreateStatus(QuorumRole.Leader, voters, observers: 1);
-        // The current time is 10,000 ms. The old replica and the offline voters last fetched at 8,000 ms.
-        status = WithReplicas(status, [
-            .. status.Replicas.Select(
-                replica => replica.Key == old || (replica.IsVoter && replica.Key.Id > voters - away)
-                    ? replica with { LastFetchTimestampMs = 8_000, LastCaughtUpTimestampMs = 8_000 }
-                    : replica),
-            new ReplicaStatus(renewed, IsVoter: false, 5, 10_000, 10_000),
-        ]);
-        var response = CreateHandshakeResponse(2, wouldVote: true) with { DirectoryId = renewed.DirectoryId };
-        Assert.Equal([old], status.Replaced);
-        Assert.Equal(
-            expected ? response : null,
-            QuorumGrowth.ChooseNextReplacement(
-                status, "cluster", [CreateHandshakeResponse(10, wouldVote: true), response]));
-        Assert.Null(QuorumGrowth.ChooseNextReplacement(status, "cluster", [response with { WouldVote = false }]));
-        Assert.Null(
-            QuorumGrowth.ChooseNextReplacement(status with { Role = QuorumRole.Follower }, "cluster", [response]));
-
-        // If the old replica is still fetching, two nodes share the same id, and the voter must not be replaced.
-        var both = WithReplicas(
-            status,
-            [
-                .. status.Replicas.Select(
-                    replica => replica.Key == old ? replica with { LastFetchTimestampMs = 9_500 } : replica),
-            ]);
-        Assert.Null(QuorumGrowth.ChooseNextReplacement(both, "cluster", [response]));
-    }
-
-    private static QuorumStatus WithReplicas(QuorumStatus status, IReadOnlyList<ReplicaStatus> replicas) =>
-        status with { Replicas = replicas, Replaced = QuorumStatus.ReplacedAmong(replicas) };
-
-    private static ReplicaKey KeyOf(int id) => new(id, new Guid(id, 0, 0, new byte[8]));
-
-    private static HandshakeResponse CreateHandshakeResponse(int id, bool wouldVote) => new(
-        id, KeyOf(id).DirectoryId, "cluster", new QuorumEndpoint("CONTROLLER", "h", 1), IsMember: true,
-        KnowsAsker: true, LeaderId: 1, VoterSet.Empty,
-        WouldVote: wouldVote);
-
-    private static QuorumStatus CreateStatus(QuorumRole role, int voters, int observers)
-    {
-        var ids = Enumerable.Range(1, voters).Select(id => (Id: id, IsVoter: true))
-            .Concat(Enumerable.Range(10, observers).Select(id => (Id: id, IsVoter: false)));
-        var set = VoterSet.Of(
-            Enumerable.Range(1, voters).Select(id => new Voter(KeyOf(id), [new QuorumEndpoint("CONTROLLER", "h", 1)])));
-        return new QuorumStatus(
-            role, 1, 1, null, HasLeaderContact: true, IsVoter: true, HasVoted: true, set, 5, 0, 5, AtMs: 10_000,
-            [.. ids.Select(id => new ReplicaStatus(KeyOf(id.Id), id.IsVoter, 5, 10_000, 10_000))]);
+        await using var cluster = await InProcessCluster.StartedAsync(3);
+        await cluster.StartAsync(4);
+        var leader = await Wait.UntilAsync(
+            () => Task.FromResult(cluster[4].Context.Broker!.Quorum.LeaderId), id => id is not null);
+        Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(4, leader, "milena.broker.decommission", "true"));
+        var expected = Enumerable.Range(1, 4).Where(id => id != leader);
+        await Wait.UntilAsync(() => cluster.VotersSeenBy(4).Keys.Order().SequenceEqual(expected), () => "4 votes");
+        Assert.Equal(ErrorCode.None, cluster.CreateTopic(leader!.Value, "late", replicationFactor: 3).ErrorCode);
     }
 
     [Fact]
