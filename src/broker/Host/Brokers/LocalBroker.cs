@@ -115,6 +115,9 @@ public sealed class LocalBroker : IClusterAccess
 
     public QuorumStatus Quorum => _metadata.Status;
 
+    /// <summary>Whether the quorum's leader may make this node a voter.</summary>
+    public bool CanBecomeVoter => _metadata.CanBecomeVoter;
+
     public ReplicaHost Replicas { get; }
 
     public CoordinatorDirectory Coordinators { get; } = new();
@@ -165,6 +168,8 @@ public sealed class LocalBroker : IClusterAccess
         () => _lifecycle.ReturnAsync(_lifecycle.HandOverTimeout));
 
     private string InProcessAddress => new HostPort(InProcess.Host, InProcess.Port).ToString();
+
+    public RestartSafety CheckRestartSafety() => Health.SafeToRestart();
 
     public bool MayHaveTopic(string name) => Metadata.Current.FindTopic(name) is not null;
 

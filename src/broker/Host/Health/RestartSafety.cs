@@ -17,6 +17,12 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
 
     public bool IsSafe => Reasons.IsEmpty;
 
+    /// <summary>Whether the other voters are no majority. False for a sole voter: waiting would not help.</summary>
+    public bool LosesQuorum { get; init; }
+
+    /// <summary>The number of partitions that need this node because other replicas are out of sync.</summary>
+    public int PartitionsAtRisk { get; init; }
+
     /// <param name="minInSync">Returns <c>min.insync.replicas</c> for a topic name.</param>
     /// <param name="voters">The ids of the metadata quorum's voters.</param>
     /// <param name="replaced">
@@ -41,13 +47,18 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
         var votersLeft = voters.Count(
             id => id != brokerId && IsActiveBroker(image, id) && replaced.All(voter => voter.Id != id));
         var lacksMajority = votersLeft <= voters.Count / 2;
-        if (voters.Count > 1 && voters.Contains(brokerId) && lacksMajority)
+        var losesQuorum = voters.Count > 1 && voters.Contains(brokerId) && lacksMajority;
+        if (losesQuorum)
         {
             reasons.Add($"Only {votersLeft} of {voters.Count} voters of the metadata quorum would be left");
             reasons.AddRange(replaced.Select(ExplainReplacedVoter));
         }
 
-        return new RestartSafety(reasons.ToImmutable(), interrupted);
+        return new RestartSafety(reasons.ToImmutable(), interrupted)
+        {
+            LosesQuorum = losesQuorum,
+            PartitionsAtRisk = atRisk.Count,
+        };
     }
 
     /// <returns>
@@ -69,11 +80,13 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
                     continue;
                 }
 
-                if (partition.Replicas.Length <= minIsr)
+                var othersInSync = partition.Isr.Count(id => id != brokerId && IsActiveBroker(image, id));
+                var isLastOfSeveral = othersInSync == 0 && partition.Replicas.Length > 1;
+                if (partition.Replicas.Length <= minIsr && !isLastOfSeveral)
                 {
                     interrupted++;
                 }
-                else if (partition.Isr.Count(id => id != brokerId && IsActiveBroker(image, id)) < Math.Max(1, minIsr))
+                else if (othersInSync < Math.Max(1, minIsr))
                 {
                     atRisk.Add($"{topic.Name}-{index}");
                 }
@@ -84,8 +97,8 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
     }
 
     private static string ExplainReplacedVoter(ReplicaKey voter) =>
-        $"Node {voter.Id} has a new directory, and the vote is still its old one's: take it away with "
-        + $"kafka-metadata-quorum remove-controller --controller-id {voter.Id} --controller-directory-id={Uuid.ToText(voter.DirectoryId)}";
+        $"Node {voter.Id} has a new directory, and its vote still belongs to the old one, "
+        + $"{Uuid.ToText(voter.DirectoryId)}. To follow its move: milena cluster replace {voter.Id}";
 
     private static bool IsActiveBroker(MetadataImage image, int brokerId) =>
         image.Brokers.TryGetValue(brokerId, out var broker) && !broker.Fenced && !broker.InControlledShutdown;

@@ -26,9 +26,10 @@ public sealed class MonitoringModule : NodeModule
         }
 
         var usage = node.Add(new UsageRecorder(broker.Replicas.Traffic.All, node.Log));
+        var membership = node.Add(new MembershipReporter(broker, node.Configuration.ClusterTls, node.Time));
         node.Add(new NodeReporter(
-            () => broker.CertificateEnds, broker.Replicas, () => broker.Quorum, work, settings.Limits, usage,
-            broker.DeadLetterFailures, node.Find<SchedulerService>()));
+            () => broker.CertificateEnds, broker.Replicas, () => broker.Quorum, membership, work, settings.Limits,
+            usage, broker.DeadLetterFailures, node.Find<SchedulerService>()));
         var alerts = node.Add(new AlertsService(settings, node, () => broker.Quorum, node.Time, node.Log));
         if (node.Configuration.HasMetrics)
         {

@@ -74,6 +74,7 @@ public static class Checks
     internal static IReadOnlyList<ICheck> States { get; } =
     [
         new QuorumWithoutLeader(),
+        new LostVoters(),
         new LeaderlessPartitions(),
         new MissingReplicas(),
         new SilentBrokers(),
@@ -91,6 +92,8 @@ public static class Checks
     internal static IReadOnlyList<ICheck> Health { get; } =
     [
         .. States,
+        new UnsafeRestarts(),
+        new UnstableNodes(),
         new SilentCluster(),
         new SilentCoordinators(),
         new SilentTier(),
@@ -120,6 +123,7 @@ public static class Checks
         new OpenListeners(),
         new FileSystems(),
         new OpenFiles(),
+        new FewVoters(),
         new SingleCopies(),
         new NoBrokerToSpare(),
         new UncleanElections(),

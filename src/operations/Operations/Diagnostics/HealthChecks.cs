@@ -135,7 +135,8 @@ internal sealed class SilentBrokers : ICheck
         { IsFenced: true } => new(
             Danger.Serious,
             $"Broker {broker.Id} does not respond to the controller.",
-            "Start it and read its log. If it is gone for good, and with it the records of which it had the only replica: "
+            $"Start it and read its log, or give its work to a new node with 'milena cluster replace {broker.Id} ID'. "
+                + "If it is gone for good, and with it the records of which it had the only replica: "
                 + $"milena cluster forget {broker.Id}"),
         { IsCutOff: true } => new(
             Danger.Serious,

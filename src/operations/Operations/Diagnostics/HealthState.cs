@@ -15,6 +15,9 @@ public enum SymptomKind
 
     /// <summary>The metadata could not be confirmed, and may be stale.</summary>
     Unknown,
+
+    /// <summary>A vote of the metadata quorum belongs to no node. It affects no single broker or partition.</summary>
+    LostVoter,
 }
 
 /// <summary>The effect of a finding on a specific broker, log directory or partition.</summary>

@@ -67,6 +67,9 @@ public sealed record NodeReport
     /// </summary>
     public int? QuorumLeader { get; init; }
 
+    /// <summary>Null if the node is too old to report it.</summary>
+    public MembershipFacts? Membership { get; init; }
+
     /// <summary>Whether the node serves <see cref="NodeReports.Connectors"/>.</summary>
     public bool HasConnectors { get; init; }
 

@@ -29,6 +29,7 @@ public sealed class HealthEndpointTests
     [InlineData("2,3,4", "2,3", 2, true, 0)]
     [InlineData("1", "1", 1, true, 1)]
     [InlineData("1,2", "1,2", 2, true, 1)]
+    [InlineData("1,2", "1", 2, false, 0)]
     public void A_restart_is_safe_when_every_partition_tolerates_the_nodes_absence(
         string replicas, string isr, int minInSync, bool expected, int interrupted)
     {
@@ -60,9 +61,7 @@ public sealed class HealthEndpointTests
         {
             Assert.Contains(
                 safety.Reasons,
-                reason => reason.EndsWith(
-                    $"--controller-id 2 --controller-directory-id={Uuid.ToText(old.DirectoryId)}",
-                    StringComparison.Ordinal));
+                reason => reason.EndsWith("milena cluster replace 2", StringComparison.Ordinal));
         }
     }
 
