@@ -16,6 +16,9 @@ internal static class WholeClusterCommands
         {
             CreateHealthCommand("health"),
             CreateBrokersCommand(),
+            NodeCommands.CreateAdd(),
+            NodeCommands.CreateRemove(),
+            NodeCommands.CreateReplace(),
             CreateForgetCommand(),
             CreateFeaturesCommand(),
             CreateUpgradeCommand(),
@@ -42,6 +45,7 @@ internal static class WholeClusterCommands
 
             // Overdue schedules do not affect the exit code, because the brokers still work.
             session.Warn(new OverdueSchedules().Check(health.Facts).Select(finding => $"{finding}"));
+            var membership = new ClusterMembership(health.Facts);
             session.Output.WriteDetails(
                 ("cluster", cluster.ClusterId),
                 ("healthy", health.IsHealthy),
@@ -55,12 +59,26 @@ internal static class WholeClusterCommands
                 ("unknown partitions", CountPartitionsWith(SymptomKind.Unknown)),
                 ("full directories", FindDirectoriesWith(SymptomKind.DiskFull)),
                 ("brokers without quorum", FindBrokersWith(SymptomKind.NoQuorum)),
+                ("voters", FormatNodes(membership.Voters.Select(voter => voter.Id))),
+                ("absent voters", FormatNodes(membership.AbsentVoters)),
+                ("unsafe to restart", FormatNodes(membership.UnsafeToRestart)),
                 ("checked", health.Facts.At));
             return health.IsHealthy ? ExitCodes.Success : ExitCodes.Failure;
 
             // Text output shows "unknown" if the metadata is unconfirmed. JSON output always has a number.
             object FormatMetadataCount(int count) =>
                 health.Facts.IsMetadataConfirmed || session.Output.IsJson ? count : HealthText.Unknown;
+
+            // Without the nodes' reports, an empty list would look like good news.
+            object? FormatNodes(IEnumerable<int> ids)
+            {
+                if (membership.Reports.Count > 0)
+                {
+                    return ids;
+                }
+
+                return session.Output.IsJson ? null : HealthText.Unknown;
+            }
 
             IEnumerable<int?> FindBrokersWith(SymptomKind kind) =>
                 health.SymptomsOf(kind).Select(symptom => symptom.Broker);
@@ -111,7 +129,11 @@ internal static class WholeClusterCommands
             await session.Admin.UnregisterBrokerAsync(session.Get(broker)).ConfigureAwait(false);
             session.Output.WriteResult(
                 $"The cluster has forgotten broker {session.Get(broker)}.", ("broker", session.Get(broker)));
-        }) { broker, yes };
+        }, "It loses its vote in the metadata quorum, but its replicas do not move. 'milena cluster remove' does both.")
+        {
+            broker,
+            yes,
+        };
     }
 
     private static ClusterCommand CreateFeaturesCommand() =>
