@@ -127,15 +127,18 @@ internal static class ConfigCommands
 
     private static Argument<string> CreateKindArgument()
     {
-        var kind = new Argument<string>("KIND") { Description = "topic, broker or group" };
-        kind.OneOf("topic", "broker", "group");
+        var kind = new Argument<string>("KIND")
+        {
+            Description = "topic, broker, group, loggers (of a broker) or client-metrics (a subscription)",
+        };
+        kind.OneOf("topic", "broker", "group", "loggers", "client-metrics");
         return kind;
     }
 
     private static Argument<string> CreateNameArgument() =>
         new Argument<string>("NAME")
         {
-            Description = $"of the topic or group, or the broker's number; {AllBrokers}: what applies to brokers without a value of their own"
+            Description = $"of the topic, group or subscription, or the broker's number; {AllBrokers}: what applies to brokers without a value of their own"
         }.Completing(CompleteResourceNames);
 
     private static IEnumerable<string> CompleteResourceNames(CompletionContext context) =>
@@ -144,6 +147,7 @@ internal static class ConfigCommands
             "topic" => ClusterNames.Topics(context),
             "group" => ClusterNames.Groups(context),
             "broker" => ClusterNames.Brokers(context).Append(AllBrokers),
+            "loggers" => ClusterNames.Brokers(context),
             _ => [],
         };
 
@@ -151,6 +155,10 @@ internal static class ConfigCommands
     {
         "topic" => ConfigResource.Topic(name),
         "group" => ConfigResource.Group(name),
+        "client-metrics" => ConfigResource.ClientMetrics(name),
+        "loggers" when int.TryParse(name, out var id) => ConfigResource.BrokerLogger(id),
+        "loggers" => throw new CommandException(
+            $"A broker's number is expected, not '{name}'. 'milena cluster brokers' shows them."),
         "broker" when name == AllBrokers => ConfigResource.AllBrokers,
         "broker" when int.TryParse(name, out var id) => ConfigResource.Broker(id),
         "broker" => throw new CommandException(

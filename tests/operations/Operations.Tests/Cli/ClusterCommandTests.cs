@@ -48,6 +48,29 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena)
     }
 
     [Fact]
+    public async Task A_change_of_nodes_shows_its_plan_first_and_changes_nothing_without_consent()
+    {
+        var topic = NewName("spread");
+        (await RunAsync("topic", "create", topic, "--replicas", "3")).Succeeded();
+        var plan = await RunAsync("cluster", "replace", "3", "4", "--dry-run");
+        Assert.Matches(@"^1\. Start node 4 .* --join 127\.0\.0\.1:\d+", plan.Succeeded());
+        Assert.Equal(ExitCodes.Usage, (await RunAsync("cluster", "replace", "3", "4")).ExitCode);
+        var refused = await RunAsync("cluster", "remove", "3", "--yes");
+        Assert.Equal((ExitCodes.Failure, ""), (refused.ExitCode, refused.Output));
+        Assert.Contains("No other running node can take the replicas", refused.Errors, StringComparison.Ordinal);
+        (await RunAsync("topic", "delete", topic, "--yes")).Succeeded();
+    }
+
+    [Fact]
+    public async Task Subscriptions_to_client_metrics_are_settings()
+    {
+        (await RunAsync("config", "set", "client-metrics", "producers", "interval.ms=30000")).Succeeded();
+        var described = await RunAsync("config", "describe", "client-metrics", "producers");
+        Assert.Matches(@"interval\.ms +30000 ", described.Succeeded());
+        (await RunAsync("config", "reset", "client-metrics", "producers", "interval.ms")).Succeeded();
+    }
+
+    [Fact]
     public async Task Partitions_are_shared_out_among_the_brokers_that_are_named()
     {
         var topic = NewName("moved");

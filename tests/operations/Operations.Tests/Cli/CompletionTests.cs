@@ -13,7 +13,7 @@ public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData("milena topic de", "describe", "delete")]
     [InlineData("milena topic create new --par", "--partitions")]
     [InlineData("milena topic list --output ", "table", "json")]
-    [InlineData("milena config describe ", "topic", "broker", "group")]
+    [InlineData("milena config describe ", "topic", "broker", "group", "loggers", "client-metrics")]
     [InlineData("milena schema compatibility a --set FORW", "FORWARD", "FORWARD_TRANSITIVE")]
     [InlineData("milena completion --", "")]
     [InlineData("milena nothing ", "")]

@@ -21,13 +21,14 @@ public sealed class StateViewTests
             "acl", "apply", "backup", "bench", "completion", "config", "consume", "demo", "export", "key", "log",
             "manual",
             "plan", "produce", "quota", "restore", "role", "schema", "secure", "start", "transaction", "user",
-            "version",
+            "version", "delegation-token",
         ];
         // "debug bundle" only combines other commands, and "cluster quorum" can be answered only by the quorum's
         // leader.
         string[] exemptCommands =
         [
             "debug bundle", "cluster quorum", "cluster features", "cluster forget", "cluster upgrade",
+            "cluster add", "cluster remove", "cluster replace",
             "partition cancel", "partition elect",
             "partition move", "partition moves", "partition reassign", "topic alter", "topic create", "topic delete",
             "topic empty",

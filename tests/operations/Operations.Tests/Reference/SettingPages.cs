@@ -76,7 +76,7 @@ internal static partial class SettingPages
         .Table(["Setting", "Default", "Values", "Inherits", "Description"], CreateInheritingRows(SettingTable.Group))
         .Heading("Client metrics settings")
         .Text(
-            "These belong to a subscription to [the metrics of clients](../operate/monitoring.md), and are set with `kafka-client-metrics`.")
+            "These belong to a subscription to [the metrics of clients](../operate/monitoring.md), and are set with `milena config set client-metrics`.")
         .Table(
             ["Setting", "Default", "Values", "Description"],
             Sorted(SettingTable.ClientMetrics.All).Select(setting => new[]
