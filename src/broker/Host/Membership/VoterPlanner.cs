@@ -155,14 +155,14 @@ internal sealed class VoterPlanner(QuorumStatus status, MetadataImage image, lon
             return departure.Reason == DepartureReason.Forgotten || hasSuccessor || isSpare || IsEmptied(id);
         }
 
-        var isAnyVoterStaying = departures.Count < _voters.Count;
-        if (!isAnyVoterStaying || !AreOtherVotersSteady(id))
+        if (!AreOtherVotersSteady(id))
         {
             return false;
         }
 
         // Without a successor, the vote is useful until the node is about to be stopped.
-        return isSpare || (!hasSuccessor && IsEmptied(id));
+        var isAnyVoterStaying = departures.Count < _voters.Count;
+        return isSpare || (isAnyVoterStaying && !hasSuccessor && IsEmptied(id));
     }
 
     private VoterChange.Add? ChooseAddition(List<VoterChange.Remove> departures, List<HandshakeResponse> candidates)

@@ -103,6 +103,21 @@ public sealed class VoterPlannerTests
     }
 
     [Fact]
+    public void All_voters_can_be_decommissioned_at_once()
+    {
+        var cluster = new VoterModel(voters: 3, observers: 1);
+        cluster.Nodes.Take(3).ToList().ForEach(node => node.IsDecommissioned = true);
+        Assert.IsType<VoterChange.Store>(cluster.Step());
+        Assert.IsType<VoterChange.Add>(cluster.Step());
+        cluster[4].IsDecommissioned = true;
+        cluster.AddNode();
+        cluster.AddNode();
+        cluster.AddNode();
+        cluster.Settle();
+        Assert.Equal([5, 6, 7], cluster.VoterIds);
+    }
+
+    [Fact]
     public void The_vote_goes_to_the_rack_with_the_fewest_voters()
     {
         var cluster = new VoterModel(voters: 3, observers: 3);
