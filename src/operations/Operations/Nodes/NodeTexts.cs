@@ -24,8 +24,8 @@ internal static class NodeTexts
 
         if (layout.Membership.HasClusterTls)
         {
-            return $"Issue the certificate and settings of node {node} (docs/operate/security.md), and start it with "
-                + "them and an empty data directory.";
+            return $"Issue the files of node {node}, and start it with them and an empty data directory: "
+                + $"milena secure add-node FOLDER --node-id {node} --hosts HOST";
         }
 
         return $"Start node {node} with the other nodes' settings and an empty data directory: milena start "
