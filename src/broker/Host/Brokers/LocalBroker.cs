@@ -125,6 +125,9 @@ public sealed class LocalBroker : IClusterAccess
 
     public QuorumStatus Quorum => _metadata.Status;
 
+    /// <summary>Whether the quorum's leader may make this node a voter.</summary>
+    public bool CanBecomeVoter => _metadata.CanBecomeVoter;
+
     public ReplicaHost Replicas { get; }
 
     public CoordinatorDirectory Coordinators { get; } = new();
@@ -162,6 +165,8 @@ public sealed class LocalBroker : IClusterAccess
     private string InProcessAddress => new HostPort(InProcess.Host, InProcess.Port).ToString();
 
     public SecurityGaps FindSecurityGaps() => _securityReporter.FindGaps();
+
+    public RestartSafety CheckRestartSafety() => Health.SafeToRestart();
 
     public bool MayHaveTopic(string name) => Metadata.Current.FindTopic(name) is not null;
 

@@ -31,9 +31,10 @@ public sealed class MonitoringModule : NodeModule
         }
 
         var usage = node.Add(new UsageRecorder(broker.Replicas.Traffic.All, node.Log));
+        var membership = node.Add(new MembershipReporter(broker, node.Configuration.ClusterTls, node.Time));
         node.Add(new NodeReporter(
-            broker.ReadCredentialStatus, broker.Replicas, () => broker.Quorum, work, new NodeEndpoints(node),
-            settings.Limits, usage, broker.DeadLetterFailures, node.Find<SchedulerService>(),
+            broker.ReadCredentialStatus, broker.Replicas, () => broker.Quorum, membership, work,
+            new NodeEndpoints(node), settings.Limits, usage, broker.DeadLetterFailures, node.Find<SchedulerService>(),
             new ServiceReporter(node))
         {
             FindSecurityGaps = broker.FindSecurityGaps,

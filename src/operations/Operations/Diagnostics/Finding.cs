@@ -74,6 +74,7 @@ public static class Checks
     internal static IReadOnlyList<ICheck> States { get; } =
     [
         new QuorumWithoutLeader(),
+        new LostVoters(),
         new LeaderlessPartitions(),
         new MissingReplicas(),
         new SilentBrokers(),
@@ -91,6 +92,8 @@ public static class Checks
     internal static IReadOnlyList<ICheck> Health { get; } =
     [
         .. States,
+        new UnsafeRestarts(),
+        new UnstableNodes(),
         new SilentCluster(),
         new SilentCoordinators(),
         new SilentTier(),
@@ -126,6 +129,7 @@ public static class Checks
         new UnfinishedAuthorityChange(),
         new UnfinishedPasswordChange(),
         new OpenFiles(),
+        new FewVoters(),
         new SingleCopies(),
         new NoBrokerToSpare(),
         new UncleanElections(),
