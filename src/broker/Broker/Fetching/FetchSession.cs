@@ -110,11 +110,19 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     public bool HasNewOffsets(FetchResponse.PartitionData data) =>
         data.HighWatermark != _sentHighWatermark || data.LogStartOffset != _sentLogStartOffset;
 
+    /// <summary>
+    /// Whether a follower has yet to confirm the leader's log start offset. Until then every response repeats that
+    /// offset, because the follower may have failed to apply it. This does not end a fetch's wait.
+    /// </summary>
+    public bool HasUnconfirmedLogStart(FetchResponse.PartitionData data) =>
+        LogStartOffset >= 0 && LogStartOffset < data.LogStartOffset;
+
     /// <summary>Whether an incremental response must name the partition.</summary>
     public bool HasUpdate(FetchResponse.PartitionData data) =>
         !data.Records.IsEmpty
         || data.ErrorCode != ErrorCode.None
         || HasNewOffsets(data)
+        || HasUnconfirmedLogStart(data)
         || data.DivergingEpoch.Epoch >= 0
         || data.PreferredReadReplica >= 0;
 

@@ -396,7 +396,7 @@ internal readonly struct ReplicaReader(
     {
         state.IsServed = !data.Records.IsEmpty;
         var isServedOrCaughtUp = state.IsServed || state.FetchOffset >= end;
-        state.IsSettled = isInSync && isServedOrCaughtUp;
+        state.IsSettled = isInSync && isServedOrCaughtUp && !state.HasUnconfirmedLogStart(data);
     }
 
     /// <summary>

@@ -38,8 +38,8 @@ internal sealed class FollowedPartition(Replica replica, FetchPosition position,
     public int Failures { get; set; }
 }
 
-/// <summary>The position of a partition that was last sent to the leader.</summary>
-internal readonly record struct SentPosition(FollowedPartition Followed, FetchPosition Position);
+/// <summary>The position and the log start offset of a partition that were last sent to the leader.</summary>
+internal readonly record struct SentPosition(FollowedPartition Followed, FetchPosition Position, long LogStartOffset);
 
 /// <summary>
 /// The follower's half of a fetch session: a request names only what has changed since the last one (KIP-227).
@@ -139,14 +139,15 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
     private FetchRequest.FetchPartition CreateAndTrackFetchPartition(FollowedPartition followed)
     {
         var position = followed.Position;
-        _sentPositions[followed.Key] = new SentPosition(followed, position);
+        var logStartOffset = followed.Replica.Log.PersistedStartOffset;
+        _sentPositions[followed.Key] = new SentPosition(followed, position, logStartOffset);
         return new()
         {
             Partition = followed.Key.Partition,
             CurrentLeaderEpoch = position.LeaderEpoch,
             FetchOffset = position.Offset,
             LastFetchedEpoch = position.LastEpoch,
-            LogStartOffset = followed.Replica.Log.PersistedStartOffset,
+            LogStartOffset = logStartOffset,
             PartitionMaxBytes = settings.MaxBytesPerPartition,
         };
     }

@@ -267,7 +267,7 @@ internal sealed class ReplicaFetcher
 
     private async Task ProcessFetchResponseAsync(FetchResponse response, ILeaderConnection connection)
     {
-        var pendingReplies = new List<(FollowedPartition Followed, long HighWatermark, Task<FollowResult> Reply)>();
+        var pendingReplies = new List<(SentPosition Sent, long HighWatermark, Task<FollowResult> Reply)>();
         var outOfRange = new List<SentPosition>();
         foreach (var topic in response.Responses)
         {
@@ -289,22 +289,23 @@ internal sealed class ReplicaFetcher
                 else
                 {
                     RecordFetchedBytes(sent.Followed, data.Records.Length);
-                    pendingReplies.Add((sent.Followed, data.HighWatermark, SendToReplica(sent, data)));
+                    pendingReplies.Add((sent, data.HighWatermark, SendToReplica(sent, data)));
                 }
             }
         }
 
         List<Task>? flushes = null;
-        foreach (var (followed, highWatermark, reply) in pendingReplies)
+        foreach (var (sent, highWatermark, reply) in pendingReplies)
         {
-            var flush = await ApplyReplicaReplyAsync(followed, reply).ConfigureAwait(false);
+            var flush = await ApplyReplicaReplyAsync(sent.Followed, reply).ConfigureAwait(false);
             if (flush is not null)
             {
                 flushes ??= [];
                 flushes.Add(flush);
             }
 
-            _partitions.SetHighWatermark(followed, highWatermark);
+            _partitions.SetHighWatermark(sent.Followed, highWatermark);
+            ReportLogStartIfChanged(sent);
         }
 
         if (flushes is not null)
@@ -317,6 +318,15 @@ internal sealed class ReplicaFetcher
         foreach (var sent in outOfRange)
         {
             await HandleOffsetOutOfRangeAsync(sent, connection).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A periodic checkpoint can make a start durable, and the replica's actor does not notice that.</summary>
+    private void ReportLogStartIfChanged(SentPosition sent)
+    {
+        if (sent.LogStartOffset < sent.Followed.Replica.Log.PersistedStartOffset)
+        {
+            _partitions.IncludeInNextRequest(sent.Followed.Replica);
         }
     }
 

@@ -37,6 +37,9 @@ internal sealed class ReplicaRetention(
     private MoveLogStart? _persistingMove;
     private bool _isFlushingForStart;
 
+    /// <summary>The start that this follower is persisting in the background; null if there is none.</summary>
+    private long? _persistingStart;
+
     /// <summary>
     /// Internal topics are flushed before their start moves. A coordinator deletes records when later records in the
     /// same log replace them. The new start is durable at once, so the later records must be durable first, or a power
@@ -90,7 +93,8 @@ internal sealed class ReplicaRetention(
 
     public void FollowLogStart(long logStartOffset)
     {
-        if (logStartOffset <= replica.History.LogStartOffset || _isFlushingForStart)
+        // Compare with the durable start: after a shortage, the start may have moved only in memory.
+        if (logStartOffset <= (_persistingStart ?? replica.Log.PersistedStartOffset) || _isFlushingForStart)
         {
             return;
         }
@@ -206,6 +210,7 @@ internal sealed class ReplicaRetention(
         }
         else
         {
+            _persistingStart = logStartOffset;
             var startMoved = new ReplicaFact.LogStartMoved(logStartOffset, IsDone: true);
             persistence.PersistInBackground(startMoved, ReportDurableStart);
         }
@@ -213,6 +218,7 @@ internal sealed class ReplicaRetention(
 
     private void ReportDurableStart()
     {
+        _persistingStart = null;
         host.Fetchers.ReportLogStart(replica);
         role.NotifyChanged();
     }

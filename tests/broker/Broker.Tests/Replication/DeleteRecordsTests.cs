@@ -56,6 +56,31 @@ public sealed class DeleteRecordsTests
     }
 
     [Fact]
+    public async Task DeleteRecords_on_an_idle_partition_ends_after_a_follower_had_no_space_for_the_new_start()
+    {
+        await using var cluster = TestCluster.Start(
+            settings: ("replica.high.watermark.checkpoint.interval.ms", "600000"));
+        await cluster.AppendAsync(Orders, Batches.Plain(3));
+        await cluster.WaitUntilInSyncAsync(Orders);
+        var follower = cluster.Nodes[3].Find(Orders)!;
+        cluster.DiskOf(3).Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Write
+                && path.Contains(OffsetCheckpoint.LogStartOffsets, StringComparison.Ordinal))
+            {
+                throw DiskErrors.NoSpace();
+            }
+        };
+        var deleted = DeleteAsync(cluster, below: 2);
+        await follower.Ended.InTime();
+
+        cluster.DiskOf(3).Fault = null;
+
+        Assert.Equal((ErrorCode.None, 2), await deleted);
+        Assert.Equal(2, follower.Log.PersistedStartOffset);
+    }
+
+    [Fact]
     public async Task The_deletion_survives_a_power_loss_on_a_follower()
     {
         await using var cluster = await StartWithThreeRecordsAsync();
