@@ -57,6 +57,10 @@ internal sealed class ShareStateWriter(
         }
     }
 
+    /// <returns>
+    /// FENCED_LEADER_EPOCH if a later leader has read the state, which this broker may not know yet.
+    /// UNKNOWN_SERVER_ERROR if the coordinator has no state, because reading again would not help.
+    /// </returns>
     public async Task<(ErrorCode Error, long StartOffset, IReadOnlyList<StateBatch> Batches)> ReadAsync()
     {
         var epochStarts = owner.Replica.Log.LeaderEpochs.Starts.Select(
@@ -84,7 +88,8 @@ internal sealed class ShareStateWriter(
         });
         if (error != ErrorCode.None)
         {
-            return (error, StartOffset: 0, Batches: []);
+            var consumerError = error == ErrorCode.InvalidRequest ? ErrorCode.UnknownServerError : error;
+            return (consumerError, StartOffset: 0, Batches: []);
         }
 
         _stateEpoch = state!.StateEpoch;
@@ -93,7 +98,7 @@ internal sealed class ShareStateWriter(
         return (error, state.StartOffset, batches);
     }
 
-    public Task<ErrorCode> WriteAsync(ShareChange change)
+    public async Task<ErrorCode> WriteAsync(ShareChange change)
     {
         var batches = change.Batches.Select(batch => new WriteShareGroupStateRequest.StateBatch
         {
@@ -116,7 +121,12 @@ internal sealed class ShareStateWriter(
             GroupId = owner.Id.Group,
             Topics = [new() { TopicId = owner.Id.TopicId, Partitions = [partition] }],
         };
-        return SendWithRetriesAsync(request, response => response.Results[0].Partitions[0].ErrorCode);
+        var error = await SendWithRetriesAsync(request, response => response.Results[0].Partitions[0].ErrorCode);
+
+        // Another leader has read the state, an administrator has reset it, or the group is gone. Make the client
+        // refresh its metadata.
+        var isStale = error is ErrorCode.FencedLeaderEpoch or ErrorCode.FencedStateEpoch or ErrorCode.InvalidRequest;
+        return isStale ? ErrorCode.NotLeaderOrFollower : error;
     }
 
     private async Task RunWriteLoopAsync()
@@ -181,11 +191,7 @@ internal sealed class ShareStateWriter(
             var error = result.Response is TResponse response ? errorOf(response) : result.Error;
             if (!ShareStates.IsTransient(error))
             {
-                // Another leader has read the state, an administrator has reset it, or the group is gone. Make the
-                // client refresh its metadata.
-                var isStale =
-                    error is ErrorCode.FencedLeaderEpoch or ErrorCode.FencedStateEpoch or ErrorCode.InvalidRequest;
-                return isStale ? ErrorCode.NotLeaderOrFollower : error;
+                return error;
             }
 
             if (!owner.IsLeading)

@@ -446,13 +446,6 @@ internal sealed partial class SharedPartition : IDisposable
 
             if (error != ErrorCode.None)
             {
-                // This broker still leads, so the error means that the coordinator has no usable state. Replace the
-                // error: NOT_LEADER_OR_FOLLOWER would cause an immediate, futile reload instead of being reported.
-                if (error == ErrorCode.NotLeaderOrFollower && IsLeading)
-                {
-                    error = ErrorCode.UnknownServerError;
-                }
-
                 End(error);
                 return;
             }
