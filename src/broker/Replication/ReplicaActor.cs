@@ -43,11 +43,10 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     private readonly FailbackTruncation _truncation;
     private readonly RepairScheduler _repairs;
 
-    public ReplicaActor(ReplicaHost host, ReplicaId id)
+    private ReplicaActor(ReplicaHost host, ReplicaId id, Log log)
     {
         _host = host;
         PersistenceId = id.ToString();
-        var log = OpenLog(host, id);
         _replica = new Replica(id, log.TopicPartition, log, Self);
 
         var timers = Timers!;
@@ -178,7 +177,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         {
             _host.ShortageWarnings.Report(cause);
         }
-        else
+        else if (_host.Metadata.IsAssigned(_replica.Id))
         {
             _logger.Error(cause, "{0} cannot record {1}", _replica.TopicPartition, @event);
         }
@@ -219,19 +218,6 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         _logger.Warning("{0} is opened again, because a shortage has interrupted a change: {1}",
             _replica.TopicPartition, _replica.Log.Failure!.Message);
         StopForRestart();
-    }
-
-    private static Log OpenLog(ReplicaHost host, ReplicaId id)
-    {
-        try
-        {
-            return host.Logs.Open(id);
-        }
-        catch
-        {
-            host.Directory.AnnounceStartFailed(id);
-            throw;
-        }
     }
 
     private void OnAssign(Assign assign)
@@ -440,11 +426,32 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     {
         public Type ActorType => typeof(ReplicaActor);
 
-        public ActorBase Produce() => new ReplicaActor(host, id);
+        public ActorBase Produce()
+        {
+            if (OpenLogIfAssigned() is not { } log)
+            {
+                return new WithdrawnReplicaActor(host.Directory, id);
+            }
+
+            return new ReplicaActor(host, id, log);
+        }
 
         public void Release(ActorBase actor)
         {
             // PostStop has released everything.
+        }
+
+        private Log? OpenLogIfAssigned()
+        {
+            try
+            {
+                return host.Logs.OpenIfAssigned(id);
+            }
+            catch
+            {
+                host.Directory.AnnounceStartFailed(id);
+                throw;
+            }
         }
     }
 }

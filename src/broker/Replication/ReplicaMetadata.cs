@@ -27,6 +27,9 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
     public PartitionRegistration? RegistrationOf(ReplicaId id) =>
         store.Current.FindTopic(id.TopicId)?.Find(id.Partition);
 
+    /// <summary>False once the replica's topic is deleted, or a reassignment has taken the replica away.</summary>
+    public bool IsAssigned(ReplicaId id) => RegistrationOf(id)?.Replicas.Contains(id.BrokerId) == true;
+
     /// <summary>The replica's partition by its topic's name, null where the partition does not exist.</summary>
     public TopicPartition? PartitionOf(ReplicaId id)
     {

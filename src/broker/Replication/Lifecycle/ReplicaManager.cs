@@ -267,6 +267,13 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             return;
         }
 
+        if (start.IsWithdrawn)
+        {
+            FinishStart(start.Id);
+            StartNextReplicas();
+            return;
+        }
+
         if (prepared.IsPostponed)
         {
             _host.StepDown(start.Id);
@@ -275,8 +282,6 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             return;
         }
 
-        // Send the role even if the replica was withdrawn meanwhile. Akka may have restarted its actor after an error,
-        // without a role, and only an actor with a role can be found here and retired.
         start.Stage = StartStage.HasRole;
         SendRole(start);
     }
@@ -348,11 +353,6 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     /// </summary>
     private void ResendRoles()
     {
-        foreach (var start in _startQueue.All.Where(start => start is { IsWithdrawn: true, Stage: StartStage.HasRole }))
-        {
-            SendRole(start);
-        }
-
         foreach (var published in _published.All)
         {
             for (var index = 0; index < published.Topic.Partitions.Length; index++)
@@ -394,15 +394,16 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     /// </summary>
     private void RetireReplica(ReplicaId id, TopicPartition partition)
     {
-        if (_startQueue.Find(id) is { Stage: not StartStage.Waits } start)
+        if (_startQueue.Find(id) is { Stage: StartStage.MakesLog } start)
         {
             start.IsWithdrawn = true;
             _deleting.Add(partition);
             return;
         }
 
-        _startQueue.End(id);
-        var isHere = _host.Directory.Find(id.TopicId, id.Partition) is not null
+        var wasSentRole = _startQueue.End(id) is { Stage: StartStage.HasRole };
+        var isHere = wasSentRole
+            || _host.Directory.Find(id.TopicId, id.Partition) is not null
             || _host.LogDirectories.Find(partition, id.TopicId) is not null;
         if (isHere)
         {
@@ -420,15 +421,11 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private void StopAndDeleteReplica(ReplicaId id, TopicPartition partition)
     {
-        var actorStopped = Task.CompletedTask;
-        if (_host.Directory.Find(id.TopicId, id.Partition) is { } replica)
-        {
-            var reply = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            replica.Actor.Tell(new ReplicaActor.Retire(reply), ActorRefs.NoSender);
-            actorStopped = reply.Task;
-        }
-
-        DeleteLogAfterStopAsync(id, partition, actorStopped).PipeTo(Self);
+        // Go through the region, also if no actor runs now. A role that is still on its way there would otherwise
+        // arrive later, and start an actor on the deleted log.
+        var actorStopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _region.Tell(new ReplicaSharding.Envelope(id, new ReplicaActor.Retire(actorStopped)));
+        DeleteLogAfterStopAsync(id, partition, actorStopped.Task).PipeTo(Self);
     }
 
     private async Task<Deleted> DeleteLogAfterStopAsync(ReplicaId id, TopicPartition partition, Task actorStopped)

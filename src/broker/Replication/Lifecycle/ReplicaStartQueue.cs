@@ -28,7 +28,7 @@ internal sealed class ReplicaStart(ReplicaId id, TopicPartition partition, Repli
     public StartStage Stage { get; set; }
 
     /// <summary>
-    /// The replica was reassigned or its topic deleted meanwhile. It is retired as soon as it has a role.
+    /// The replica was reassigned or its topic deleted while its log was being created. It is retired afterwards.
     /// </summary>
     public bool IsWithdrawn { get; set; }
 
@@ -52,8 +52,6 @@ internal sealed class ReplicaStartQueue(int max, TimeSpan timeout, TimeProvider 
 
     /// <summary>The replicas that are starting now, and count against the limit.</summary>
     private readonly List<ReplicaStart> _starting = [];
-
-    public IReadOnlyCollection<ReplicaStart> All => _startsById.Values;
 
     public ReplicaStart? Find(ReplicaId id) => _startsById.GetValueOrDefault(id);
 

@@ -69,14 +69,18 @@ public sealed class ReplicaLogs(
     /// Returns the log of a replica, and creates it if it is missing, which blocks on the disk. Only the replica's
     /// actor may write it.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The committed metadata has no such topic.</exception>
+    /// <returns>Null if the committed metadata does not assign the replica to this broker.</returns>
     /// <exception cref="LogIOException">The disk failed.</exception>
-    public Log Open(ReplicaId id)
+    public Log? OpenIfAssigned(ReplicaId id)
     {
         var image = metadata.Current;
-        var topic = image.FindTopic(id.TopicId)
-            ?? throw new InvalidOperationException($"There is no topic with the id {id.TopicId}.");
-        var assignedDirectory = topic.Find(id.Partition)?.DirectoryOf(metadata.BrokerId) ?? DirectoryIds.Unassigned;
+        var topic = image.FindTopic(id.TopicId);
+        if (topic?.Find(id.Partition) is not { } registration || !registration.Replicas.Contains(id.BrokerId))
+        {
+            return null;
+        }
+
+        var assignedDirectory = registration.DirectoryOf(metadata.BrokerId);
         var partition = new TopicPartition(topic.Name, id.Partition);
         var log = directories.Find(partition, id.TopicId)
             ?? directories.Open(
@@ -114,8 +118,7 @@ public sealed class ReplicaLogs(
 
         try
         {
-            await directories.RunCreationAsync(() => directories.ReopenIfInterrupted(Open(id).TopicPartition))
-                .ConfigureAwait(false);
+            await directories.RunCreationAsync(() => CreateOrReopen(id)).ConfigureAwait(false);
             return true;
         }
         catch (Exception e) when (e.IsShortage())
@@ -127,6 +130,14 @@ public sealed class ReplicaLogs(
         {
             // The replica's actor meets the same error, and reports it.
             return true;
+        }
+    }
+
+    private void CreateOrReopen(ReplicaId id)
+    {
+        if (OpenIfAssigned(id) is { } log)
+        {
+            directories.ReopenIfInterrupted(log.TopicPartition);
         }
     }
 

@@ -80,6 +80,41 @@ public sealed class ReplicaManagerTests
         await cluster.WaitUntilInSyncAsync(Orders);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_late_role_starts_no_replica_that_was_deleted_or_reassigned(bool isDeleted)
+    {
+        await using var cluster = TestCluster.Start();
+        await cluster.WaitUntilInSyncAsync(Orders);
+        var node = cluster.Nodes[3];
+        var replica = node.Find(Orders)!;
+        var role = new ReplicaActor.Assign(cluster.Controller.Find(Orders), replica.Log.Settings, MinInSyncReplicas: 2);
+        if (isDeleted)
+        {
+            cluster.Controller.DeleteTopic(Orders.Topic);
+        }
+        else
+        {
+            cluster.Controller.Reassign(Orders, [1, 2]);
+        }
+
+        await cluster.WhenAsync("the log is deleted", () => !node.Host.Logs.All.Any());
+        var failedStarts = new Recorded<ReplicaId>();
+        node.Host.Directory.StartFailed += failedStarts.Add;
+
+        // The region drops messages until it has noticed the end of the former actor, which it does not announce.
+        await Wait.UntilAsync(() =>
+        {
+            node.ShardRegion.Tell(new ReplicaSharding.Envelope(replica.Id, role), ActorRefs.NoSender);
+            return failedStarts.Any();
+        });
+
+        Assert.Empty(node.Host.Logs.All);
+        Assert.Empty(node.Host.Directory.All);
+        Assert.DoesNotContain(node.NodeOutput.Lines, line => line.Contains("Exception", StringComparison.Ordinal));
+    }
+
     private static PartitionRegistration Partition(int partitionEpoch = 0) =>
         Registrations.Partition([1, 2, 3], [1, 2, 3], leader: 1, partitionEpoch: partitionEpoch);
 }

@@ -9,8 +9,6 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 /// </summary>
 internal sealed class ProcessLogger(SimulatedProcess process) : ILogger, ILoggerFactory
 {
-    private static readonly string[] DeletedReplicaMessages = ["There is no topic with", "There is no log of"];
-
     public void WriteEntry(string message, Exception? error)
     {
         process.Log(error is null ? message : $"{message}: {error.Message}");
@@ -49,9 +47,6 @@ internal sealed class ProcessLogger(SimulatedProcess process) : ILogger, ILogger
             return true;
         }
 
-        // A replica's actor fails if its topic or its log was deleted a moment ago. The manager expects that.
-        var isOfDeletedReplica = error is InvalidOperationException
-            && DeletedReplicaMessages.Any(start => error.Message.StartsWith(start, StringComparison.Ordinal));
-        return isOfDeletedReplica || (error.InnerException is { } cause && IsCausedByFault(cause));
+        return error.InnerException is { } cause && IsCausedByFault(cause);
     }
 }

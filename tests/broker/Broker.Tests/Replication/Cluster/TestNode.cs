@@ -98,6 +98,7 @@ internal sealed class TestNode : IAsyncDisposable
         _system = ActorSystem.Create($"node-{id}", Akka);
         NodeOutput.SubscribeTo(_system);
         ReplicaHostExtension.Install(_system, Host);
+        ShardRegion = _system.ActorOf(Props.Create(() => new Region(Host)), "region");
         Context = new BrokerContext(
             id, "cluster", settings, configs, Metadata, new ControllerClient(), Host, time, NullLoggerFactory.Instance);
         Dispatcher = new RequestDispatcher(
@@ -130,6 +131,9 @@ internal sealed class TestNode : IAsyncDisposable
     public BrokerContext Context { get; }
 
     public RequestDispatcher Dispatcher { get; }
+
+    /// <summary>Takes the <see cref="ReplicaSharding.Envelope"/>s for this node's replicas.</summary>
+    public IActorRef ShardRegion { get; }
 
     /// <summary>The settings of a broker's actor system, with another journal.</summary>
     public static Config AkkaWith(Type journal) =>
@@ -166,8 +170,7 @@ internal sealed class TestNode : IAsyncDisposable
             node._directories.All.Min(dir => dir.PreviousBrokerEpoch ?? -1));
         node.Host.LoadLogs(1);
         loaded?.Invoke();
-        var region = node._system.ActorOf(Props.Create(() => new Region(node.Host)), "region");
-        var manager = node._system.ActorOf(ReplicaManager.Props(node.Host, region, settings), "manager");
+        var manager = node._system.ActorOf(ReplicaManager.Props(node.Host, node.ShardRegion, settings), "manager");
         node.Metadata.ObserveAll(change => manager.Tell(new ReplicaManager.Changed(change), ActorRefs.NoSender));
         network.Join(id, node.Dispatcher);
         return node;
