@@ -114,6 +114,22 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         }
     }
 
+    /// <summary>What a <see cref="Crash"/> could leave now, with all names. This disk stays as it is.</summary>
+    public FaultyDisk CopyAfterCrash(Random random)
+    {
+        var copy = new FaultyDisk(rules);
+        lock (_lock)
+        {
+            copy._folders.UnionWith(_folders);
+            foreach (var (path, file) in _files)
+            {
+                copy._files.Add(path, file.CopyAfterCrash(random));
+            }
+        }
+
+        return copy;
+    }
+
     /// <summary>The process is killed: its locks and handles are gone, and its unsynced writes stay.</summary>
     public void ForgetProcess()
     {

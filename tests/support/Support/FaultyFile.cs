@@ -55,6 +55,14 @@ internal sealed class FaultyFile(string path)
 
     public byte[] ToArray() => _content.AsSpan(0, Length).ToArray();
 
+    public FaultyFile CopyAfterCrash(Random random)
+    {
+        var copy = new FaultyFile(Path) { _durable = _durable };
+        copy._unsynced.AddRange(_unsynced);
+        copy.Crash(random);
+        return copy;
+    }
+
     public void Crash(Random random)
     {
         var changes = _unsynced.ToList();
