@@ -64,6 +64,19 @@ internal static class ReplicaComparison
         }
     }
 
+    /// <summary>No fault destroys the last copy of a record. This also covers the coordinators' topics.</summary>
+    /// <exception cref="ViolationException">A broker alerts of lost records.</exception>
+    public static void CheckNoLossIsReported(SimulatedCluster cluster)
+    {
+        foreach (var broker in cluster.RunningBrokers)
+        {
+            if (broker.Replicas.Repairs.Damage.FirstOrDefault() is { } damage)
+            {
+                throw new ViolationException($"{broker.Process} reports {damage}.");
+            }
+        }
+    }
+
     public static List<StoredBatch> ReadLog(Log log)
     {
         List<StoredBatch> batches = [];

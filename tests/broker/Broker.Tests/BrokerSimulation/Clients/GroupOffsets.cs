@@ -5,7 +5,24 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 
 internal static class GroupOffsets
 {
-    /// <returns>-1 if the group has no offset for the partition.</returns>
+    public const long NoOffset = -1;
+
+    public static OffsetCommitRequest CreateCommit(string groupId, SimulatedPartition partition, long offset) => new()
+    {
+        GroupId = groupId,
+        Topics =
+        [
+            new()
+            {
+                TopicId = partition.TopicId,
+                Partitions = [new() { PartitionIndex = partition.Index, CommittedOffset = offset }],
+            },
+        ],
+    };
+
+    public static ErrorCode ErrorOf(OffsetCommitResponse response) => response.Topics[0].Partitions[0].ErrorCode;
+
+    /// <returns><see cref="NoOffset"/> if the group has no offset for the partition.</returns>
     public static async Task<long> FetchStableOffsetAsync(
         SimulatedClient client, string groupId, SimulatedPartition partition)
     {
@@ -21,7 +38,9 @@ internal static class GroupOffsets
                 },
             ],
         };
-        var response = await client.RouteToGroupCoordinator(groupId).SendAsync(request, ErrorOf);
+        var coordinator = client.RouteToGroupCoordinator(groupId);
+        var response = await coordinator.SendAsync(request, ErrorOf);
+        coordinator.Disconnect();
         return response.Groups[0].Topics[0].Partitions[0].CommittedOffset;
     }
 

@@ -4,6 +4,7 @@ internal enum FaultKind
 {
     Delay,
     Loss,
+    ConnectionResets,
     Isolation,
     OneWayCut,
     ClientCut,
@@ -16,6 +17,7 @@ internal enum FaultKind
     SlowDisk,
     FullDisk,
     FailingWrites,
+    FailingWritesOfAll,
     Damage,
     ClockStep,
     Reassignment,
@@ -100,6 +102,7 @@ internal sealed class FaultSchedule
     {
         FaultKind.Delay => () => _network.DelayPacketsAsync(duration),
         FaultKind.Loss => () => _network.LosePacketsAsync(duration),
+        FaultKind.ConnectionResets => () => _network.ResetConnectionsAsync(duration),
         FaultKind.Isolation => () => _network.IsolateNodeAsync(node.Machine, duration),
         FaultKind.OneWayCut => () => _network.CutOneWayAsync(node.Machine, duration),
         FaultKind.ClientCut => () => _network.CutClientsOneWayAsync(node.Machine, duration),
@@ -116,10 +119,12 @@ internal sealed class FaultSchedule
         FaultKind.CleanRestart => OnIdleNodes([node], () => _nodes.RestartCleanlyAsync(node, duration)),
         FaultKind.CleanRestartOfAll => OnAllIdleNodes(_nodes.RestartCleanlyAsync, duration),
         FaultKind.FailingWrites => OnIdleNodes([node], () => _nodes.FailSomeWritesAsync(node, duration)),
+        FaultKind.FailingWritesOfAll => OnEachIdleNode(each => _nodes.FailSomeWritesAsync(each, duration)),
         FaultKind.FullDisk => OnIdleNodes([node], () => _nodes.FillDiskAsync(node, duration)),
-        FaultKind.PowerCut when _cluster.HasDurableAcks =>
+        FaultKind.PowerCut when _cluster.Options.HasDurableAcks =>
             OnIdleNodes([node], () => _nodes.CutPowerAsync(node, duration)),
-        FaultKind.PowerCutOfAll when _cluster.HasDurableAcks => OnAllIdleNodes(_nodes.CutPowerAsync, duration),
+        FaultKind.PowerCutOfAll when _cluster.Options.HasDurableAcks =>
+            OnAllIdleNodes(_nodes.CutPowerAsync, duration),
         FaultKind.PowerCut => WithFullRedundancy(() => _nodes.CutPowerAsync(node, duration)),
         FaultKind.Damage => WithFullRedundancy(() => _nodes.DamageFileAsync(node, duration)),
         _ => null,
@@ -128,6 +133,12 @@ internal sealed class FaultSchedule
     private Func<Task>? OnAllIdleNodes(Func<SimulatedNode, TimeSpan, Task> fault, TimeSpan maxDuration) => OnIdleNodes(
         _cluster.Nodes,
         () => Task.WhenAll(_cluster.Nodes.Select(node => fault(node, Random.NextDuration(maxDuration)))));
+
+    private Func<Task>? OnEachIdleNode(Func<SimulatedNode, Task> fault)
+    {
+        var idleNodes = _cluster.Nodes.Except(_busyNodes).ToList();
+        return idleNodes.Count == 0 ? null : OnIdleNodes(idleNodes, () => Task.WhenAll(idleNodes.Select(fault)));
+    }
 
     private Func<Task>? OnIdleNodes(IReadOnlyList<SimulatedNode> nodes, Func<Task> fault)
     {

@@ -9,6 +9,7 @@ internal sealed class SimulatedSocket
 
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MaxDelayAfterReset = TimeSpan.FromSeconds(1);
 
     private readonly SimulatedNetwork _network;
     private readonly SimulatedProcess _owner;
@@ -71,10 +72,19 @@ internal sealed class SimulatedSocket
 
     public void Send(Frame frame)
     {
-        if (!IsClosed)
+        if (IsClosed)
         {
-            _owner.Loop.Trace.AddMessage(frame);
-            _outgoing.Send(() => _peer.ReceiveFrame(frame));
+            return;
+        }
+
+        _owner.Loop.Trace.AddMessage(frame);
+        _network.FrameBytes += frame.Body.Length;
+        var isReset = _owner.Random.Chance(_network.ResetShare);
+        var delay = isReset ? _owner.Random.NextDuration(MaxDelayAfterReset) : TimeSpan.Zero;
+        _outgoing.Send(() => _peer.ReceiveFrame(frame), delay);
+        if (isReset)
+        {
+            Close();
         }
     }
 
@@ -119,7 +129,8 @@ internal sealed class SimulatedSocket
         }
 
         var isReachable = _network.IsOpenBothWays(_owner.Machine, _peer._owner.Machine);
-        var isReset = isReachable && (_peer.IsClosed || !_peer._owner.IsAlive);
+        var hasPeerEnded = _peer.IsClosed || !_peer._owner.IsAlive;
+        var isReset = isReachable && hasPeerEnded && !_peer._outgoing.IsSending;
         if (isReset || _outgoing.IsBroken || failedProbes == MaxFailedProbes)
         {
             EndConnection();

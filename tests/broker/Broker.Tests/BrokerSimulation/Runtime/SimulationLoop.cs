@@ -29,11 +29,12 @@ internal sealed class SimulationLoop
     private long _stepCount;
     private int _clockReadsInStep;
 
-    public SimulationLoop(int seed, TraceLevel traceLevel)
+    /// <param name="hasIdleMachines">False to let the seed choose how long steps wait.</param>
+    public SimulationLoop(int seed, TraceLevel traceLevel, bool hasIdleMachines = false)
     {
         Seed = seed;
         Random = new Random(seed);
-        _maxUsualDelay = Random.Pick(MaxUsualDelays);
+        _maxUsualDelay = hasIdleMachines ? MaxUsualDelays[0] : Random.Pick(MaxUsualDelays);
         Trace = new SimulationTrace(traceLevel);
         World = new SimulatedProcess(this, new Machine(id: 0), "world");
         CurrentProcess = World;
@@ -136,7 +137,9 @@ internal sealed class SimulationLoop
         _escapes.MarkExecutionContext();
         try
         {
+            step.Owner.Meter?.BeginStep();
             RunWork(step.Work);
+            step.Owner.Meter?.EndStep();
         }
         catch (Exception error)
         {
