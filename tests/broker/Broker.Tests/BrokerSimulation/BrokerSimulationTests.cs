@@ -55,7 +55,8 @@ public sealed class BrokerSimulationTests
         var larger = new WorkPerBroker("at rest", 300, [41, 5, 300, 240, 30], TimeSpan.Zero);
 
         Assert.Equal(
-            ["'Controller: steps' per broker grows from 100 to 300 brokers: at rest."], larger.FindGrowthSince(smaller));
+            ["'Controller: steps' per broker grows from 100 to 300 brokers: at rest."],
+            larger.FindGrowthSince(smaller));
     }
 
     private static Task<ProgramResult> RunSimulatorAsync(params string[] arguments) => ExternalProgram.RunAsync(

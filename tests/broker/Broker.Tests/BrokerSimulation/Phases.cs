@@ -13,7 +13,8 @@ internal sealed class Phases(SimulatedProcess world)
         world.Log($"PHASE {phase}");
         if (await Task.WhenAny(work, world.DelayAsync(MaxDuration)) != work)
         {
-            throw new ViolationException($"No progress in {phase} for {MaxDuration.TotalSeconds} s: {describeProblem()}");
+            throw new ViolationException(
+                $"No progress in {phase} for {MaxDuration.TotalSeconds} s: {describeProblem()}");
         }
 
         await work;

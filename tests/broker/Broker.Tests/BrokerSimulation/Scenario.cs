@@ -46,12 +46,13 @@ internal sealed class Scenario(SimulationLoop loop)
         }
     }
 
-    /// <summary>Creates the plain workload and a random choice of the others.</summary>
+    /// <summary>Creates the workloads of plain records and offsets, and a random choice of the others.</summary>
     private async Task<List<IWorkload>> CreateWorkloadsAsync(SimulatedCluster cluster)
     {
         var admin = new TopicAdmin(cluster.CreateClient("setup"));
         var plain = await admin.CreateTopicAsync("plain", partitionCount: 2);
         List<IWorkload> workloads = [.. plain.Select(partition => new PlainRecordsWorkload(cluster, partition))];
+        workloads.Add(new OffsetWorkload(cluster, plain[0]));
         if (IsChosen())
         {
             workloads.Add(new TransactionWorkload(cluster, await admin.CreateTopicAsync("transactions", 2)));
@@ -65,7 +66,6 @@ internal sealed class Scenario(SimulationLoop loop)
         if (IsChosen())
         {
             workloads.Add(new ClassicGroupWorkload(cluster));
-            workloads.Add(new OffsetWorkload(cluster, plain[0]));
         }
 
         if (IsChosen())

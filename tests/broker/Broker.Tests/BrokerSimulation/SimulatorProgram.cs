@@ -22,7 +22,7 @@ internal static class SimulatorProgram
     public static string AssemblyPath => typeof(SimulatorProgram).Assembly.Location;
 
     /// <param name="arguments">
-    /// Options, and seeds such as <c>7</c> or <c>1-100</c>. With <see cref="ScaleOption"/>, the numbers are cluster sizes.
+    /// Options, and seeds such as <c>7</c> or <c>1-100</c>. With <see cref="ScaleOption"/>, numbers are sizes.
     /// </param>
     /// <returns>0 if every run has passed.</returns>
     private static int Main(string[] arguments)
@@ -76,7 +76,10 @@ internal static class SimulatorProgram
         List<string> growths = [];
         foreach (var size in sizes.Order())
         {
-            var loop = new SimulationLoop(seed: 1, ParseTraceLevel(options), hasIdleMachines: true);
+            var loop = new SimulationLoop(seed: 1, ParseTraceLevel(options), hasIdleMachines: true)
+            {
+                MaxClockReadsInStep = SimulationLoop.UsualMaxClockReadsInStep * size,
+            };
             var scenario = new ScaleScenario(loop, size);
             loop.Run(scenario.RunAsync);
             if (loop.Failure is { } failure)

@@ -20,6 +20,8 @@ internal sealed class SimulatedClient(SimulatedCluster cluster, SimulatedProcess
 
     public BrokerRoute RouteToAnyBroker() => new(cluster, process, () => Task.FromResult<int?>(PickBroker()));
 
+    public BrokerRoute RouteToBroker(int brokerId) => new(cluster, process, () => Task.FromResult<int?>(brokerId));
+
     public BrokerRoute RouteToLeader(SimulatedPartition partition) =>
         new(cluster, process, async () => (await TryDescribePartitionAsync(partition))?.LeaderId);
 

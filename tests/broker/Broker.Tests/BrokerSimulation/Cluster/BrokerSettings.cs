@@ -6,6 +6,7 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 internal static class BrokerSettings
 {
     public const int GroupSessionTimeoutMs = 6000;
+    public const int OffsetsPartitionCount = 2;
 
     public static readonly string DataPath = Path.GetFullPath("/data");
     public static readonly string MetadataPath = Path.GetFullPath("/metadata");
@@ -20,7 +21,7 @@ internal static class BrokerSettings
         "log.cleaner.min.cleanable.ratio=0.1",
         "metadata.log.max.record.bytes.between.snapshots=3000",
         "metadata.max.retention.bytes=6000",
-        "offsets.topic.num.partitions=2",
+        $"offsets.topic.num.partitions={OffsetsPartitionCount}",
         "transaction.state.log.num.partitions=1",
         "share.coordinator.state.topic.num.partitions=1",
         "transaction.abort.timed.out.transaction.cleanup.interval.ms=2000",

@@ -35,7 +35,14 @@ internal sealed class FaultSchedule
 
     private static readonly TimeSpan[] MaxIntervals = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3)];
 
+    /// <summary>
+    /// These strike single operations, and seldom one that matters. So most seeds begin with one of them, for half of
+    /// the period.
+    /// </summary>
+    private static readonly FaultKind[] LongKinds = [FaultKind.ConnectionResets, FaultKind.FailingWritesOfAll];
+
     private readonly SimulatedCluster _cluster;
+    private readonly List<Task> _faults = [];
     private readonly NetworkFaults _network;
     private readonly NodeFaults _nodes;
     private readonly AdminChanges _admin;
@@ -55,7 +62,7 @@ internal sealed class FaultSchedule
     }
 
     /// <summary>The faults that were started.</summary>
-    public int FaultCount { get; private set; }
+    public int FaultCount => _faults.Count;
 
     private SimulatedProcess World => _cluster.World;
 
@@ -65,25 +72,31 @@ internal sealed class FaultSchedule
     /// <returns>The faults, of which the last ones are still running.</returns>
     public async Task<List<Task>> StartFaultsAsync(TimeSpan period)
     {
-        List<Task> faults = [];
+        const double longFaultShare = 0.6;
+        if (Random.Chance(longFaultShare))
+        {
+            StartFaultIfAllowed(Random.Pick(LongKinds), period / 2);
+        }
+
         var maxInterval = Random.Pick(MaxIntervals);
         var end = World.Loop.Now + period;
         while (World.Loop.Now < end)
         {
-            var kind = Random.Pick(_kinds);
-            var node = PickNode();
-            var duration = Random.NextDuration(Random.Pick(MaxDurations));
-            if (FindFault(kind, node, duration) is { } fault)
-            {
-                FaultCount++;
-                World.Log($"FAULT {kind}, node {node.Id}, {duration.TotalSeconds:0.00} s");
-                faults.Add(World.ReportFailureOfAsync(fault));
-            }
-
+            StartFaultIfAllowed(Random.Pick(_kinds), Random.NextDuration(Random.Pick(MaxDurations)));
             await World.DelayUpToAsync(maxInterval);
         }
 
-        return faults;
+        return _faults;
+    }
+
+    private void StartFaultIfAllowed(FaultKind kind, TimeSpan duration)
+    {
+        var node = PickNode();
+        if (FindFault(kind, node, duration) is { } fault)
+        {
+            World.Log($"FAULT {kind}, node {node.Id}, {duration.TotalSeconds:0.00} s");
+            _faults.Add(World.ReportFailureOfAsync(fault));
+        }
     }
 
     private SimulatedNode PickNode()

@@ -4,7 +4,6 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 internal sealed class NetworkFaults(SimulatedCluster cluster)
 {
     private const double MaxLossShare = 0.2;
-    private const double MaxResetShare = 0.15;
 
     private static readonly TimeSpan MaxExtraDelay = TimeSpan.FromMilliseconds(150);
 
@@ -24,15 +23,10 @@ internal sealed class NetworkFaults(SimulatedCluster cluster)
         Network.LossShare = 0;
     }
 
-    /// <summary>
-    /// Like a failing proxy, resets the sender's end of a connection, and delivers its last frame late. So requests
-    /// arrive after their retries.
-    /// </summary>
-    public async Task ResetConnectionsAsync(TimeSpan duration)
+    public Task ResetConnectionsAsync(TimeSpan duration)
     {
-        Network.ResetShare = cluster.World.Random.NextDouble() * MaxResetShare;
-        await cluster.World.DelayAsync(duration);
-        Network.ResetShare = 0;
+        Network.Resets.EnableFor(duration);
+        return cluster.World.DelayAsync(duration);
     }
 
     /// <summary>Cuts a node off from the other nodes. Clients still reach it, so they meet a replaced leader.</summary>

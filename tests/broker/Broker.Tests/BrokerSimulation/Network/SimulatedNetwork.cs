@@ -14,8 +14,7 @@ internal sealed class SimulatedNetwork(SimulationLoop loop)
 
     public TimeSpan MaxExtraDelay { get; set; }
 
-    /// <summary>The share of the frames after which the sender's end of the connection is reset.</summary>
-    public double ResetShare { get; set; }
+    public ConnectionResets Resets { get; } = new(loop);
 
     /// <summary>All that connections have carried, including their setup. Heartbeats and probes do not count.</summary>
     public long MessageCount { get; set; }

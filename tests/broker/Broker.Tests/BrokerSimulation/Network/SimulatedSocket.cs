@@ -9,7 +9,6 @@ internal sealed class SimulatedSocket
 
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan MaxDelayAfterReset = TimeSpan.FromSeconds(1);
 
     private readonly SimulatedNetwork _network;
     private readonly SimulatedProcess _owner;
@@ -70,7 +69,7 @@ internal sealed class SimulatedSocket
         }
     }
 
-    public void Send(Frame frame)
+    public void Send(Frame frame, TimeSpan delay = default)
     {
         if (IsClosed)
         {
@@ -79,13 +78,7 @@ internal sealed class SimulatedSocket
 
         _owner.Loop.Trace.AddMessage(frame);
         _network.FrameBytes += frame.Body.Length;
-        var isReset = _owner.Random.Chance(_network.ResetShare);
-        var delay = isReset ? _owner.Random.NextDuration(MaxDelayAfterReset) : TimeSpan.Zero;
         _outgoing.Send(() => _peer.ReceiveFrame(frame), delay);
-        if (isReset)
-        {
-            Close();
-        }
     }
 
     public void Close()

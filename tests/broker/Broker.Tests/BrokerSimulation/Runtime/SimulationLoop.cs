@@ -6,13 +6,13 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 /// </summary>
 internal sealed class SimulationLoop
 {
+    public const int UsualMaxClockReadsInStep = 700;
+
     /// <summary>Far more than any run needs. A run that gets here has a loop that never waits.</summary>
     private const long MaxSteps = 20_000_000;
 
     /// <summary>The share of the steps that wait for a processor, as behind a preempted thread.</summary>
     private const double StallShare = 0.002;
-
-    private const int MaxClockReadsInStep = 700;
 
     private static readonly TimeSpan ClockReadDuration = TimeSpan.FromMicroseconds(1);
     private static readonly TimeSpan MaxStall = TimeSpan.FromMilliseconds(100);
@@ -44,6 +44,9 @@ internal sealed class SimulationLoop
     public static SimulationLoop? Running { get; private set; }
 
     public int Seed { get; }
+
+    /// <summary>A step that reads the clock this often counts as spinning.</summary>
+    public int MaxClockReadsInStep { get; init; } = UsualMaxClockReadsInStep;
 
     public Random Random { get; }
 

@@ -10,7 +10,7 @@ internal sealed class WorkMeter
 
     public long AllocatedBytes { get; private set; }
 
-    /// <summary>Real time, which differs between runs. It includes the compiler's and the collector's threads.</summary>
+    /// <summary>Differs between runs, and includes the threads of the JIT compiler and the collector.</summary>
     public TimeSpan CpuTime { get; private set; }
 
     public void BeginStep()

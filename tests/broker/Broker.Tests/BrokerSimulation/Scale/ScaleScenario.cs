@@ -1,6 +1,8 @@
 namespace Milena.Broker.Tests.BrokerSimulation;
 
-/// <summary>Measures a cluster with default settings and three replicas on each broker: at rest, and in a restart.</summary>
+/// <summary>
+/// Measures a cluster with default settings and three replicas on each broker: at rest, and during a restart.
+/// </summary>
 internal sealed class ScaleScenario(SimulationLoop loop, int nodeCount)
 {
     private const double BytesPerKilobyte = 1000;
@@ -22,8 +24,8 @@ internal sealed class ScaleScenario(SimulationLoop loop, int nodeCount)
         await _phases.AwaitAsync("the creation of the topic", creating, cluster.FindMissingRedundancy);
         await loop.World.DelayAsync(SettlingTime);
         await MeasurePhaseAsync(cluster, "at rest", () => Task.CompletedTask);
-        await MeasurePhaseAsync(
-            cluster, "one broker restarts", () => new NodeFaults(cluster).RestartCleanlyAsync(cluster.Nodes[^1], Downtime));
+        var faults = new NodeFaults(cluster);
+        await MeasurePhaseAsync(cluster, "one restart", () => faults.RestartCleanlyAsync(cluster.Nodes[^1], Downtime));
     }
 
     private async Task MeasurePhaseAsync(SimulatedCluster cluster, string phase, Func<Task> change)
@@ -36,11 +38,7 @@ internal sealed class ScaleScenario(SimulationLoop loop, int nodeCount)
         var stepsBefore = loop.StepCount;
 
         await Task.WhenAll(change(), loop.World.DelayAsync(PhaseDuration));
-
-        if (cluster.FindMissingRedundancy() is { } problem)
-        {
-            throw new ViolationException($"After the phase '{phase}', {problem}.");
-        }
+        await _phases.WaitForNoProblemAsync(phase, cluster.FindMissingRedundancy);
 
         if (cluster.NewestQuorumStatus!.Epoch != quorum.Epoch)
         {

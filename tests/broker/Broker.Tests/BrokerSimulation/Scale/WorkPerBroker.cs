@@ -25,5 +25,6 @@ internal sealed record WorkPerBroker(string Phase, int NodeCount, double[] Count
     /// <returns>A sentence for each count that is clearly higher than in the smaller cluster.</returns>
     public IEnumerable<string> FindGrowthSince(WorkPerBroker smaller) => Columns.Index()
         .Where(column => Counts[column.Index] > smaller.Counts[column.Index] * MaxGrowth)
-        .Select(column => $"'{column.Item}' per broker grows from {smaller.NodeCount} to {NodeCount} brokers: {Phase}.");
+        .Select(column => column.Item)
+        .Select(name => $"'{name}' per broker grows from {smaller.NodeCount} to {NodeCount} brokers: {Phase}.");
 }

@@ -36,9 +36,8 @@ internal sealed class ConsumerGroupWorkload(SimulatedCluster cluster, SimulatedP
 
     public Task RunAsync()
     {
-        var observer = new ConsumerGroupObserver(_client, GroupId, partitions);
-        return _client.Process.RunAllAsync(
-            [() => observer.ObserveUntilAsync(() => IsDone), .. Enumerable.Repeat(RunConsumerAsync, MemberCount)]);
+        cluster.World.Spawn(new ConsumerGroupLogCheck(cluster, GroupId).RunAsync);
+        return _client.Process.RunAllAsync([.. Enumerable.Repeat(RunConsumerAsync, MemberCount)]);
     }
 
     public async Task CheckAsync()

@@ -37,7 +37,7 @@ internal sealed class OffsetWorkload(SimulatedCluster cluster, SimulatedPartitio
         var request = GroupOffsets.CreateCommit(GroupOf(offset), partition, offset);
         var response = await coordinator.TrySendAsync(request, GroupOffsets.ErrorOf);
         coordinator.Disconnect();
-        if (response is null && await FetchOffsetAsync(offset) == GroupOffsets.NoOffset)
+        if (response is null && !await IsShownByAnyBrokerAsync(offset))
         {
             return false;
         }
@@ -46,15 +46,21 @@ internal sealed class OffsetWorkload(SimulatedCluster cluster, SimulatedPartitio
         return true;
     }
 
-    private async Task CheckOffsetAsync(long offset)
+    /// <summary>A replaced coordinator may still respond, but must show nothing that its successor lacks.</summary>
+    private async Task<bool> IsShownByAnyBrokerAsync(long offset)
     {
-        var stored = await FetchOffsetAsync(offset);
-        if (stored != offset)
-        {
-            throw new ViolationException($"A coordinator has confirmed the offset {offset}, and its group has {stored}.");
-        }
+        var fetches = cluster.Nodes.Select(
+            node => GroupOffsets.TryFetchStableOffsetAsync(_client.RouteToBroker(node.Id), GroupOf(offset), partition));
+        var shown = await Task.WhenAll(fetches);
+        return shown.Contains(offset);
     }
 
-    private Task<long> FetchOffsetAsync(long offset) =>
-        GroupOffsets.FetchStableOffsetAsync(_client, GroupOf(offset), partition);
+    private async Task CheckOffsetAsync(long offset)
+    {
+        var stored = await GroupOffsets.FetchStableOffsetAsync(_client, GroupOf(offset), partition);
+        if (stored != offset)
+        {
+            throw new ViolationException($"The offset {offset} was confirmed, and its group has {stored}.");
+        }
+    }
 }

@@ -14,7 +14,7 @@ internal sealed class PlainRecordsWorkload(SimulatedCluster cluster, SimulatedPa
 
     private readonly SimulatedClient _client = cluster.CreateClient($"plain-{partition.Index}");
 
-    /// <summary>How much of the log a deletion may take. With all of it, the start moves into unsynced records.</summary>
+    /// <summary>How much a deletion may take. With all, the log start moves into unsynced records.</summary>
     private readonly double _maxDeletedShare = cluster.World.Random.Pick([0.5, 1]);
     private long _createdCount;
     private long _acknowledgedCount;
