@@ -6,7 +6,7 @@ namespace Milena.Settings;
 /// </summary>
 public static class OwnBrokerSettings
 {
-    /// <summary>Whether replicas move to brokers that join.</summary>
+    /// <summary>Whether replicas move to brokers that join, and off disks that fill.</summary>
     public const string BalancerEnable = "milena.balancer.enable";
 
     /// <summary>The controller starts no further move while this many partitions are being reassigned.</summary>

@@ -38,6 +38,10 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
     /// <summary>Whether this node hears the broker itself. A fenced broker stays fenced until it does.</summary>
     public Func<BrokerRegistration, bool> IsPresent { get; init; } = _ => true;
 
+    /// <summary>Asks a broker for the sizes of all its logs and disks; null if it does not respond.</summary>
+    public Func<int, Task<DescribeLogDirsResponse?>> DescribeLogDirsAsync { get; init; } =
+        _ => Task.FromResult<DescribeLogDirsResponse?>(new DescribeLogDirsResponse());
+
     /// <summary>Whether a node id belongs to a quorum voter. An initial voter may not have registered yet.</summary>
     public Func<int, bool> IsVoter { get; init; } = _ => false;
 

@@ -12,6 +12,10 @@ public static class Reassignment
     public static bool IsInProgress(PartitionRegistration partition) =>
         partition.AddingReplicas.Length + partition.RemovingReplicas.Length > 0;
 
+    /// <summary>The replicas that the partition has when its reassignment, if any, has ended.</summary>
+    internal static ImmutableArray<int> GetTarget(PartitionRegistration partition) =>
+        IsInProgress(partition) ? partition.Replicas.RemoveRange(partition.RemovingReplicas) : partition.Replicas;
+
     /// <summary>
     /// The partition with a reassignment to <paramref name="target"/> started. Replaces a running reassignment.
     /// </summary>

@@ -1,3 +1,4 @@
+using Milena.Metadata.Controller.Balancing;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Protocol;
@@ -25,6 +26,7 @@ public static class AlterPartitionReassignmentsDecision
 
         var changes = context.CreatePartitionChanges(image, mayLead: _ => true);
         var records = new Dictionary<(string, int), PartitionChangeRecord>();
+        var handovers = new List<IMessage>();
         foreach (var topic in request.Topics)
         {
             response.Responses.Add(new()
@@ -34,6 +36,12 @@ public static class AlterPartitionReassignmentsDecision
                 {
                     var error = ReassignPartition(
                         image, topic.Name, wanted, request.AllowReplicationFactorChange, changes, records);
+                    if (error is null)
+                    {
+                        var found = image.TopicsByName[topic.Name];
+                        handovers.AddRange(BalancerRecords.HandOverToOperator(image, found, wanted.PartitionIndex));
+                    }
+
                     return new AlterPartitionReassignmentsResponse.ReassignablePartitionResponse
                     {
                         PartitionIndex = wanted.PartitionIndex,
@@ -44,7 +52,7 @@ public static class AlterPartitionReassignmentsDecision
             });
         }
 
-        return new Decision([.. records.Values], response);
+        return new Decision([.. records.Values, .. handovers], response);
     }
 
     private static (ErrorCode Error, string? Message)? ReassignPartition(

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Host.Configuration;
 using Milena.Host.Health;
+using Milena.Metadata.Controller.Balancing;
 using Milena.Model;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -48,6 +49,22 @@ public sealed class BalancerTests
         await cluster.StopAsync(3);
         await load.WhenMoreAreAcknowledgedAsync(20);
         Assert.Equal(0, await load.LostAsync(askedAt: 1));
+    }
+
+    [Fact]
+    public async Task A_decommission_moves_nothing_to_a_disk_without_room_and_says_so()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync(2);
+        Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1, Partitions).ErrorCode);
+        SetBrokerConfig(cluster, null, "milena.balancer.settle.ms", "0");
+        SetBrokerConfig(cluster, 1, DiskReserve.Setting, $"{1L << 60}");
+
+        SetBrokerConfig(cluster, 2, "milena.broker.decommission", "true");
+
+        await cluster.WhenAsync(
+            () => DecommissionProgress.Of(cluster[2].Metadata.Current) is [{ WithoutRoom: Partitions / 2 }],
+            () => "node 2 knows that its replicas find no room");
+        Assert.Equal(Partitions / 2, CountReplicas(cluster, 2));
     }
 
     private static void SetBrokerConfig(InProcessCluster cluster, int? broker, string name, string value) =>

@@ -4,18 +4,22 @@ using Milena.Metadata.Image;
 namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Plans the partition moves that empty decommissioned brokers and even out the others. Pure and deterministic.
+/// Plans the partition moves that empty decommissioned brokers, relieve filling disks and even out the brokers. Pure
+/// and deterministic.
 /// </summary>
 /// <remarks>
 /// The goals, in order of priority:
 /// <list type="number">
-/// <item>A decommissioned broker keeps no replica.</item>
+/// <item>No replica moves to a broker that lacks the room for it: see <see cref="DiskLoad"/>.</item>
 /// <item>No partition spans fewer racks than before, unless the last broker of a rack is decommissioned.</item>
+/// <item>A decommissioned broker keeps no replica.</item>
+/// <item>No disk is fuller than <see cref="DiskLoad.ReliefFill"/>.</item>
 /// <item>Replica counts are even, within <see cref="Tolerance"/>, among the brokers that accept replicas.</item>
-/// <item>Preferred leader counts are even in the same way.</item>
+/// <item>Bytes are even, within <see cref="BytesPlanner.Tolerance"/>.</item>
+/// <item>Preferred leader counts are even, like replica counts.</item>
 /// </list>
-/// No partition moves twice, and a partition that is being reassigned or has no leader does not move. Planning again
-/// on the result of a plan gives no moves. The planner counts replicas, not bytes.
+/// No partition moves twice in a plan, and one that is being reassigned or has no leader does not move. A plan does not
+/// use the room that its own moves free, so a later plan may find more.
 /// </remarks>
 public static class BalancePlanner
 {
@@ -25,13 +29,21 @@ public static class BalancePlanner
     /// </summary>
     private const double ToleranceFraction = 0.05;
 
-    public static ImmutableArray<PartitionMove> Plan(MetadataImage image, BalanceGoal goal)
+    /// <summary>Plans by replica counts alone.</summary>
+    public static ImmutableArray<PartitionMove> Plan(MetadataImage image, BalanceGoal goal) =>
+        Plan(image, goal, DiskUsage.WithoutLimits(image)).Moves;
+
+    internal static BalancePlan Plan(MetadataImage image, BalanceGoal goal, DiskUsage usage)
     {
-        var map = new ReplicaMap(image, goal);
-        foreach (var partition in map.Partitions.Where(
-            partition => Array.Exists(partition.Replicas, broker => map.IsLeaving[broker])))
+        var map = new ReplicaMap(image, goal, usage);
+        var unplacedByBroker = DrainPlanner.EmptyLeavingBrokers(map);
+        var unrelieved = new List<int>();
+        foreach (var id in goal.Filling)
         {
-            MoveOffLeavingBrokers(map, partition);
+            if (!ReliefPlanner.TryRelieveBroker(map, map.IndexOf(id)))
+            {
+                unrelieved.Add(id);
+            }
         }
 
         if (goal.Even && map.Targets.Length > 1)
@@ -42,6 +54,7 @@ public static class BalancePlanner
                 // Repeat: the last moves may have made space for replicas that could not move before.
             }
 
+            BytesPlanner.EvenOutBytes(map);
             var leaderTolerance = Tolerance(
                 map.Targets.Sum(broker => map.PreferredLeaderCounts[broker]), map.Targets.Length);
             while (BalancePreferredLeaders(map, leaderTolerance))
@@ -50,78 +63,11 @@ public static class BalancePlanner
             }
         }
 
-        return map.ListMoves();
+        return new BalancePlan(map.ListMoves(), unplacedByBroker, unrelieved);
     }
 
     /// <summary>By how many replicas or leaders the fullest broker may exceed the emptiest.</summary>
     public static int Tolerance(int total, int brokers) => Math.Max(1, (int)(total * ToleranceFraction / brokers));
-
-    /// <summary>
-    /// Moves all of the partition's replicas off leaving brokers. If there are too few other brokers it moves none: a
-    /// partial move would not finish the job.
-    /// </summary>
-    private static void MoveOffLeavingBrokers(ReplicaMap map, ReplicaMap.Place partition)
-    {
-        var staying = partition.Replicas.Where(broker => !map.IsLeaving[broker]).ToList();
-        var leavingCount = partition.Replicas.Length - staying.Count;
-        if (map.Targets.Count(broker => !partition.HasReplicaOn(broker)) < leavingCount)
-        {
-            return;
-        }
-
-        var lostLeader = map.IsLeaving[partition.Replicas[0]];
-        var rackCount = map.CountRacks(partition.Replicas);
-        for (var position = 0; position < partition.Replicas.Length; position++)
-        {
-            if (map.IsLeaving[partition.Replicas[position]])
-            {
-                var target = PickTarget(map, staying, rackCount);
-                staying.Add(target);
-                map.ReplaceReplica(partition, position, target);
-            }
-        }
-
-        if (lostLeader)
-        {
-            // Choose the new preferred leader among the original replicas that stay, if there are any, because they
-            // already have the records. They are at the start of the list.
-            var retainedCount = staying.Count - leavingCount;
-            var candidates = staying.Take(retainedCount > 0 ? retainedCount : leavingCount);
-            // The first replica's leader count already includes this partition, so subtract it for a fair comparison.
-            var next = candidates.MinBy(
-                broker => map.PreferredLeaderCounts[broker] - (broker == partition.Replicas[0] ? 1 : 0));
-            map.MakePreferredLeader(partition, Array.IndexOf(partition.Replicas, next));
-        }
-    }
-
-    /// <summary>Picks the least loaded broker, and prefers a new rack while the partition spans too few.</summary>
-    private static int PickTarget(ReplicaMap map, List<int> chosen, int minRackCount)
-    {
-        var replicas = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(chosen);
-        var needsRack = map.CountRacks(replicas) < minRackCount;
-        var best = -1;
-        var bestIsNewRack = false;
-        foreach (var broker in map.Targets)
-        {
-            if (replicas.Contains(broker))
-            {
-                continue;
-            }
-
-            var isNewRack = needsRack && !map.IsOnRackOf(replicas, broker);
-            var improvesRackSpread = isNewRack && !bestIsNewRack;
-            var isEmptier = best >= 0
-                && isNewRack == bestIsNewRack
-                && map.ReplicaCounts[broker] < map.ReplicaCounts[best];
-            if (best < 0 || improvesRackSpread || isEmptier)
-            {
-                best = broker;
-                bestIsNewRack = isNewRack;
-            }
-        }
-
-        return best;
-    }
 
     /// <summary>
     /// Moves replicas from the fullest to the emptiest broker, as long as two brokers differ by more than the tolerance
@@ -129,7 +75,7 @@ public static class BalancePlanner
     /// </summary>
     private static bool BalanceReplicas(ReplicaMap map, int tolerance)
     {
-        var partitionsByBroker = ListPartitionsByTarget(map);
+        var partitionsByBroker = map.ListPartitionsByTarget();
         // For each pair of source and target broker, the index at which the search in the source's partitions resumes.
         var searchPositions = new Dictionary<(int Source, int Target), int>();
         var remainingTargets = map.Targets.ToList();
@@ -183,12 +129,9 @@ public static class BalancePlanner
         for (var next = searchPositions.GetValueOrDefault((source, target)); next < sourcePartitions.Count; next++)
         {
             var partition = sourcePartitions[next];
-            var position = Array.IndexOf(partition.Replicas, source);
-            if (position >= 0
-                && !partition.HasReplicaOn(target)
-                && KeepsRackSpread(map, partition.Replicas, position, target))
+            if (map.MayMove(partition, source, target))
             {
-                map.ReplaceReplica(partition, position, target);
+                map.MoveReplica(partition, source, target);
                 searchPositions[(source, target)] = next + 1;
                 return true;
             }
@@ -196,33 +139,6 @@ public static class BalancePlanner
 
         searchPositions[(source, target)] = sourcePartitions.Count;
         return false;
-    }
-
-    private static bool KeepsRackSpread(ReplicaMap map, ReadOnlySpan<int> replicas, int position, int target)
-    {
-        Span<int> after = stackalloc int[replicas.Length];
-        replicas.CopyTo(after);
-        after[position] = target;
-        return map.CountRacks(after) >= map.CountRacks(replicas);
-    }
-
-    private static List<ReplicaMap.Place>[] ListPartitionsByTarget(ReplicaMap map)
-    {
-        var lists = new List<ReplicaMap.Place>[map.BrokerCount];
-        foreach (var broker in map.Targets)
-        {
-            lists[broker] = [];
-        }
-
-        foreach (var partition in map.Partitions)
-        {
-            foreach (var broker in partition.Replicas)
-            {
-                lists[broker]?.Add(partition);
-            }
-        }
-
-        return lists;
     }
 
     /// <summary>

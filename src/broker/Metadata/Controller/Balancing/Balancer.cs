@@ -5,12 +5,12 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Empties decommissioned brokers and evens out the others after a broker has joined, a few partitions at a time. No
-/// I/O, no clock of its own.
+/// Empties decommissioned brokers, relieves disks that fill, and evens out the brokers after one has joined, a few
+/// partitions at a time. It never waits, and has no clock of its own.
 /// </summary>
 /// <remarks>
-/// Lives as long as one controller, and remembers the moves that this controller started. A plan is kept until all its
-/// moves have started or the brokers change. Each move is checked again before it starts.
+/// Lives as long as one controller; its moves are in the metadata. A plan is kept until all its moves have started or
+/// the brokers change. Each move is checked again before it starts.
 /// </remarks>
 /// <param name="clock">A monotonic clock with any origin.</param>
 /// <param name="log">Receives messages for the operator, one sentence each.</param>
@@ -26,12 +26,12 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     private const int MaxChangesPerCall = 500;
 
     private readonly BrokerUptimes _uptimes = new();
-    private readonly BalancerMoves _ownMoves = new();
-    private readonly Dictionary<int, string> _reportedStateByBroker = [];
+    private readonly BalancerMoves _ownMoves = new(log);
+    private readonly DiskUsageSampler _sampler = new(log);
+    private readonly BalancerReports _reports = new(log);
     private readonly Queue<PartitionMove> _plannedMoves = new();
     private string _membershipKey = "";
     private string _planInputsKey = "";
-    private string _reportedUnsettledBrokers = "";
     private TimeSpan _nextPlanAt;
     private string? _lastBalancedMembershipKey;
 
@@ -42,22 +42,51 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         var now = clock();
         _uptimes.TrackPresence(image, now);
         var progress = DecommissionProgress.Of(image);
-        var changes = context.CreatePartitionChanges(image, mayLead: _ => true);
-        var (records, notes) = _ownMoves.ReconcileMoves(image, changes, now);
-        foreach (var note in notes.Concat(ReportProgress(progress)))
-        {
-            log(note);
-        }
+        _reports.ReportProgress(progress);
+        var removals = _ownMoves.Load(image, now).Take(MaxChangesPerCall);
+        return [.. removals, .. ChangePartitions(image, context, progress, now)];
+    }
 
+    /// <summary>Takes the first step that is due: cancels moves, hands over leaders, or starts moves.</summary>
+    private List<IMessage> ChangePartitions(
+        MetadataImage image, ControllerContext context, ImmutableArray<DecommissionProgress> progress, TimeSpan now)
+    {
+        var isDraining = progress.Any(broker => !broker.IsEmpty);
+        var needsUsage = isDraining || BalancerSettings.IsEnabled(image) || _ownMoves.AreRunning;
+        var usage = needsUsage ? _sampler.Sample(image, context, now) : null;
+        var load = new Lazy<DiskLoad>(() => new DiskLoad(image, usage!));
+        var changes = context.CreatePartitionChanges(image, mayLead: _ => true);
+        var records = _ownMoves.CancelStuckMoves(
+            image, changes, id => usage is not null && load.Value.IsOverbooked(id), now);
         var leaving = progress.Select(broker => broker.BrokerId).ToImmutableSortedSet();
         if (records.Count == 0 && !leaving.IsEmpty)
         {
             records = LeaderDrain.MoveLeadersAway(image, context, leaving, MaxChangesPerCall);
         }
 
-        return records.Count == 0
-            ? StartPlannedMoves(image, changes, UpdateGoal(image, leaving, now), progress, now)
-            : records;
+        if (records.Count > 0)
+        {
+            return records;
+        }
+
+        var goal = UpdateGoal(image, leaving, usage, now);
+        if (!isDraining && !goal.Even && goal.Filling.IsEmpty)
+        {
+            return [.. BalancerRecords.WriteUnplaced(image, ImmutableDictionary<int, int>.Empty)];
+        }
+
+        if (usage is null)
+        {
+            return [];
+        }
+
+        if (_plannedMoves.Count == 0 && now >= _nextPlanAt)
+        {
+            records.AddRange(PlanMoves(image, goal, usage, now));
+        }
+
+        records.AddRange(StartPlannedMoves(image, changes, usage, load));
+        return records;
     }
 
     /// <summary>
@@ -65,7 +94,7 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     /// been up for the settle time, and only once per membership change, so that neither an outage nor a new topic
     /// causes moves.
     /// </summary>
-    private BalanceGoal UpdateGoal(MetadataImage image, ImmutableSortedSet<int> leaving, TimeSpan now)
+    private BalanceGoal UpdateGoal(MetadataImage image, ImmutableSortedSet<int> leaving, DiskUsage? usage, TimeSpan now)
     {
         var settled = _uptimes.GetBrokersPresentSince(now - BalancerSettings.Settle(image));
         var staying = image.Brokers.Keys.Where(id => !leaving.Contains(id)).ToList();
@@ -81,13 +110,17 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
 
         var isDue = isEnabled && _lastBalancedMembershipKey != _membershipKey;
         ImmutableSortedSet<int> unsettled = [.. staying.Where(id => !settled.ContainsKey(id))];
-        ReportWaiting(isDue ? string.Join(',', unsettled) : "");
-        var goal = new BalanceGoal(leaving, isDue && unsettled.IsEmpty)
+        _reports.ReportWaiting(isDue ? string.Join(',', unsettled) : "");
+        var isReady = unsettled.IsEmpty && usage is not null && staying.TrueForAll(usage.IsMeasured);
+        var goal = new BalanceGoal(leaving, isDue && isReady)
         {
             Resting = unsettled,
             IsHeld = _ownMoves.IsHeld,
+            HasLeft = _ownMoves.HasLeft,
+            Filling = isEnabled && usage is not null ? FindFillingBrokers(staying, usage, now) : [],
         };
-        var planInputsKey = $"{_membershipKey} without {string.Join(' ', leaving)}, {goal.Even}";
+        var planInputsKey = $"{_membershipKey} without {string.Join(' ', leaving)}, {goal.Even}, "
+            + $"filling {string.Join(' ', goal.Filling)}, measured {string.Join(' ', usage?.MeasuredBrokers ?? [])}";
         if (_planInputsKey != planInputsKey)
         {
             _planInputsKey = planInputsKey;
@@ -98,63 +131,66 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         return goal;
     }
 
-    private List<IMessage> StartPlannedMoves(
-        MetadataImage image,
-        PartitionChanges changes,
-        BalanceGoal goal,
-        ImmutableArray<DecommissionProgress> progress,
-        TimeSpan now)
+    /// <summary>
+    /// Leaves out a broker that has just lost a replica, because files that await deletion make its disk seem smaller.
+    /// </summary>
+    private ImmutableSortedSet<int> FindFillingBrokers(List<int> brokers, DiskUsage usage, TimeSpan now) =>
+    [
+        .. brokers.Where(id => usage.DisksOf(id).Any(disk => disk.Bytes > disk.BytesAt(DiskLoad.ReliefFill)))
+            .Where(id => !_ownMoves.MayBeDeleting(id, now)),
+    ];
+
+    /// <returns>The records that tell all nodes which replicas have found no room.</returns>
+    private IEnumerable<IMessage> PlanMoves(MetadataImage image, BalanceGoal goal, DiskUsage usage, TimeSpan now)
     {
-        if (!goal.Even && progress.All(broker => broker.IsEmpty))
+        var plan = BalancePlanner.Plan(image, goal, usage);
+        foreach (var move in plan.Moves)
         {
-            return [];
+            _plannedMoves.Enqueue(move);
         }
 
-        if (_plannedMoves.Count == 0 && now >= _nextPlanAt)
+        if (plan.Moves.IsEmpty)
         {
-            PlanMoves(image, goal, now);
+            _nextPlanAt = now + PlanPause;
+            // Running moves may free room, and the replicas of an unregistered broker must not be given up.
+            if (goal.Even && !_ownMoves.AreRunning && plan.UnplacedByBroker.Count == 0)
+            {
+                _lastBalancedMembershipKey = _membershipKey;
+            }
         }
 
+        _reports.ReportLackOfRoom(image, plan);
+        return BalancerRecords.WriteUnplaced(image, plan.UnplacedByBroker);
+    }
+
+    private List<IMessage> StartPlannedMoves(
+        MetadataImage image, PartitionChanges changes, DiskUsage usage, Lazy<DiskLoad> load)
+    {
         var records = new List<IMessage>();
         var freeSlots = _plannedMoves.Count == 0
             ? 0
             : BalancerSettings.PartitionsInFlight(image) - CountRunningReassignments(image);
         while (freeSlots > 0 && records.Count < MaxChangesPerCall && _plannedMoves.TryDequeue(out var move))
         {
-            if (TryStartMove(image, changes, goal, move) is { } record)
+            var size = usage.SizeOf(move.TopicId, move.Partition);
+            if (CreateStartRecord(image, changes, move) is not { } record || !TryBookRoom(image, load.Value, move, size))
             {
-                records.Add(record);
-                if (move.Copies)
-                {
-                    freeSlots--;
-                }
+                continue;
+            }
+
+            records.Add(record);
+            if (move.Copies)
+            {
+                records.Add(_ownMoves.RecordStart(image, move));
+                freeSlots--;
             }
         }
 
         return records;
     }
 
-    private void PlanMoves(MetadataImage image, BalanceGoal goal, TimeSpan now)
-    {
-        var plan = BalancePlanner.Plan(image, goal);
-        foreach (var move in plan)
-        {
-            _plannedMoves.Enqueue(move);
-        }
-
-        if (plan.IsEmpty)
-        {
-            _nextPlanAt = now + PlanPause;
-            if (goal.Even)
-            {
-                _lastBalancedMembershipKey = _membershipKey;
-            }
-        }
-    }
-
     /// <returns>Null if the partition has changed since the move was planned.</returns>
-    private PartitionChangeRecord? TryStartMove(
-        MetadataImage image, PartitionChanges changes, BalanceGoal goal, PartitionMove move)
+    private PartitionChangeRecord? CreateStartRecord(MetadataImage image, PartitionChanges changes, PartitionMove move)
     {
         if (image.FindTopic(move.TopicId) is not { } topic || topic.Find(move.Partition) is not { } partition)
         {
@@ -164,25 +200,33 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         var isAsPlanned = partition.Replicas.SequenceEqual(move.From) && !Reassignment.IsInProgress(partition);
         if (!isAsPlanned
             || partition.Leader == PartitionRegistration.NoLeader
-            || goal.IsHeld(move.TopicId, move.Partition))
+            || _ownMoves.IsHeld(move.TopicId, move.Partition))
         {
             return null;
         }
 
-        var reassigning = Reassignment.Begin(partition, move.To);
-        var record = changes.ChangePartition(topic, move.Partition, partition, reassigning);
-        if (record is not null && move.Copies)
+        return changes.ChangePartition(topic, move.Partition, partition, Reassignment.Begin(partition, move.To));
+    }
+
+    /// <returns>False if the partition or a new broker's other logs have grown too much since the plan.</returns>
+    private static bool TryBookRoom(MetadataImage image, DiskLoad load, PartitionMove move, PartitionSize size)
+    {
+        var isDrain = move.From.Any(id => BalancerSettings.IsGoneOrLeaving(image, id));
+        var fill = isDrain ? DiskLoad.MaxFill : DiskLoad.TargetFill;
+        var newBrokers = move.To.Except(move.From).ToList();
+        if (!newBrokers.TrueForAll(id => load.Fits(size, id, fill)))
         {
-            _ownMoves.Add(move, reassigning);
+            return false;
         }
 
-        return record;
+        newBrokers.ForEach(id => load.Add(size, id));
+        return true;
     }
 
     /// <summary>
     /// Counts the running reassignments, including an operator's, because they share the network. A reassignment that
     /// waits for an absent broker uses no network and may wait forever, so it is not counted. The exception is a move
-    /// that this balancer started, because the balancer cancels such a move after a timeout.
+    /// that the balancer started, because the balancer cancels such a move after a timeout.
     /// </summary>
     private int CountRunningReassignments(MetadataImage image)
     {
@@ -198,7 +242,7 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
                 }
 
                 var isCopying = adding.All(id => image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced);
-                if (isCopying || _ownMoves.Has(topic.Id, index))
+                if (isCopying || _ownMoves.IsRunning(topic.Id, index))
                 {
                     count++;
                 }
@@ -206,45 +250,5 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         }
 
         return count;
-    }
-
-    private void ReportWaiting(string brokers)
-    {
-        if (_reportedUnsettledBrokers != brokers && brokers.Length > 0)
-        {
-            log($"Evening out waits until the brokers {brokers} have been there for a while");
-        }
-
-        _reportedUnsettledBrokers = brokers;
-    }
-
-    /// <summary>Reports each decommissioned broker's state once, and again when it changes.</summary>
-    private IEnumerable<string> ReportProgress(ImmutableArray<DecommissionProgress> progress)
-    {
-        foreach (var id in _reportedStateByBroker.Keys.Where(id => progress.All(broker => broker.BrokerId != id))
-            .ToList())
-        {
-            _reportedStateByBroker.Remove(id);
-            yield return $"Broker {id} is not to be emptied any more";
-        }
-
-        foreach (var broker in progress)
-        {
-            var (state, sentence) = broker switch
-            {
-                { IsEmpty: true } =>
-                    ("empty",
-                        $"Broker {broker.BrokerId} holds no replica any more: it can be stopped and unregistered"),
-                { IsStuck: true } =>
-                    ("stuck",
-                        $"Broker {broker.BrokerId} cannot be emptied of its last {broker.Replicas} replicas: {string.Join("; ", broker.Reasons)}"),
-                _ => ("leaving", $"Broker {broker.BrokerId} is to be emptied, of {broker.Replicas} replicas"),
-            };
-            if (_reportedStateByBroker.GetValueOrDefault(broker.BrokerId) != state)
-            {
-                _reportedStateByBroker[broker.BrokerId] = state;
-                yield return sentence;
-            }
-        }
     }
 }

@@ -1,18 +1,18 @@
-using System.Collections.Immutable;
 using Milena.Metadata.Image;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Tracks the moves that this controller's balancer started. All other moves are an operator's and are left alone.
+/// Supervises the moves that the balancer of any controller has started. All other moves are an operator's and are left
+/// alone.
 /// </summary>
 /// <remarks>
-/// If an operator cancels or redirects a move, it is forgotten and its partition is left alone for
-/// <see cref="HoldDuration"/>. A move is cancelled here if its new broker is unregistered, decommissioned, or absent
-/// for <see cref="Timeout"/>. The next controller treats these moves as an operator's.
+/// The moves are in the metadata, and only their times are here: a new controller begins each wait again. A move is
+/// cancelled if its new broker is unregistered, decommissioned, out of room, or absent for <see cref="Timeout"/>.
 /// </remarks>
-internal sealed class BalancerMoves
+/// <param name="log">Receives messages for the operator, one sentence each.</param>
+internal sealed class BalancerMoves(Action<string> log)
 {
     /// <summary>How long a partition is left alone after an operator changed its move.</summary>
     public static readonly TimeSpan HoldDuration = TimeSpan.FromMinutes(15);
@@ -20,96 +20,151 @@ internal sealed class BalancerMoves
     /// <summary>How long a move waits for an absent broker. Longer than a restart takes.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
-    private readonly Dictionary<(Guid TopicId, int Partition), Own> _moves = [];
-    private readonly Dictionary<(Guid TopicId, int Partition), TimeSpan> _heldUntil = [];
+    /// <summary>How long a finished move is remembered, so that its partition does not move back.</summary>
+    private static readonly TimeSpan MemoryDuration = TimeSpan.FromHours(1);
 
-    /// <summary>A move that this balancer has started.</summary>
-    /// <param name="Adding">The brokers that receive a new replica.</param>
-    /// <param name="AwaySince">Since when one of those brokers has been fenced; null if none is.</param>
-    private sealed record Own(PartitionMove Move, ImmutableArray<int> Adding, TimeSpan? AwaySince);
+    /// <summary>How long a broker may need to delete the files of a replica that has moved away.</summary>
+    private static readonly TimeSpan DeletionDuration = TimeSpan.FromMinutes(2);
 
-    /// <param name="reassigning">The partition with the reassignment started.</param>
-    public void Add(PartitionMove move, PartitionRegistration reassigning) =>
-        _moves[(move.TopicId, move.Partition)] = new Own(move, reassigning.AddingReplicas, AwaySince: null);
+    private Dictionary<(Guid TopicId, int Partition), Tracked> _tracked = [];
 
-    public bool Has(Guid topicId, int partition) => _moves.ContainsKey((topicId, partition));
+    private sealed class Tracked(string text)
+    {
+        public string Text => text;
+
+        /// <summary>Null if an operator has taken the partition over.</summary>
+        public StoredMove? Move { get; } = StoredMove.TryParse(text);
+
+        /// <summary>When this controller first saw the move finished or taken over; null while it runs.</summary>
+        public TimeSpan? EndedAt { get; set; }
+
+        /// <summary>Since when one of the new brokers has been fenced; null if none is.</summary>
+        public TimeSpan? AwaySince { get; set; }
+    }
+
+    public bool AreRunning => _tracked.Values.Any(tracked => tracked.EndedAt is null);
+
+    public bool IsRunning(Guid topicId, int partition) =>
+        _tracked.GetValueOrDefault((topicId, partition)) is { EndedAt: null };
 
     /// <summary>Whether an operator recently cancelled or redirected this partition's move.</summary>
-    public bool IsHeld(Guid topicId, int partition) => _heldUntil.ContainsKey((topicId, partition));
+    public bool IsHeld(Guid topicId, int partition) =>
+        _tracked.GetValueOrDefault((topicId, partition)) is { Move: null };
 
-    /// <summary>Checks the state of each move.</summary>
-    /// <returns>
-    /// The records that cancel moves that cannot finish, and a log message for each move that was cancelled or
-    /// redirected.
-    /// </returns>
-    public (List<IMessage> Records, List<string> Notes) ReconcileMoves(
-        MetadataImage image, PartitionChanges changes, TimeSpan now)
+    /// <summary>Whether the balancer recently moved the partition off this broker.</summary>
+    public bool HasLeft(Guid topicId, int partition, int brokerId) =>
+        _tracked.GetValueOrDefault((topicId, partition))?.Move?.Left.Contains(brokerId) == true;
+
+    /// <summary>Whether the broker's disks may still hold files of replicas that have moved away.</summary>
+    public bool MayBeDeleting(int brokerId, TimeSpan now) => _tracked.Values.Any(
+        tracked => now - tracked.EndedAt < DeletionDuration && tracked.Move?.Left.Contains(brokerId) == true);
+
+    /// <summary>The record that marks a move as the balancer's. It must be written with the move's start.</summary>
+    public IMessage RecordStart(MetadataImage image, PartitionMove move)
+    {
+        var key = (move.TopicId, move.Partition);
+        var leftEarlier = _tracked.GetValueOrDefault(key)?.Move?.Left ?? [];
+        // A broker that was to be emptied may get its replicas back at once if it stays after all.
+        var leftNow = move.From.Where(id => !BalancerSettings.IsGoneOrLeaving(image, id));
+        var stored = new StoredMove(
+            move.To, Adding: [.. move.To.Except(move.From)], Left: [.. leftEarlier.Union(leftNow).Except(move.To)]);
+        return BalancerRecords.WriteMove(key, stored.ToString());
+    }
+
+    /// <summary>Reads the stored moves. The other members reflect the image of the last call.</summary>
+    /// <returns>The records that remove the entries that have expired, or no longer match their partition.</returns>
+    public List<IMessage> Load(MetadataImage image, TimeSpan now)
+    {
+        var removals = new List<IMessage>();
+        var loaded = new Dictionary<(Guid TopicId, int Partition), Tracked>();
+        foreach (var (key, text) in BalancerRecords.ReadMoves(image))
+        {
+            var known = _tracked.GetValueOrDefault(key);
+            var tracked = known?.Text == text ? known : new Tracked(text);
+            if (image.FindTopic(key.TopicId) is { } topic && UpdateState(tracked, topic, key.Partition, now))
+            {
+                loaded[key] = tracked;
+            }
+            else
+            {
+                removals.Add(BalancerRecords.WriteMove(key, text: null));
+            }
+        }
+
+        _tracked = loaded;
+        return removals;
+    }
+
+    /// <summary>The records that cancel the moves that cannot finish.</summary>
+    /// <param name="isOverbooked">Whether a broker lacks the room for the replicas that it copies.</param>
+    public List<IMessage> CancelStuckMoves(
+        MetadataImage image, PartitionChanges changes, Func<int, bool> isOverbooked, TimeSpan now)
     {
         var records = new List<IMessage>();
-        var notes = new List<string>();
-        foreach (var key in _heldUntil.Where(pair => pair.Value <= now).Select(pair => pair.Key).ToList())
+        foreach (var (key, tracked) in _tracked.Where(entry => entry.Value.EndedAt is null))
         {
-            _heldUntil.Remove(key);
-        }
-
-        foreach (var (key, tracked) in _moves.ToList())
-        {
-            var topic = image.FindTopic(key.TopicId);
-            var partition = topic?.Find(key.Partition);
-            if (partition is null || HasEnded(partition, tracked))
-            {
-                _moves.Remove(key);
-            }
-            else if (!IsActive(partition, tracked))
-            {
-                _moves.Remove(key);
-                _heldUntil[key] = now + HoldDuration;
-                notes.Add(
-                    $"{tracked.Move.Topic}-{tracked.Move.Partition}: somebody else called the move off, or sent it elsewhere; "
-                        + $"it stays so for {HoldDuration.TotalMinutes} minutes");
-            }
-            else if (ShouldCancelMove(image, key, tracked, now)
+            var topic = image.TopicsById[key.TopicId];
+            var partition = topic.Partitions[key.Partition];
+            if (FindReasonToCancel(image, tracked, isOverbooked, now) is { } reason
                 && Reassignment.Cancel(partition) is { } reverted
-                && changes.ChangePartition(topic!, key.Partition, partition, reverted) is { } record)
+                && changes.ChangePartition(topic, key.Partition, partition, reverted) is { } record)
             {
-                _moves.Remove(key);
                 records.Add(record);
-                notes.Add(
-                    $"{tracked.Move.Topic}-{tracked.Move.Partition}: called off, since one of the brokers {string.Join(',', tracked.Adding)} "
-                        + "is gone, or has been away for too long");
+                records.Add(BalancerRecords.WriteMove(key, text: null));
+                var brokers = string.Join(',', partition.AddingReplicas);
+                log($"{topic.Name}-{key.Partition}: called off, since one of the brokers {brokers} {reason}");
             }
         }
 
-        return (records, notes);
+        return records;
     }
 
-    private bool ShouldCancelMove(MetadataImage image, (Guid, int) key, Own tracked, TimeSpan now)
+    /// <returns>False if the entry is no longer needed.</returns>
+    private bool UpdateState(Tracked tracked, TopicImage topic, int index, TimeSpan now)
     {
-        if (tracked.Adding.Any(id => !image.Brokers.ContainsKey(id) || BalancerSettings.IsLeaving(image, id)))
+        if (tracked.Move is not { } move)
         {
-            return true;
+            if (tracked.EndedAt is null)
+            {
+                tracked.EndedAt = now;
+                log($"{topic.Name}-{index}: somebody else called the move off, or sent it elsewhere; "
+                    + $"it stays so for {HoldDuration.TotalMinutes} minutes");
+            }
+
+            return now - tracked.EndedAt < HoldDuration;
         }
 
-        if (!tracked.Adding.Any(id => image.Brokers[id].Fenced))
+        var partition = topic.Partitions[index];
+        if (move.HasEnded(partition))
         {
-            _moves[key] = tracked with { AwaySince = null };
-            return false;
+            tracked.EndedAt ??= now;
+            return now - tracked.EndedAt < MemoryDuration;
         }
 
-        var fencedSince = tracked.AwaySince ?? now;
-        _moves[key] = tracked with { AwaySince = fencedSince };
-        return now - fencedSince >= Timeout;
+        return tracked.EndedAt is null && move.IsRunning(partition);
     }
 
-    private static bool IsActive(PartitionRegistration partition, Own tracked) =>
-        AreSameBrokers(partition.AddingReplicas, tracked.Adding) && HasPlannedTarget(partition, tracked);
+    private static string? FindReasonToCancel(
+        MetadataImage image, Tracked tracked, Func<int, bool> isOverbooked, TimeSpan now)
+    {
+        var adding = tracked.Move!.Adding;
+        if (adding.Any(id => BalancerSettings.IsGoneOrLeaving(image, id)))
+        {
+            return "is gone, or is to be emptied";
+        }
 
-    private static bool HasEnded(PartitionRegistration partition, Own tracked) =>
-        !Reassignment.IsInProgress(partition) && AreSameBrokers(partition.Replicas, tracked.Move.To);
+        if (adding.Any(isOverbooked))
+        {
+            return "has no room for it any more";
+        }
 
-    private static bool HasPlannedTarget(PartitionRegistration partition, Own tracked) =>
-        AreSameBrokers([.. partition.Replicas.Except(partition.RemovingReplicas)], tracked.Move.To);
+        if (!adding.Any(id => image.Brokers[id].Fenced))
+        {
+            tracked.AwaySince = null;
+            return null;
+        }
 
-    private static bool AreSameBrokers(ImmutableArray<int> first, ImmutableArray<int> second) =>
-        first.Length == second.Length && first.All(second.Contains);
+        tracked.AwaySince ??= now;
+        return now - tracked.AwaySince >= Timeout ? "has been away for too long" : null;
+    }
 }

@@ -36,6 +36,9 @@ public static class BalancerSettings
         image.ConfigOf(ConfigResource.Broker(brokerId)).TryGetValue(OwnBrokerSettings.Decommission, out var value)
         && bool.Parse(value);
 
+    internal static bool IsGoneOrLeaving(MetadataImage image, int brokerId) =>
+        !image.Brokers.ContainsKey(brokerId) || IsLeaving(image, brokerId);
+
     /// <summary>The registered brokers that are to be emptied.</summary>
     public static ImmutableSortedSet<int> Leaving(MetadataImage image) =>
         [.. image.Brokers.Keys.Where(id => IsLeaving(image, id))];

@@ -15,12 +15,15 @@ namespace Milena.Metadata.Controller.Balancing;
 public sealed record DecommissionProgress(
     int BrokerId, int Replicas, int Moving, int Homeless, int Leaderless, int Targets, int AtOnce)
 {
+    /// <summary>Of the replicas, those for which the controller has found no disk with room.</summary>
+    public int WithoutRoom { get; init; }
+
     public bool IsEmpty => Replicas == 0;
 
     /// <summary>Whether none of the remaining replicas can move at present.</summary>
-    public bool IsStuck => !IsEmpty && Homeless + Leaderless == Replicas;
+    public bool IsStuck => !IsEmpty && Homeless + Leaderless + WithoutRoom == Replicas;
 
-    private int Waiting => Replicas - Moving - Homeless - Leaderless;
+    private int Waiting => Replicas - Moving - Homeless - Leaderless - WithoutRoom;
 
     /// <summary>Why replicas remain, one sentence per reason. Empty only if the broker is empty.</summary>
     public ImmutableArray<string> Reasons => [.. DescribeReasons()];
@@ -56,8 +59,12 @@ public sealed record DecommissionProgress(
             }
         }
 
-        return [.. leaving.Select(id => progressByBroker[id])];
+        return [.. leaving.Select(id => progressByBroker[id].CountUnplaced(image))];
     }
+
+    /// <summary>The stored count is from the controller's last plan, and some of its replicas may be gone.</summary>
+    private DecommissionProgress CountUnplaced(MetadataImage image) =>
+        this with { WithoutRoom = Math.Min(Waiting, BalancerRecords.CountUnplaced(image, BrokerId)) };
 
     private DecommissionProgress CountPartition(
         PartitionRegistration partition, ImmutableSortedSet<int> leaving, HashSet<int> targetBrokers)
@@ -95,6 +102,12 @@ public sealed record DecommissionProgress(
         {
             yield return $"{Homeless} partitions have a replica on each of the {Targets} brokers that can take one: "
                 + "add a broker, or lower their replication factor";
+        }
+
+        if (WithoutRoom > 0)
+        {
+            yield return $"{WithoutRoom} partitions do not fit on the disks of the brokers that may take them: "
+                + "add a broker or disk space, or delete records";
         }
 
         if (Leaderless > 0)

@@ -15,9 +15,14 @@ internal sealed class ReplicaMap
 {
     private readonly ImmutableArray<int> _ids;
     private readonly int[] _racks;
+    private readonly BalanceGoal _goal;
+    private readonly DiskUsage _usage;
 
-    public ReplicaMap(MetadataImage image, BalanceGoal goal)
+    public ReplicaMap(MetadataImage image, BalanceGoal goal, DiskUsage usage)
     {
+        _goal = goal;
+        _usage = usage;
+        Load = new DiskLoad(image, usage);
         _ids = [.. image.Brokers.Keys.Union(ListReplicaBrokers(image)).Order()];
         var racks = image.Brokers.Values.Select(broker => broker.Rack ?? "")
             .Distinct()
@@ -37,7 +42,8 @@ internal sealed class ReplicaMap
 
     private const int NoRack = -1;
 
-    public int BrokerCount => _ids.Length;
+    /// <summary>The disks with the planned moves. It knows brokers by their ids.</summary>
+    public DiskLoad Load { get; }
 
     /// <summary>
     /// Whether each broker must be emptied. When evening out, this includes unregistered brokers, which are not just
@@ -63,9 +69,15 @@ internal sealed class ReplicaMap
     public IReadOnlyList<Place> Partitions { get; }
 
     /// <summary>A partition and the brokers that it has in the plan, the preferred leader first.</summary>
-    public sealed class Place(TopicImage topic, int index, int[] replicas)
+    public sealed class Place(TopicImage topic, int index, int[] replicas, PartitionSize size)
     {
         public int[] Replicas { get; } = replicas;
+
+        public PartitionSize Size => size;
+
+        public Guid TopicId => topic.Id;
+
+        public int Index => index;
 
         public ulong SortKey { get; } = ComputeSortKey(topic, index);
 
@@ -91,6 +103,46 @@ internal sealed class ReplicaMap
             var spacing = (UInt128.One << 64) / (ulong)topic.Partitions.Length;
             return start + (ulong)(spacing * (ulong)index);
         }
+    }
+
+    public int IdOf(int broker) => _ids[broker];
+
+    public int IndexOf(int id) => _ids.BinarySearch(id);
+
+    public bool IsMeasured(int broker) => _usage.IsMeasured(_ids[broker]);
+
+    public IReadOnlyList<MeasuredDisk> DisksOf(int broker) => _usage.DisksOf(_ids[broker]);
+
+    public long GetAssignedBytes(int broker) => Load.GetAssignedBytes(_ids[broker]);
+
+    public bool Fits(Place partition, int broker, double fill) => Load.Fits(partition.Size, _ids[broker], fill);
+
+    /// <summary>Whether a replica may move for the sake of balance.</summary>
+    public bool MayMove(Place partition, int source, int target) =>
+        partition.HasReplicaOn(source)
+        && !partition.HasReplicaOn(target)
+        && KeepsRackSpread(partition.Replicas, source, target)
+        && Fits(partition, target, DiskLoad.TargetFill)
+        && !_goal.HasLeft(partition.TopicId, partition.Index, _ids[target]);
+
+    /// <summary>The movable partitions of each broker; null for a broker that is no target.</summary>
+    public List<Place>[] ListPartitionsByTarget()
+    {
+        var lists = new List<Place>[_ids.Length];
+        foreach (var broker in Targets)
+        {
+            lists[broker] = [];
+        }
+
+        foreach (var partition in Partitions)
+        {
+            foreach (var broker in partition.Replicas)
+            {
+                lists[broker]?.Add(partition);
+            }
+        }
+
+        return lists;
     }
 
     /// <summary>Counts the distinct racks of the replicas.</summary>
@@ -121,17 +173,19 @@ internal sealed class ReplicaMap
         return false;
     }
 
-    /// <summary>Moves the replica at a position of the replica list to another broker.</summary>
-    public void ReplaceReplica(Place partition, int position, int broker)
+    /// <summary>Moves a replica to another broker, which takes its position in the replica list.</summary>
+    public void MoveReplica(Place partition, int source, int target)
     {
-        var before = partition.Replicas[position];
-        partition.Replicas[position] = broker;
-        ReplicaCounts[before]--;
-        ReplicaCounts[broker]++;
+        var position = Array.IndexOf(partition.Replicas, source);
+        partition.Replicas[position] = target;
+        ReplicaCounts[source]--;
+        ReplicaCounts[target]++;
+        Load.Remove(partition.Size, _ids[source]);
+        Load.Add(partition.Size, _ids[target]);
         if (position == 0)
         {
-            PreferredLeaderCounts[before]--;
-            PreferredLeaderCounts[broker]++;
+            PreferredLeaderCounts[source]--;
+            PreferredLeaderCounts[target]++;
         }
     }
 
@@ -148,8 +202,8 @@ internal sealed class ReplicaMap
     }
 
     /// <summary>
-    /// The changed partitions: first those that move off a leaving broker, last those whose replicas are only
-    /// reordered.
+    /// The changed partitions: first those that move off a filling disk, then off a leaving broker, and last those
+    /// whose replicas are only reordered.
     /// </summary>
     public ImmutableArray<PartitionMove> ListMoves()
     {
@@ -159,15 +213,27 @@ internal sealed class ReplicaMap
         return [.. changed.OrderBy(RankByUrgency)];
     }
 
+    private bool KeepsRackSpread(ReadOnlySpan<int> replicas, int source, int target)
+    {
+        Span<int> after = stackalloc int[replicas.Length];
+        replicas.Replace(after, source, target);
+        return CountRacks(after) >= CountRacks(replicas);
+    }
+
     private int RankByUrgency(PartitionMove move)
     {
         if (!move.Copies)
         {
-            return 2;
+            return 3;
         }
 
-        var drainsLeavingBroker = move.From.Any(id => IsLeaving[_ids.BinarySearch(id)]);
-        return drainsLeavingBroker ? 0 : 1;
+        if (move.From.Except(move.To).Any(_goal.Filling.Contains))
+        {
+            return 0;
+        }
+
+        var drainsLeavingBroker = move.From.Any(id => IsLeaving[IndexOf(id)]);
+        return drainsLeavingBroker ? 1 : 2;
     }
 
     private static IEnumerable<int> ListReplicaBrokers(MetadataImage image) =>
@@ -179,6 +245,9 @@ internal sealed class ReplicaMap
             && !goal.Leaving.Contains(id)
             && !goal.Resting.Contains(id);
 
+    private bool IsLeaderSilent(MetadataImage image, PartitionRegistration partition) =>
+        image.Brokers.ContainsKey(partition.Leader) && !_usage.IsMeasured(partition.Leader);
+
     private List<Place> LoadMovablePartitions(MetadataImage image, BalanceGoal goal)
     {
         var places = new List<Place>();
@@ -187,9 +256,7 @@ internal sealed class ReplicaMap
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var partition = topic.Partitions[index];
-                var target = Reassignment.IsInProgress(partition)
-                    ? partition.Replicas.RemoveRange(partition.RemovingReplicas)
-                    : partition.Replicas;
+                var target = Reassignment.GetTarget(partition);
                 var replicas = new int[target.Length];
                 for (var at = 0; at < replicas.Length; at++)
                 {
@@ -198,12 +265,14 @@ internal sealed class ReplicaMap
                 }
 
                 PreferredLeaderCounts[replicas[0]]++;
-                // A partition without a leader cannot move: new replicas copy from the leader.
+                // A partition without a leader cannot move: new replicas copy from the leader. Nor can one whose
+                // leader has not reported its size.
                 if (!Reassignment.IsInProgress(partition)
                     && partition.Leader != PartitionRegistration.NoLeader
+                    && !IsLeaderSilent(image, partition)
                     && !goal.IsHeld(topic.Id, index))
                 {
-                    places.Add(new Place(topic, index, replicas));
+                    places.Add(new Place(topic, index, replicas, _usage.SizeOf(topic.Id, index)));
                 }
             }
         }

@@ -25,6 +25,9 @@ internal sealed class BalancedCluster
 
     public List<string> LogMessages { get; } = [];
 
+    /// <summary>What each broker reports of its disks. By default, they have no limits.</summary>
+    public Func<int, DescribeLogDirsResponse?> DescribeLogDirs { get; set; } = _ => new DescribeLogDirsResponse();
+
     public IEnumerable<(TopicImage Topic, int Index, PartitionRegistration Partition)> Reassignments =>
         Image.AllPartitions().Where(entry => Reassignment.IsInProgress(entry.Partition));
 
@@ -36,6 +39,9 @@ internal sealed class BalancedCluster
             Clusters.Setting(OwnBrokerSettings.SettleMs, "0"),
         ])
             .WithTopics(topics, partitions, 1, 2, 3));
+
+    public static BalancedCluster Of(MetadataImage image) =>
+        new(image.Apply(Clusters.Setting(OwnBrokerSettings.SettleMs, "0")));
 
     public BalancedCluster EnableBalancer()
     {
@@ -55,13 +61,14 @@ internal sealed class BalancedCluster
     }
 
     /// <summary>Advances time by one second, and runs the balancer once.</summary>
-    /// <returns>The number of metadata records written.</returns>
+    /// <returns>The number of partitions that changed.</returns>
     public int RunBalancer()
     {
         AdvanceTime(TimeSpan.FromSeconds(1));
-        var records = _balancer.Reconcile(Image, Decisions.Context());
+        var context = Decisions.Context() with { DescribeLogDirsAsync = id => Task.FromResult(DescribeLogDirs(id)) };
+        var records = _balancer.Reconcile(Image, context);
         Apply([.. records]);
-        return records.Count;
+        return records.Count(record => record is PartitionChangeRecord);
     }
 
     /// <summary>Advances time by one second, and runs only the preferred leader restorer.</summary>
@@ -103,7 +110,7 @@ internal sealed class BalancedCluster
     }
 
     /// <summary>Runs the balancer and completes its reassignments, until 15 consecutive runs change nothing.</summary>
-    public void RunUntilIdle(int maxUnderWay = int.MaxValue)
+    public void RunUntilIdle(int maxUnderWay = int.MaxValue, bool completesMoves = true)
     {
         var idleRounds = 0;
         for (var round = 0; idleRounds < 15; round++)
@@ -111,7 +118,7 @@ internal sealed class BalancedCluster
             Assert.True(round < 1000, "It never ends.");
             var records = RunBalancer();
             Assert.InRange(Reassignments.Count(), 0, maxUnderWay);
-            CompleteReassignments();
+            CompleteReassignments(completesMoves ? int.MaxValue : 0);
             idleRounds = records == 0 ? idleRounds + 1 : 0;
         }
     }
@@ -139,7 +146,7 @@ internal sealed class BalancedCluster
 
     public void UnfenceBroker(int broker) => SendHeartbeat(broker, beat => beat.CurrentMetadataOffset = Image.Offset);
 
-    private void Synchronize(TopicImage topic, int index, PartitionRegistration partition)
+    public void Synchronize(TopicImage topic, int index, PartitionRegistration partition)
     {
         var request = new AlterPartitionRequest
         {

@@ -163,6 +163,38 @@ public sealed class RebalanceTests
     }
 
     [Fact]
+    public void A_new_controller_cancels_the_stuck_moves_of_the_balancer_but_not_one_that_an_operator_repeated()
+    {
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
+        Assert.Equal(10, cluster.RunBalancer());
+        var (topic, index, partition) = cluster.Reassignments.First();
+        Assert.Equal(ErrorCode.None, cluster.Reassign(topic.Name, index, [.. Reassignment.GetTarget(partition)]));
+        cluster.FenceBroker(4);
+        cluster.FailOver();
+
+        for (var wait = 0; wait < 3; wait++)
+        {
+            cluster.RunUntilIdle();
+            cluster.AdvanceTime(TimeSpan.FromMinutes(15));
+        }
+
+        var remaining = Assert.Single(cluster.Reassignments);
+        Assert.Equal((topic.Name, index), (remaining.Topic.Name, remaining.Index));
+    }
+
+    [Fact]
+    public void Finished_moves_leave_the_metadata_after_an_hour()
+    {
+        var cluster = BalancedCluster.Of(4).EnableBalancer();
+        var resources = cluster.Image.Configs.Count;
+        cluster.RunUntilIdle();
+        Assert.Equal(resources + 1, cluster.Image.Configs.Count);
+        cluster.AdvanceTime(TimeSpan.FromHours(1));
+        cluster.RunBalancer();
+        Assert.Equal(resources, cluster.Image.Configs.Count);
+    }
+
+    [Fact]
     public void Moves_continue_if_their_target_broker_returns_in_time()
     {
         var cluster = BalancedCluster.Of(4).EnableBalancer();
