@@ -19,6 +19,7 @@ using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Mirroring;
 using Milena.Network;
+using Milena.Protocol;
 using Milena.Replication;
 using Milena.Security;
 using Milena.Security.Auditing;
@@ -40,6 +41,7 @@ public sealed class LocalBroker : IClusterAccess
     private readonly MetadataService _metadata;
     private readonly ClientSecurity? _security;
     private readonly ILeaderConnector _leaderConnector;
+    private readonly BrokerRequests _requests;
     private readonly BrokerLifecycle _lifecycle;
     private readonly LdapDirectory? _ldap;
     private readonly AuditTrail? _audit;
@@ -61,7 +63,8 @@ public sealed class LocalBroker : IClusterAccess
         _terminator = terminator;
         _recordTime = recordTime;
         _configs = new ConfigResolver(configuration.Kafka, NodeId);
-        _metadata = MetadataService.Open(bootstrap, links, time, logs.CreateLogger("Milena.Metadata"), terminator);
+        _metadata = MetadataService.Open(
+            bootstrap, links, time, logs.CreateLogger("Milena.Metadata"), terminator, DescribeLogDirsAsync);
         _security = BrokerSecurity.Of(configuration);
         _leaderConnector = links.Leaders(new TcpLeaderConnector(NodeId, _security, configuration.Timeouts));
         Replicas = new ReplicaHost(
@@ -76,6 +79,7 @@ public sealed class LocalBroker : IClusterAccess
             recordTime,
             configuration.Tier?.Open(),
             configuration.Repair);
+        _requests = new BrokerRequests(Replicas, _leaderConnector);
         _lifecycle = new BrokerLifecycle(
             NodeId,
             Controller,
@@ -209,11 +213,10 @@ public sealed class LocalBroker : IClusterAccess
         var broker = CreateBrokerContext(node, tierStore, mirroring);
 
         var coordinators = Coordinators;
-        var requests = new BrokerRequests(Replicas, _leaderConnector);
-        var shares = CreateShareStates(broker, requests);
+        var shares = CreateShareStates(broker, _requests);
         var schemas = node.Find<IRecordSchemas>() ?? new NoRecordSchemas();
         var ports = new KafkaPortsService(
-            configuration, broker, _metadata, coordinators, schemas, Authorizer, _ldap, _audit, requests, node.Time,
+            configuration, broker, _metadata, coordinators, schemas, Authorizer, _ldap, _audit, _requests, node.Time,
             node.Log);
         _ports = ports;
         _dryRun = new ProduceDryRun(broker, schemas);
@@ -266,6 +269,20 @@ public sealed class LocalBroker : IClusterAccess
             new TierMetrics(Replicas.Tiers, Metadata),
             _clientMetrics!,
         ];
+    }
+
+    private async Task<DescribeLogDirsResponse?> DescribeLogDirsAsync(int brokerId)
+    {
+        var request = new DescribeLogDirsRequest { Topics = null };
+        try
+        {
+            return await _requests.RequestAsync(brokerId, request, TimeSpan.FromSeconds(5), CancellationToken.None);
+        }
+        catch (Exception e) when (BrokerRequests.IsNoResponse(e))
+        {
+            // The balancer logs which brokers do not respond.
+            return null;
+        }
     }
 
     private TierStoreService? CreateTierStoreService(NodeContext node)

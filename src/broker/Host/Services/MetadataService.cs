@@ -39,6 +39,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     private readonly LogScrubber _scrubber;
     private readonly ILogger _logger;
     private readonly NodeTerminator _terminator;
+    private readonly Func<int, Task<DescribeLogDirsResponse?>> _describeLogDirs;
     private Action _becameLeader = () => { };
 
     private MetadataService(
@@ -47,8 +48,10 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         LogScrubber scrubber,
         LogEnvironment environment,
         ILogger logger,
-        NodeTerminator terminator)
+        NodeTerminator terminator,
+        Func<int, Task<DescribeLogDirsResponse?>> describeLogDirs)
     {
+        _describeLogDirs = describeLogDirs;
         _node = node;
         _log = log;
         _scrubber = scrubber;
@@ -114,9 +117,11 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     }
 
     /// <param name="terminator">Notified when the metadata replica fails.</param>
+    /// <param name="describeLogDirs">See <see cref="ControllerContext.DescribeLogDirsAsync"/>.</param>
     /// <exception cref="StartupException">The log cannot be read.</exception>
     public static MetadataService Open(
-        NodeBootstrap node, NodeLinks links, TimeProvider time, ILogger logger, NodeTerminator terminator)
+        NodeBootstrap node, NodeLinks links, TimeProvider time, ILogger logger, NodeTerminator terminator,
+        Func<int, Task<DescribeLogDirsResponse?>> describeLogDirs)
     {
         // The quorum's timeouts use the network clock, so they are unaffected when a test advances the record clock.
         var environment =
@@ -151,7 +156,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
             var transport = links.Quorum(node.Transport);
             var replicatedLog = ReplicatedMetadataLog.Open(quorum, log, transport, environment, new Random());
             var scrubber = MetadataScrubber.Create(replicatedLog, log, configuration.Repair.Scrub, environment);
-            return new MetadataService(node, replicatedLog, scrubber, environment, logger, terminator);
+            return new MetadataService(node, replicatedLog, scrubber, environment, logger, terminator, describeLogDirs);
         }
         catch (Exception e) when (e is InvalidDataException or MetadataDamagedException)
         {
@@ -203,6 +208,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         {
             IsReachable = broker => new Presence(Cluster.Get(_node.System)).IsReachable(broker),
             IsPresent = IsBrokerPresent,
+            DescribeLogDirsAsync = _describeLogDirs,
             IsVoter = id => Status.Voters.Find(id) is not null,
             InitialFeatures = _node.Configuration.NewCluster.Features,
             InitialUser = _node.Configuration.NewCluster.User,
