@@ -75,8 +75,12 @@ for process in /proc/[0-9]*; do
 done
 [ ${#nodes[@]} -gt 0 ] || fail "No node on this machine runs $old."
 
+version=$("$new" --version 2>&1) || true
+release=""
+if [[ $version =~ (^|\ )0\.([0-9]+)\. ]]; then release=${BASH_REMATCH[2]}; fi
 # All releases up to 0.3.0 print this version.
-if [[ $("$new" --version 2>&1) =~ (^|\ )0\.1\.0 ]]; then
+if [[ $version =~ (^|\ )0\.1\.0 ]]; then
+  release=3
   echo "rolling-upgrade: warning: $new is release 0.3.0 or earlier. On a topic that was ever mirrored," \
     "0.2.0 and 0.1.0 may drop a producer's first records. See \"Downgrade\" in docs/operate/upgrade.md." >&2
 fi
@@ -95,6 +99,10 @@ for pid in "${nodes[@]}"; do
     fail "The log of process $pid belongs to a service manager, which has to restart it: see docs/operate/upgrade.md."
   env -i "${variables[@]}" "$new" --help >/dev/null || fail "$new does not run here. Process $pid has not been touched."
   wait_for "$pid" "$health/health/safe-to-restart"
+  # The cluster would refuse the node too, but only after it has stopped. Releases before 0.5.0 have no such metric.
+  level=$(curl --silent --max-time 10 "http://$health/metrics" | sed -nE 's/^milena_release_level(\{.*\})? ([0-9]+)$/\2/p') || true
+  [ -z "$level" ] || [ -z "$release" ] || [ "$release" -ge "$level" ] ||
+    fail "The cluster uses features of release 0.$level.0, and refuses $new. Process $pid has not been touched. See \"Downgrade\" in docs/operate/upgrade.md."
   kill -TERM "$pid"
   end=$((SECONDS + timeout))
   while [ -n "$(program_of "$pid")" ]; do

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
@@ -75,7 +76,8 @@ public sealed partial class ApiVersionsHandler(BrokerContext broker, Func<IEnume
 
     private static IEnumerable<ApiVersionsResponse.FinalizedFeatureKey> ListFinalizedFeatures(MetadataImage image)
     {
-        var levels = image.Features.Append(new(Features.Quorum.Name, Features.Quorum.Max));
+        var levels = image.Features.Where(feature => !ReleaseFeatures.IsMarker(feature.Key))
+            .Append(new(Features.Quorum.Name, Features.Quorum.Max));
         return levels.Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
         {
             Name = feature.Key,

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
@@ -89,7 +90,8 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
                 .Select(config => ResolveClusterDefault(config.Key, config.Value)),
             _ => SettingTable.Broker.All.Concat(GetTemporarySettings(image, target))
                 .Select(definition => broker.Configs.Broker(image, definition))
-                .Concat(DescribeLeftTierStore(broker)),
+                .Concat(DescribeLeftTierStore(broker))
+                .Concat(DescribeReleaseLevels(image)),
         };
     }
 
@@ -165,19 +167,26 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             .Where(DynamicBrokerSettings.IsTemporary)
             .Select(name => DynamicBrokerSettings.Find(name)!);
 
-    /// <summary>
-    /// Describes the former tiered storage, if any. Its source is Default, so it is returned only if requested by name.
-    /// </summary>
-    private static IEnumerable<ResolvedConfig> DescribeLeftTierStore(BrokerContext broker)
-    {
-        if (broker.LeftTierStore() is not { } location)
-        {
-            return [];
-        }
+    /// <summary>Describes the former tiered storage, if any.</summary>
+    private static IEnumerable<ResolvedConfig> DescribeLeftTierStore(BrokerContext broker) =>
+        broker.LeftTierStore() is { } location ? [DescribeState(LeftTierStore.Setting, location)] : [];
 
-        var definition = new SettingDefinition(
-            LeftTierStore.Setting, SettingType.String, Default: null, Valid: "", BrokerSynonyms: []);
-        return [new ResolvedConfig(definition, location, ConfigSource.Default, [])];
+    private static IEnumerable<ResolvedConfig> DescribeReleaseLevels(MetadataImage image)
+    {
+        var clusterLevel = ReleaseFeatures.GetClusterLevel(image).ToString(CultureInfo.InvariantCulture);
+        var brokerLevels = image.Brokers.Values.Select(other => (other.Id, ReleaseFeatures.GetBrokerLevel(other)));
+        return
+        [
+            DescribeState(ReleaseLevels.Feature, clusterLevel),
+            DescribeState(ReleaseLevels.BrokersSetting, ReleaseLevels.FormatBrokerLevels(brokerLevels)),
+        ];
+    }
+
+    /// <summary>A read-only setting. Its source is Default, so it is returned only if requested by name.</summary>
+    private static ResolvedConfig DescribeState(string name, string value)
+    {
+        var definition = new SettingDefinition(name, SettingType.String, Default: null, Valid: "", BrokerSynonyms: []);
+        return new ResolvedConfig(definition, value, ConfigSource.Default, []);
     }
 
     /// <summary>An unknown setting, written by a newer version, is treated as a password in case it is one.</summary>

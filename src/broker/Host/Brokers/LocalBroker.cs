@@ -17,6 +17,7 @@ using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
+using Milena.Metadata.Releases;
 using Milena.Mirroring;
 using Milena.Network;
 using Milena.Protocol;
@@ -90,6 +91,8 @@ public sealed class LocalBroker : IClusterAccess
             time,
             log,
             terminator.Fail);
+        Releases = new ReleaseRequirements(Metadata, Controller, log);
+        Replicas.Directory.LeadershipChanged += RequireReleaseForFolder;
         _ldap = LdapDirectory.Of(configuration.Kafka, time, log);
         _audit = configuration.Audit is { } audit ? new AuditTrail(audit.Topic, audit.Events, recordTime) : null;
         _clientMetrics = configuration.HasMetrics ? new ClientMetrics(time) : null;
@@ -120,6 +123,8 @@ public sealed class LocalBroker : IClusterAccess
     public QuorumStatus Quorum => _metadata.Status;
 
     public ReplicaHost Replicas { get; }
+
+    public ReleaseRequirements Releases { get; }
 
     public CoordinatorDirectory Coordinators { get; } = new();
 
@@ -269,6 +274,17 @@ public sealed class LocalBroker : IClusterAccess
             new TierMetrics(Replicas.Tiers, Metadata),
             _clientMetrics!,
         ];
+    }
+
+    /// <summary>Earlier releases do not find a log whose folder has a number before the partition's name.</summary>
+    private void RequireReleaseForFolder(Replica replica)
+    {
+        var folder = Path.GetFileName(replica.Log.Folder);
+        var partition = replica.TopicPartition.ToString();
+        if (folder != partition && folder.EndsWith(partition, StringComparison.Ordinal))
+        {
+            Releases.Require(Model.ReleaseLevels.Release05, $"the folder {folder}");
+        }
     }
 
     private async Task<DescribeLogDirsResponse?> DescribeLogDirsAsync(int brokerId)

@@ -1,5 +1,6 @@
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
+using Milena.Metadata.Releases;
 using Milena.Metrics;
 
 namespace Milena.Host.Metrics;
@@ -45,6 +46,9 @@ internal sealed class ControllerMetrics(MetadataStore metadata, ReplicatedMetada
             "kafka_controller_controllerstats_uncleanleaderelections_total",
             "Leaders that were elected although they lacked records.")
             .Add(changes.UncleanElections);
+        text.Gauge(
+            "milena_release_level", "The level of milena.version: at N, no broker before release 0.N.0 can join.")
+            .Add(ReleaseFeatures.GetClusterLevel(image));
     }
 
     private void WriteQuorumMetrics(MetricsText text, QuorumStatus status)

@@ -1,7 +1,7 @@
 using Akka.Cluster;
-using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
+using Milena.Metadata.Releases;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Security.Authentication;
@@ -91,7 +91,7 @@ internal sealed class RegistrationService(
 
     public static IEnumerable<BrokerRegistrationRequest.Feature> GetSupportedFeatures(StaticSettings settings)
     {
-        foreach (var feature in Features.Supported)
+        foreach (var feature in Features.Supported.Concat(ReleaseFeatures.Registered))
         {
             yield return new()
             {
@@ -106,12 +106,6 @@ internal sealed class RegistrationService(
             yield return CreateOnOffFeature(TokenDecisions.Feature);
         }
 
-        yield return CreateOnOffFeature(MirrorsImage.Feature);
-        yield return CreateOnOffFeature(AlterConfigsDecision.ListenerLimitsFeature);
-        yield return CreateOnOffFeature(ScheduleTopics.Feature);
-        yield return CreateOnOffFeature(KeyIndexFeature.Name);
-        yield return CreateOnOffFeature(KeyIndexFeature.PartitionerName);
-        yield return CreateOnOffFeature(LogIdFeature.Name);
         yield return CreateOnOffFeature(IdleFetchWait.Feature);
         yield return CreateOnOffFeature(ReplicaSharding.OwnShardFeature);
     }

@@ -12,9 +12,6 @@ namespace Milena.Metadata.Configs;
 /// </summary>
 public sealed class ScheduleTopics
 {
-    /// <summary>The feature by which a broker registers that it checks the records of schedule topics.</summary>
-    public const string Feature = "milena.schedules";
-
     private volatile Snapshot? _snapshot;
 
     private sealed record Snapshot(
@@ -88,11 +85,6 @@ public sealed class ScheduleTopics
             || new ScheduleTopics().TargetsIn(image).Values.Contains(topic))
         {
             return "The target of a schedule topic cannot itself be a schedule topic.";
-        }
-
-        if (image.FindBrokerWithout(Feature) is { } outdatedBroker)
-        {
-            return $"{Schedules.TargetSetting} cannot be set while broker {outdatedBroker.Id} runs an earlier version.";
         }
 
         return null;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Settings;
@@ -13,9 +14,6 @@ namespace Milena.Metadata.Controller;
 /// </summary>
 public static class AlterConfigsDecision
 {
-    /// <summary>The feature that a broker registers if it supports per-listener limits.</summary>
-    public const string ListenerLimitsFeature = "milena.listener.limits";
-
     /// <summary>IncrementalAlterConfigs' operations (KIP-339).</summary>
     private enum Operation : sbyte
     {
@@ -171,9 +169,7 @@ public static class AlterConfigsDecision
         var altered = current.ToBuilder();
         foreach (var change in changes)
         {
-            var restriction = CheckMinInSyncChange(image, target, change)
-                ?? CheckCordonChange(image, target, change)
-                ?? CheckBrokerVersions(image, target, change);
+            var restriction = CheckMinInSyncChange(image, target, change) ?? CheckCordonChange(image, target, change);
             if (restriction is not null)
             {
                 return (ErrorCode.InvalidConfig, restriction);
@@ -189,7 +185,9 @@ public static class AlterConfigsDecision
         }
 
         ResetToKeyIndexDefaults(changes, altered);
-        if (CheckSettingsTogether(image, target, current, altered, context) is { } conflict)
+        var conflict = ReleaseUses.CheckSettings(image, target, current, altered)
+            ?? CheckSettingsTogether(image, target, current, altered, context);
+        if (conflict is not null)
         {
             return (ErrorCode.InvalidConfig, conflict);
         }
@@ -251,7 +249,6 @@ public static class AlterConfigsDecision
             ConfigResourceType.Topic => ScheduleSettingRules.CheckChange(current, altered)
                 ?? TopicSettingRules.CheckTogether(altered)
                 ?? TopicSettingRules.CheckTier(current, altered, context.Settings)
-                ?? KeyIndexFeature.Check(image, current, altered)
                 ?? KeyIndexRules.CheckChange(current, altered, image.FindTopic(target.Name)?.Partitions.Length ?? 0),
             ConfigResourceType.Group => GroupSettingRules.Check(altered, context.Settings),
             ConfigResourceType.ClientMetrics => MetricsSubscription.Check(altered),
@@ -294,23 +291,6 @@ public static class AlterConfigsDecision
         && !Features.CordonsDirectories(image)
             ? $"{CordonedLogDirs.Setting} cannot be set below level {Features.CordonedDirectoriesVersion} of {Features.MetadataVersionName}."
             : null;
-
-    /// <summary>
-    /// Rejects a cluster-wide listener limit while a broker runs an earlier version. That broker could no longer
-    /// describe the cluster-wide settings, because it would not know the setting's name.
-    /// </summary>
-    private static string? CheckBrokerVersions(MetadataImage image, ConfigResource target, Change change)
-    {
-        var setsLimitForAll = target == ConfigResource.AllBrokers
-            && change.Operation != Operation.Delete
-            && ListenerSettings.IsLimit(change.Name);
-        if (setsLimitForAll && image.FindBrokerWithout(ListenerLimitsFeature) is { } outdatedBroker)
-        {
-            return $"{change.Name} cannot be set for all brokers while broker {outdatedBroker.Id} runs an earlier version.";
-        }
-
-        return change.Operation == Operation.Delete ? null : LogIdFeature.CheckSetting(image, change.Name);
-    }
 
     private static (ErrorCode, string)? CheckTarget(MetadataImage image, ConfigResource target) => target.Type switch
     {

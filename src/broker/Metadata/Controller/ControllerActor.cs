@@ -3,6 +3,7 @@ using Akka.Event;
 using Milena.Metadata.Controller.Balancing;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 
@@ -33,7 +34,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     /// <summary>The metadata is committed up to the image's offset, and applied on this node.</summary>
     public sealed record Applied(MetadataImage Image) : INoSerializationVerificationNeeded;
 
-    /// <summary>Create the first user and add replicas to internal topics, if that is due.</summary>
+    /// <summary>Create the first user, add replicas to internal topics and raise the release level, if due.</summary>
     public sealed record ReconcileInternalTopics : INoSerializationVerificationNeeded
     {
         public static ReconcileInternalTopics Instance { get; } = new();
@@ -81,11 +82,13 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         _appliedOffset = image.Offset;
         Receive<Decide>(OnDecide);
         Receive<Applied>(OnApplied);
+        var releases = new ReleaseDecisions();
         Receive<ReconcileInternalTopics>(_ =>
         {
             RunPeriodicDecision(InitialUsers.Reconcile);
             RunPeriodicDecision(InternalTopics.Reconcile);
             RunPeriodicDecision(MirrorIdentities.Reconcile);
+            RunPeriodicDecision(releases.Reconcile);
         });
         Receive<BalanceLeaders>(_ => RunPeriodicDecision(ElectLeadersDecision.Balance));
         Receive<SweepTokens>(_ => RunPeriodicDecision(TokenDecisions.Sweep));
@@ -241,7 +244,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     {
         try
         {
-            return DispatchRequest(decide.Request);
+            return ReleaseDecisions.AddLevelRecords(_latestImage, DispatchRequest(decide.Request), _context);
         }
         catch (Exception e)
         {

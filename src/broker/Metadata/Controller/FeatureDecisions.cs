@@ -1,6 +1,7 @@
 using System.Globalization;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 
@@ -125,7 +126,11 @@ public static class UpdateFeaturesDecision
                 });
             }
 
-            if (update.MaxVersionLevel != GetFinalizedLevel(image, update.Feature))
+            if (update.Feature == ReleaseLevels.Feature)
+            {
+                records.AddRange(ReleaseFeatures.WriteClusterLevel(image, update.MaxVersionLevel));
+            }
+            else if (update.MaxVersionLevel != GetFinalizedLevel(image, update.Feature))
             {
                 records.Add(new FeatureLevelRecord { Name = update.Feature, FeatureLevel = update.MaxVersionLevel });
             }
@@ -196,6 +201,11 @@ public static class UpdateFeaturesDecision
         if (type is < Upgrade or > UnsafeDowngrade)
         {
             return $"{type} is no type of upgrade.";
+        }
+
+        if (update.Feature == ReleaseLevels.Feature)
+        {
+            return ReleaseDecisions.CheckUpdate(image, level, isUpgrade: type == Upgrade);
         }
 
         if (Features.Supported.Append(Features.Quorum).FirstOrDefault(feature => feature.Name == update.Feature)

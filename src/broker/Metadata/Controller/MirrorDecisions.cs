@@ -1,5 +1,6 @@
 using System.Globalization;
 using Milena.Metadata.Image;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
@@ -107,12 +108,9 @@ public static class MirrorDecisions
                 $"A mirror's name has 1 to {MaxNameLength} letters, digits, '.', '_' and '-'.");
         }
 
-        if (image.FindBrokerWithout(MirrorsImage.Feature) is { } outdatedBroker)
+        if (ReleaseFeatures.CheckBrokers(image, ReleaseUses.Mirrors, "A mirror") is { } outdated)
         {
-            return Reject(
-                ErrorCode.UnsupportedVersion,
-                $"Broker {outdatedBroker.Id} runs an earlier version, which would let clients write to mirrored topics. "
-                + $"Upgrade it first, or, if it is gone, have the cluster forget it: milena cluster forget {outdatedBroker.Id}.");
+            return Reject(ErrorCode.UnsupportedVersion, outdated);
         }
 
         if (image.Mirrors.ByName.Count >= MaxMirrors)

@@ -1,4 +1,5 @@
 using Milena.Metadata.Image;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 
@@ -27,11 +28,9 @@ public static class MixedVersionGuard
         return Decision.Reject(CreateRejection(request, reason));
     }
 
-    /// <summary>
-    /// Finds a broker that cannot read these records. <see cref="Features.ShareVersionName"/> serves as the indicator,
-    /// because every version that can read the records also registers that feature.
-    /// </summary>
-    public static BrokerRegistration? Find(MetadataImage image) => image.FindBrokerWithout(Features.ShareVersionName);
+    /// <summary>Finds a broker that cannot read these records.</summary>
+    public static BrokerRegistration? Find(MetadataImage image) =>
+        ReleaseFeatures.FindBrokerBelow(image, ReleaseLevels.Release02);
 
     private static IResponseMessage CreateRejection(IRequestMessage request, string reason) => request switch
     {

@@ -1,4 +1,5 @@
 using Milena.Metadata.Image;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Security;
@@ -30,6 +31,7 @@ public static class CreateAclsDecision
                 (Operation)creation.Operation,
                 (RulePermission)creation.PermissionType);
             var problem = rule.Check()
+                ?? ReleaseFeatures.CheckBrokers(image, ReleaseUses.GetAclLevel(rule.Principal), "An ACL of a group")
                 ?? (records.Count == MaxRules ? $"A request can add at most {MaxRules} ACLs." : null);
             response.Results.Add(new()
             {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Settings;
@@ -109,9 +110,7 @@ public static class CreateTopicsDecision
     {
         foreach (var config in topic.Configs)
         {
-            var problem = TopicSettingRules.Check(config.Name, config.Value)
-                ?? LogIdFeature.CheckSetting(image, config.Name);
-            if (problem is not null)
+            if (TopicSettingRules.Check(config.Name, config.Value) is { } problem)
             {
                 return problem;
             }
@@ -123,9 +122,10 @@ public static class CreateTopicsDecision
         }
 
         var configs = topic.Configs.ToDictionary(config => config.Name, config => config.Value!);
-        return TopicSettingRules.CheckTogether(configs)
-            ?? KeyIndexFeature.Check(image, ImmutableDictionary<string, string>.Empty, configs)
-            ?? TopicSettingRules.CheckTier(ImmutableDictionary<string, string>.Empty, configs, context.Settings);
+        var none = ImmutableDictionary<string, string>.Empty;
+        return ReleaseUses.CheckSettings(image, ConfigResource.Topic(topic.Name), none, configs)
+            ?? TopicSettingRules.CheckTogether(configs)
+            ?? TopicSettingRules.CheckTier(none, configs, context.Settings);
     }
 
     private static (ErrorCode Error, string Message) AssignReplicas(

@@ -10,11 +10,6 @@ namespace Milena.Metadata.Image;
 public sealed record MirrorsImage(
     ImmutableDictionary<string, MirrorImage> ByName, ImmutableDictionary<Guid, MirroredTopic> Topics)
 {
-    /// <summary>
-    /// A broker that registers this feature keeps mirrored topics read-only, and fetches their records.
-    /// </summary>
-    public const string Feature = "milena.mirrors";
-
     public static MirrorsImage Empty { get; } = new([], []);
 
     public bool IsEmpty => ByName.IsEmpty;

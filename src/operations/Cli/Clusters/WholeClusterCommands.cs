@@ -117,15 +117,16 @@ internal static class WholeClusterCommands
     private static ClusterCommand CreateFeaturesCommand() =>
         new("features", "show the levels of features that the cluster has agreed on", async session =>
         {
-            var features = await session.Admin.DescribeFeaturesAsync().ConfigureAwait(false);
             session.Output.WriteRows(
-                features.Supported.OrderBy(feature => feature.Key, StringComparer.Ordinal).ToList(),
+                await FeatureTable.ReadAsync(session.Admin).ConfigureAwait(false),
                 "The cluster has no features.",
-                new("feature", feature => feature.Key),
-                new("level", feature => features.Finalized.TryGetValue(feature.Key, out var level) ? level.Highest : 0),
-                new("lowest", feature => feature.Value.Lowest),
-                new("highest", feature => feature.Value.Highest));
-        }, "The lowest and highest are those that the program of the broker knows.");
+                new("feature", feature => feature.Name),
+                new("level", feature => feature.Level),
+                new("lowest", feature => feature.Lowest),
+                new("highest", feature => feature.Highest),
+                new("held back by", feature => feature.HeldBackBy));
+        }, "The lowest and highest are those that the program of the broker knows. At level N of milena.version, no "
+            + "broker before release 0.N.0 can join. Brokers of an earlier release than the others hold it back.");
 
     private static ClusterCommand CreateUpgradeCommand()
     {

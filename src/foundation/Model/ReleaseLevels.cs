@@ -1,0 +1,40 @@
+using System.Globalization;
+
+namespace Milena.Model;
+
+/// <summary>
+/// The levels of the feature <see cref="Feature"/>. Level N stands for release 0.N.0: a cluster at that level admits no
+/// broker of an earlier release.
+/// </summary>
+public static class ReleaseLevels
+{
+    /// <summary>Also the read-only broker setting that has the cluster's level.</summary>
+    public const string Feature = "milena.version";
+
+    /// <summary>The read-only broker setting with each registered broker's level, such as <c>1=5,2=4</c>.</summary>
+    public const string BrokersSetting = "milena.version.brokers";
+
+    /// <summary>Brokers of all releases may join.</summary>
+    public const short Any = 0;
+
+    public const short Release02 = 2;
+    public const short Release03 = 3;
+    public const short Release04 = 4;
+    public const short Release05 = 5;
+
+    /// <summary>Formats the value of <see cref="BrokersSetting"/>.</summary>
+    public static string FormatBrokerLevels(IEnumerable<(int BrokerId, short Level)> brokers) =>
+        string.Join(',', brokers.Select(broker => FormattableString.Invariant($"{broker.BrokerId}={broker.Level}")));
+
+    /// <summary>Parses the value of <see cref="BrokersSetting"/>.</summary>
+    /// <exception cref="FormatException">The text is no such value.</exception>
+    public static IReadOnlyList<(int BrokerId, short Level)> ParseBrokerLevels(string text) =>
+        [.. text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(ParseBrokerLevel)];
+
+    private static (int BrokerId, short Level) ParseBrokerLevel(string entry)
+    {
+        var parts = entry.Split('=');
+        var brokerId = int.Parse(parts[0], CultureInfo.InvariantCulture);
+        return (brokerId, short.Parse(parts[^1], CultureInfo.InvariantCulture));
+    }
+}
