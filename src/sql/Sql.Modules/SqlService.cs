@@ -109,6 +109,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         IdentitySlot = () => Node.IdentitySlot,
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
         ObserveTopicSettings = ObserveTopicSettings,
+        RequireRelease = (level, use) => Node.Broker?.Releases.Require(level, use),
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
     };

@@ -124,6 +124,12 @@ public sealed record SqlOptions
     public Action<Action<string?>> ObserveTopicSettings { get; init; } = _ => { };
 
     /// <summary>
+    /// Called with one of <see cref="Model.ReleaseLevels"/> and a description, for each stored statement at which the
+    /// nodes of earlier releases would halt. Must return quickly.
+    /// </summary>
+    public Action<short, string> RequireRelease { get; init; } = (_, _) => { };
+
+    /// <summary>
     /// Given a consumer group, returns the reason why the cluster currently cannot report its members; null if there is
     /// no problem.
     /// </summary>

@@ -120,6 +120,15 @@ internal sealed record SavedPlan(
         };
     }
 
+    /// <summary>The first release that can read the plan of a change.</summary>
+    /// <returns>Null for the plans at which no release halts.</returns>
+    public static short? FindRequiredRelease(Change change) => change switch
+    {
+        RecoverQuery => Model.ReleaseLevels.Release05,
+        AddQuery { View: not null } or PauseOrResume { NewGroups: not null } => Model.ReleaseLevels.Release04,
+        _ => null,
+    };
+
     private static SavedPlan FromChange(Change change) => change switch
     {
         AddSource add => new SavedPlan("source", Sink: SavedSource.Of(add.Source), OrReplace: add.OrReplace),

@@ -709,6 +709,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 return new Outcome(id, record.Offset, Outcome.Success, Messages.DescribeNoChange(statement, before));
             }
 
+            if (SavedPlan.FindRequiredRelease(change) is { } release)
+            {
+                _options.RequireRelease(release, $"the SQL statement at offset {record.Offset}");
+            }
+
             var usedTopic = change switch
             {
                 AddSource add => add.Source.Topic,
