@@ -6,7 +6,7 @@ namespace Milena.Model;
 /// The levels of the feature <see cref="Feature"/>. Level N stands for release 0.N.0: a cluster at that level admits no
 /// broker of an earlier release.
 /// </summary>
-public static class ReleaseLevels
+internal static class ReleaseLevels
 {
     /// <summary>Also the read-only broker setting that has the cluster's level.</summary>
     public const string Feature = "milena.version";

@@ -7,8 +7,8 @@ using Milena.Protocol;
 namespace Milena.Metadata.Releases;
 
 /// <summary>
-/// Keeps the cluster's level as high as its <see cref="ReleaseUses"/> need, and no higher, so that a rollback works until
-/// something new is used. Only an operator lowers it.
+/// Keeps the cluster's level as high as its <see cref="ReleaseUses"/> need, and no higher, so that a rollback works
+/// until something new is used. Only an operator lowers it.
 /// </summary>
 internal sealed partial class ReleaseDecisions
 {
@@ -16,7 +16,7 @@ internal sealed partial class ReleaseDecisions
 
     private long _checkedOffset = -1;
 
-    /// <summary>Raises the level in the same append as a first use, so that no earlier broker can join in between.</summary>
+    /// <summary>Raises the level in the append of a first use, so that no earlier broker joins in between.</summary>
     public static Decision AddLevelRecords(MetadataImage image, Decision decision, ControllerContext context)
     {
         if (!CanRaiseLevel(image) || !decision.Records.Any(ReleaseUses.MayBeginUse))
@@ -60,7 +60,7 @@ internal sealed partial class ReleaseDecisions
         return $"earlier releases would mishandle {string.Join(", ", uses.Take(MaxUsesInMessage))}{rest}.";
     }
 
-    /// <summary>Raises the level for uses that began under an earlier controller, or beside an earlier broker.</summary>
+    /// <summary>Raises the level for uses that began under an earlier controller or beside an old broker.</summary>
     public IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context)
     {
         if (image.Offset == _checkedOffset || !CanRaiseLevel(image))

@@ -5,10 +5,10 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Releases;
 
-/// <summary>Reads <see cref="ReleaseLevels"/> from the features of brokers and of the cluster, and writes them.</summary>
+/// <summary>Reads <see cref="ReleaseLevels"/> from the features of brokers and cluster, and writes them.</summary>
 /// <remarks>
-/// The controller of every release refuses a broker that lacks one of the cluster's finalized features. So the cluster's
-/// level is stored as a feature that its release was the first to register, and binds earlier releases too.
+/// The controller of every release refuses a broker that lacks one of the cluster's finalized features. So the
+/// cluster's level is stored as a feature that its release was the first to register, and binds earlier releases too.
 /// </remarks>
 public static class ReleaseFeatures
 {

@@ -11,7 +11,7 @@ namespace Milena.Metadata.Releases;
 /// Raises the cluster's level for what a node keeps outside the metadata, where the controller cannot see it.
 /// Thread-safe.
 /// </summary>
-/// <remarks>A requirement waits until all brokers support it, and ends when the cluster has reached its level.</remarks>
+/// <remarks>A requirement waits until all brokers support it, and ends once the cluster has its level.</remarks>
 public sealed partial class ReleaseRequirements
 {
     private const sbyte Upgrade = 1;
@@ -77,7 +77,8 @@ public sealed partial class ReleaseRequirements
     {
         var request = new UpdateFeaturesRequest
         {
-            FeatureUpdates = [new() { Feature = ReleaseLevels.Feature, MaxVersionLevel = level, UpgradeType = Upgrade }],
+            FeatureUpdates =
+                [new() { Feature = ReleaseLevels.Feature, MaxVersionLevel = level, UpgradeType = Upgrade }],
         };
         try
         {

@@ -16,7 +16,7 @@ internal sealed record ReleaseUse(short Level, string Description);
 /// </summary>
 internal static class ReleaseUses
 {
-    /// <summary>Earlier brokers let clients write to mirrored topics, and mistake the source's producers for theirs.</summary>
+    /// <summary>Earlier brokers let clients write to mirrored topics, and confuse the source's producer ids.</summary>
     public const short Mirrors = ReleaseLevels.Release03;
 
     /// <summary>Earlier brokers ignore the ACLs of groups of users, also those that deny.</summary>
@@ -65,7 +65,7 @@ internal static class ReleaseUses
                 var level = GetSettingLevel(resource, name, value);
                 if (level > 0 && !IsSetByRunningMirror(image, resource, name))
                 {
-                    var owner = resource.Type == ConfigResourceType.Topic ? $"the topic {resource.Name}" : "all brokers";
+                    var owner = resource == ConfigResource.AllBrokers ? "all brokers" : $"the topic {resource.Name}";
                     yield return new ReleaseUse(level, $"{name} of {owner}");
                 }
             }

@@ -173,7 +173,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         while (freeSlots > 0 && records.Count < MaxChangesPerCall && _plannedMoves.TryDequeue(out var move))
         {
             var size = usage.SizeOf(move.TopicId, move.Partition);
-            if (CreateStartRecord(image, changes, move) is not { } record || !TryBookRoom(image, load.Value, move, size))
+            if (CreateStartRecord(image, changes, move) is not { } record
+                || !TryBookRoom(image, load.Value, move, size))
             {
                 continue;
             }

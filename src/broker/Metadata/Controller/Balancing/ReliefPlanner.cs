@@ -6,9 +6,11 @@ internal static class ReliefPlanner
     /// <returns>False if a disk of the broker stays too full, because no other broker has room.</returns>
     public static bool TryRelieveBroker(ReplicaMap map, int broker)
     {
-        var fillingDisks = map.DisksOf(broker).Where(disk => map.Load.GetExcess(disk, DiskLoad.ReliefFill) > 0).ToList();
+        var fillingDisks = map.DisksOf(broker).Where(IsFilling).ToList();
         fillingDisks.ForEach(disk => RelieveDisk(map, broker, disk));
-        return fillingDisks.TrueForAll(disk => map.Load.GetExcess(disk, DiskLoad.ReliefFill) <= 0);
+        return !fillingDisks.Exists(IsFilling);
+
+        bool IsFilling(MeasuredDisk disk) => map.Load.GetExcess(disk, DiskLoad.ReliefFill) > 0;
     }
 
     /// <summary>Moves the largest replicas until one is enough, and then the smallest that is enough.</summary>

@@ -1,4 +1,3 @@
-using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -47,7 +46,7 @@ public sealed class ConfigEffectTests
     public void A_log_id_must_be_a_topic_id_and_requires_upgraded_brokers(bool isUpgraded, string id, ErrorCode error)
     {
         var broker = Images.Broker(1);
-        broker.Features = isUpgraded ? [new() { Name = ReleaseLevels.Feature, MaxSupportedVersion = 5 }] : [];
+        broker.Features = isUpgraded ? [new() { Name = "milena.version", MaxSupportedVersion = 5 }] : [];
         var image = Images.Of(broker, Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));
 
         Assert.Equal(error, SetConfig(image, Orders, "milena.log.id", id).Error);
@@ -57,7 +56,7 @@ public sealed class ConfigEffectTests
     public void A_cluster_wide_listener_limit_requires_all_brokers_to_be_upgraded()
     {
         var upgraded = Images.Broker(1);
-        upgraded.Features = [new() { Name = ReleaseLevels.Feature, MaxSupportedVersion = 5 }];
+        upgraded.Features = [new() { Name = "milena.version", MaxSupportedVersion = 5 }];
         var mixed = Images.Of(upgraded, Images.Broker(2));
         Assert.Equal(ErrorCode.InvalidConfig, SetConfig(mixed, ConfigResource.AllBrokers, ListenerLimit, "5").Error);
         Assert.Equal(ErrorCode.None, SetConfig(mixed, ConfigResource.Broker(2), ListenerLimit, "5").Error);
@@ -72,7 +71,7 @@ public sealed class ConfigEffectTests
     {
         var first = Images.Broker(1);
         var second = Images.Broker(2, fenced: true);
-        first.Features = [new() { Name = ReleaseLevels.Feature, MaxSupportedVersion = 5 }];
+        first.Features = [new() { Name = "milena.version", MaxSupportedVersion = 5 }];
         second.Features = isUpgraded ? first.Features : [];
         var image = Images.Of(
             first, second, Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));

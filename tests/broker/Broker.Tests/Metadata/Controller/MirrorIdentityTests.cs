@@ -224,7 +224,7 @@ public sealed class MirrorIdentityTests
         private static RegisterBrokerRecord Broker()
         {
             var broker = Images.Broker(1);
-            broker.Features = [new() { Name = ReleaseLevels.Feature, MaxSupportedVersion = 5 }];
+            broker.Features = [new() { Name = "milena.version", MaxSupportedVersion = 5 }];
             return broker;
         }
 

@@ -60,7 +60,7 @@ public sealed class MirrorStateTests
     private static RegisterBrokerRecord Upgraded(int id)
     {
         var broker = Images.Broker(id, epoch: 10);
-        broker.Features = [new() { Name = ReleaseLevels.Feature, MaxSupportedVersion = 5 }];
+        broker.Features = [new() { Name = "milena.version", MaxSupportedVersion = 5 }];
         return broker;
     }
 

@@ -53,7 +53,8 @@ public sealed class ReleaseLevelTests
         Assert.True(string.IsNullOrEmpty(error), error);
         Assert.Equal(release, ReleaseFeatures.GetClusterLevel(after));
         Assert.Equal(ErrorCode.UnsupportedVersion, Register(after, release - 1));
-        Assert.All(Enumerable.Range(release, 6 - release), later => Assert.Equal(ErrorCode.None, Register(after, later)));
+        Assert.All(Enumerable.Range(release, 6 - release).Select(later => Register(after, later)),
+            code => Assert.Equal(ErrorCode.None, code));
         Assert.Contains("would mishandle", Update(after, 0, Downgrade).Error, StringComparison.Ordinal);
     }
 
@@ -72,7 +73,7 @@ public sealed class ReleaseLevelTests
     [Fact]
     public void The_level_waits_for_the_last_broker_so_that_it_can_restart()
     {
-        var image = Reconcile(CreateCluster(5, 3).Apply(Images.Config(Orders, TopicForks.Setting, "1700000000:0")));
+        var image = Reconcile(CreateCluster(5, 3).Apply(Images.Config(Orders, "milena.forks", "1700000000:0")));
         Assert.Equal(0, ReleaseFeatures.GetClusterLevel(image));
 
         image = Reconcile(image.Apply(CreateBroker(2, release: 4)));
@@ -164,7 +165,7 @@ public sealed class ReleaseLevelTests
     {
         var request = new UpdateFeaturesRequest
         {
-            FeatureUpdates = [new() { Feature = ReleaseLevels.Feature, MaxVersionLevel = level, UpgradeType = type }],
+            FeatureUpdates = [new() { Feature = "milena.version", MaxVersionLevel = level, UpgradeType = type }],
         };
         var decision = UpdateFeaturesDecision.Decide(image, request, Decisions.Context());
         return (((UpdateFeaturesResponse)decision.Response).ErrorMessage, image.Apply([.. decision.Records]));
@@ -178,7 +179,8 @@ public sealed class ReleaseLevelTests
             "a listener's limit" => SetListenerLimit(image),
             _ => CreateTopic(image, use),
         };
-        return (error, image.Apply([.. ReleaseDecisions.AddLevelRecords(image, decision, Decisions.Context()).Records]));
+        var records = ReleaseDecisions.AddLevelRecords(image, decision, Decisions.Context()).Records;
+        return (error, image.Apply([.. records]));
     }
 
     private static (Decision, string?) CreateGroupAcl(MetadataImage image)

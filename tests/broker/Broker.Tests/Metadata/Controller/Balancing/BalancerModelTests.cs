@@ -34,7 +34,7 @@ public sealed class BalancerModelTests
         {
             _random = random;
             _cluster = BalancedCluster.Of(CreateImage(random)).EnableBalancer();
-            _disks = new DiskModel(_cluster, _ => 0, (_, _) => random.Next(4) == 0 ? random.Next(100) : random.Next(10));
+            _disks = new DiskModel(_cluster, _ => 0, (_, _) => random.Next(random.Next(4) == 0 ? 100 : 10));
             foreach (var id in Image.Brokers.Keys)
             {
                 var used = _disks.UsedOn(id);
@@ -189,9 +189,10 @@ public sealed class BalancerModelTests
                 var formerBrokers = _formerBrokers.GetValueOrDefault((topic.Name, index)) ?? [];
                 foreach (var source in partition.Replicas)
                 {
+                    var racks = CountRacks(partition.Replicas);
                     var targets = Image.Brokers.Keys.Except(partition.Replicas)
                         .Where(id => id != _leaving)
-                        .Where(id => CountRacks(partition.Replicas.Replace(source, id)) >= CountRacks(partition.Replicas));
+                        .Where(id => CountRacks(partition.Replicas.Replace(source, id)) >= racks);
                     if (source == _leaving)
                     {
                         Assert.DoesNotContain(targets, id => Fits(size, id, DiskLoad.MaxFill));

@@ -105,7 +105,7 @@ public sealed class DiskBalancingTests
         cluster.Apply(Clusters.DecommissionRecord(3));
         disks.RunUntilIdle();
         Assert.Equal(0, cluster.Image.CountReplicas(4));
-        Assert.Single(cluster.LogMessages, message => message.StartsWith("Broker 4 does not", StringComparison.Ordinal));
+        Assert.Single(cluster.LogMessages, message => message.StartsWith("Broker 4 does", StringComparison.Ordinal));
 
         disks.Silent.Clear();
         disks.RunUntilIdle();

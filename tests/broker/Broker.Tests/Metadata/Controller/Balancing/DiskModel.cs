@@ -129,7 +129,11 @@ internal sealed class DiskModel
                     PartitionIndex = entry.Key.Index,
                     PartitionSize = entry.Value * GiB,
                 })
-            .Select(logs => new DescribeLogDirsResponse.DescribeLogDirsTopic { Name = logs.Key, Partitions = [.. logs] });
+            .Select(logs => new DescribeLogDirsResponse.DescribeLogDirsTopic
+            {
+                Name = logs.Key,
+                Partitions = [.. logs],
+            });
         var directory = new DescribeLogDirsResponse.DescribeLogDirsResult
         {
             Topics = [.. topics],
