@@ -1,4 +1,5 @@
 using System.Collections.ObjectModel;
+using System.Globalization;
 using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
@@ -9,6 +10,12 @@ public sealed record ConnectOptions
     public const string DefaultConfigTopic = "connect-configs";
     public const string DefaultOffsetTopic = "connect-offsets";
     public const string DefaultStatusTopic = "connect-status";
+
+    // The range that brokers accept by default.
+    private static readonly TimeSpan MinSessionTimeout = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan MaxSessionTimeout = TimeSpan.FromMinutes(30);
+
+    private static readonly TimeSpan MinHeartbeatInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// Creates the options from Kafka's worker settings, as in <c>connect-distributed.properties</c>.
@@ -23,8 +30,14 @@ public sealed record ConnectOptions
             mergedSettings[key] = value;
         }
 
+        var sessionTimeout = FindInterval(settings, "session.timeout.ms", MinSessionTimeout, MaxSessionTimeout)
+            ?? options.SessionTimeout;
+        var heartbeatInterval =
+            FindInterval(settings, "heartbeat.interval.ms", MinHeartbeatInterval, sessionTimeout / 3);
         return options with
         {
+            SessionTimeout = sessionTimeout,
+            HeartbeatInterval = heartbeatInterval ?? options.HeartbeatInterval,
             Group = settings.GetValueOrDefault("group.id") ?? options.Group,
             ConfigTopic = settings.GetValueOrDefault("config.storage.topic") ?? options.ConfigTopic,
             OffsetTopic = settings.GetValueOrDefault("offset.storage.topic") ?? options.OffsetTopic,
@@ -34,6 +47,19 @@ public sealed record ConnectOptions
 
         bool HasConfiguredParent(string key) =>
             settings.Keys.Any(parent => key.StartsWith($"{parent}.", StringComparison.Ordinal));
+    }
+
+    /// <summary>Clamps instead of rejecting, because earlier releases accepted any value.</summary>
+    /// <returns>Null if the setting is missing or not an integer.</returns>
+    private static TimeSpan? FindInterval(
+        IReadOnlyDictionary<string, string?> settings, string name, TimeSpan min, TimeSpan max)
+    {
+        if (!long.TryParse(settings.GetValueOrDefault(name), CultureInfo.InvariantCulture, out var ms))
+        {
+            return null;
+        }
+
+        return TimeSpan.FromMilliseconds(Math.Clamp(ms, min.TotalMilliseconds, max.TotalMilliseconds));
     }
 
     /// <summary>Checks the name of a worker setting. In a node's configuration, such names have a prefix.</summary>

@@ -36,7 +36,10 @@ internal static class WorkerKeys
     ];
 
     private static readonly string[] DistributedKeys =
-        ["group.id", .. StoragePrefixes.Select(storage => $"{storage}topic")];
+    [
+        "group.id", "heartbeat.interval.ms", "session.timeout.ms",
+        .. StoragePrefixes.Select(storage => $"{storage}topic"),
+    ];
 
     private static readonly string[] KafkaWorkerKeys =
     [

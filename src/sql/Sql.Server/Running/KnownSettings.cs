@@ -47,7 +47,7 @@ internal static class KnownSettings
     private static readonly string[] EffectiveStreamsSettings =
     [
         "auto.offset.reset", "commit.interval.ms", "consumer.heartbeat.interval.ms", "heartbeat.interval.ms",
-        "max.task.idle.ms",
+        "consumer.session.timeout.ms", "max.task.idle.ms", "session.timeout.ms",
         "num.stream.threads", "processing.guarantee", "repartition.purge.interval.ms", "replication.factor",
         "transaction.timeout.ms",
     ];

@@ -24,8 +24,14 @@ internal static class QueryOptions
 
     private const string Heartbeat = "heartbeat.interval.ms";
     private const string ConsumerHeartbeat = $"consumer.{Heartbeat}";
+    private const string Session = "session.timeout.ms";
+    private const string ConsumerSession = $"consumer.{Session}";
     private const string Purge = "repartition.purge.interval.ms";
     private const int MinIntervalMs = 100;
+
+    // The range that brokers accept by default.
+    private static readonly TimeSpan MinSessionTimeout = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan MaxSessionTimeout = TimeSpan.FromMinutes(30);
 
     private static readonly TimeSpan MaxPurgeInterval = TimeSpan.FromHours(1);
     private static readonly StreamsOptions Defaults = new();
@@ -89,7 +95,11 @@ internal static class QueryOptions
         PurgeInterval = FindInterval(settings, Purge, MaxPurgeInterval) ?? Defaults.PurgeInterval,
         // Read only committed records. Otherwise another query's uncommitted results would count twice if that query
         // restarts.
-        Consumer = Reading with { HeartbeatInterval = GetHeartbeatInterval(settings) },
+        Consumer = Reading with
+        {
+            SessionTimeout = GetSessionTimeout(settings),
+            HeartbeatInterval = GetHeartbeatInterval(settings),
+        },
         OnUnreadable = failed =>
         {
             var mustFail = FailureClassifier.MayRecordBeValid(failed.Error) || FailsOnUnreadable(settings);
@@ -141,12 +151,20 @@ internal static class QueryOptions
             node is SourceDefinition source ? source.Topics[0] : FindSourceTopic(node.Parents[0]);
     }
 
+    private static TimeSpan GetSessionTimeout(SqlSettings settings)
+    {
+        var timeout = FindInterval(settings, ConsumerSession, MaxSessionTimeout)
+            ?? FindInterval(settings, Session, MaxSessionTimeout)
+            ?? Reading.SessionTimeout;
+        return timeout < MinSessionTimeout ? MinSessionTimeout : timeout;
+    }
+
     /// <summary>
     /// Returns the heartbeat interval, capped at a third of the session timeout so that the member stays in its group.
     /// </summary>
     private static TimeSpan GetHeartbeatInterval(SqlSettings settings)
     {
-        var max = Reading.SessionTimeout / 3;
+        var max = GetSessionTimeout(settings) / 3;
         return FindInterval(settings, ConsumerHeartbeat, max)
             ?? FindInterval(settings, Heartbeat, max)
             ?? Reading.HeartbeatInterval;

@@ -136,6 +136,24 @@ public sealed class WorkerSettingsTests
         Assert.Equal("false", options.Settings["key.converter.schemas.enable"]);
     }
 
+    [Theory]
+    [InlineData("30000", "5000", 30_000, 5000)]
+    [InlineData("1", "5000", 6000, 2000)]
+    [InlineData("soon", "", 10_000, 3000)]
+    public void The_session_timeout_and_heartbeat_interval_take_effect_within_their_ranges(
+        string session, string heartbeat, int sessionMs, int heartbeatMs)
+    {
+        var options = ConnectOptions.Of(new Dictionary<string, string?>
+        {
+            ["session.timeout.ms"] = session,
+            ["heartbeat.interval.ms"] = heartbeat,
+        });
+
+        Assert.Equal(sessionMs, options.SessionTimeout.TotalMilliseconds);
+        Assert.Equal(heartbeatMs, options.HeartbeatInterval.TotalMilliseconds);
+        Assert.Null(ConnectOptions.CheckKey("connect.", "connect.session.timeout.ms"));
+    }
+
     [Fact]
     public void Log_level_changes_apply_to_existing_loggers()
     {

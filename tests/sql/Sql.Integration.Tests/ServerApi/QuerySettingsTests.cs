@@ -7,6 +7,17 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed class QuerySettingsTests
 {
     [Theory]
+    [InlineData("ksql.streams.session.timeout.ms", "20000", 20_000)]
+    [InlineData("consumer.session.timeout.ms", "1", 6000)]
+    [InlineData("session.timeout.ms", "soon", 45_000)]
+    public void The_session_timeout_takes_effect_within_the_range_of_brokers(string name, string value, int expectedMs)
+    {
+        var options = QueryOptions.Of(new SqlSettings(KeyValuePair.Create(name, value)), NullLoggerFactory.Instance);
+
+        Assert.Equal(expectedMs, options.Consumer.SessionTimeout.TotalMilliseconds);
+    }
+
+    [Theory]
     [InlineData("heartbeat.interval.ms", "250", 250)]
     [InlineData("ksql.streams.consumer.heartbeat.interval.ms", "250", 250)]
     [InlineData("heartbeat.interval.ms", "60000", 15_000)]
