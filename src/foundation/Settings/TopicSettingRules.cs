@@ -28,11 +28,14 @@ public static class TopicSettingRules
         ["remote.log.delete.on.disable"] = "false",
     };
 
+    /// <summary>Marks a topic with a service's state, which gains replicas as brokers join.</summary>
+    public const string ServiceTopic = "milena.service.topic";
+
     /// <summary>
     /// The settings that brokers return only when requested by name, and preserve when a client replaces all settings.
     /// </summary>
     public static IReadOnlyList<string> Unlisted { get; } =
-        [Note, TopicForks.Setting, LogHistory.IdSetting, LogHistory.IncompleteSetting, Standby.Setting];
+        [Note, TopicForks.Setting, LogHistory.IdSetting, LogHistory.IncompleteSetting, Standby.Setting, ServiceTopic];
 
     /// <returns>An error message, or null if the setting is valid.</returns>
     public static string? Check(string name, string? value)

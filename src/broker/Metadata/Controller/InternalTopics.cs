@@ -41,8 +41,9 @@ public static class InternalTopics
                     !broker.Fenced && !broker.InControlledShutdown && !BalancerSettings.IsLeaving(image, broker.Id))
             .ToList();
         var records = new List<IMessage>();
+        var serviceTopics = context.ServiceTopics.Union(FindMarkedTopics(image)).Except(FactorSettings.Keys);
         foreach (var (name, setting) in FactorSettings.Concat(
-            context.ServiceTopics.Select(name => KeyValuePair.Create(name, "offsets.topic.replication.factor"))))
+            serviceTopics.Select(name => KeyValuePair.Create(name, "offsets.topic.replication.factor"))))
         {
             if (image.FindTopic(name) is { } topic)
             {
@@ -67,6 +68,13 @@ public static class InternalTopics
                 new ConfigResolver(settings, brokerId: -1).BrokerValue(image, MinInSyncReplicas)!,
                 CultureInfo.InvariantCulture)),
     };
+
+    /// <summary>The topics of services on other nodes, whose names the controller's own settings do not have.</summary>
+    private static IEnumerable<string> FindMarkedTopics(MetadataImage image) =>
+        from config in image.Configs
+        where config.Key.Type == ConfigResourceType.Topic
+        where config.Value.GetValueOrDefault(TopicSettingRules.ServiceTopic) == "true"
+        select config.Key.Name;
 
     private static IEnumerable<IMessage> Reconcile(
         MetadataImage image, TopicImage topic, List<BrokerRegistration> usable, int factor, ControllerContext context)
