@@ -13,8 +13,8 @@ namespace Milena.Host.Modules;
 /// </summary>
 /// <remarks>
 /// Connections wait until the server is loaded. If a load after startup runs out of a resource, such as file
-/// descriptors or threads, it is retried. On any other failure, the port closes, the readiness probe shows a warning,
-/// and the node keeps running.
+/// descriptors or threads, it is retried, and so it is while <see cref="FindConflictAsync"/> finds something. On any
+/// other failure, the port closes, the readiness probe shows a warning, and the node keeps running.
 /// Members that run before <see cref="StartServerAsync"/> must not use the server's types, because that loads their
 /// assemblies.
 /// </remarks>
@@ -30,10 +30,12 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     private static readonly TimeSpan SelectTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
+    private readonly ProgramFiles _programFiles = ProgramFiles.OfProcess();
     private volatile ListeningSockets? _sockets;
     private volatile Task? _loading;
     private volatile string? _failure;
     private volatile bool _isEnding;
+    private string? _conflict;
 
     /// <summary>Whether <see cref="StartServerAsync"/> was called, so that there may be something to stop.</summary>
     private volatile bool _hasServer;
@@ -68,28 +70,33 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     private bool HasWatchEnded => _loading is not null || _sockets is null;
 
-    public virtual Task StartAsync(CancellationToken stopping)
+    public virtual async Task StartAsync(CancellationToken stopping)
     {
         _sockets = node.PortOf(port).Bind();
         if (_sockets is null)
         {
-            return Task.CompletedTask;
+            return;
         }
 
         Address = new Uri($"{Scheme}://{_sockets.EndPoint}");
         // A node without a broker loads at once: it exists only for its services, and is not notified of new topics.
         if (node.Broker is not { } broker || LoadsAtStart || HasWork)
         {
-            var loading = StartServerOnBoundPortAsync();
+            var loading = LoadAtStartAsync();
             _loading = loading;
-            return loading;
+            if (!await loading)
+            {
+                _loading = null;
+                _ = LoadAsync();
+            }
+
+            return;
         }
 
         _ = SupervisedLoop.Restarts((error, pause) => NotWatching(node.Log, port.Noun, pause, error))
             .StartThread("milena.port", WatchPort, CancellationToken.None);
         broker.Metadata.Observe(_ => LoadIfServerHasWork());
         LoadIfServerHasWork();
-        return Task.CompletedTask;
     }
 
     /// <summary>Loads the server of a started service, unless its port is off or the node stops.</summary>
@@ -126,6 +133,10 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     /// </summary>
     /// <param name="listen">The endpoint to bind. Binding it takes over the port's existing sockets.</param>
     protected abstract Task StartServerAsync(IPEndPoint listen);
+
+    /// <param name="known">The result of the previous call, which stands if nothing can be learned now.</param>
+    /// <returns>Why the server must not run yet, although it could; null if it may.</returns>
+    protected virtual Task<string?> FindConflictAsync(string? known) => Task.FromResult<string?>(null);
 
     protected virtual Task DrainServerAsync() => Task.CompletedTask;
 
@@ -171,6 +182,19 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         }
     }
 
+    /// <returns>False if the server must wait for the end of a conflict.</returns>
+    private async Task<bool> LoadAtStartAsync()
+    {
+        _conflict = await FindConflictAsync(known: null);
+        if (_conflict is not null)
+        {
+            return false;
+        }
+
+        await StartServerOnBoundPortAsync();
+        return true;
+    }
+
     private async Task LoadWhenPossibleAsync()
     {
         while (!_isEnding)
@@ -186,11 +210,23 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
             if (shortage != _failure)
             {
-                LoadPostponed(node.Log, port.Noun, shortage);
+                LogPostponement(shortage);
             }
 
             _failure = shortage;
             await Task.Delay(RetryInterval);
+        }
+    }
+
+    private void LogPostponement(string reason)
+    {
+        if (reason == _conflict)
+        {
+            LoadRefused(node.Log, port.Noun, reason);
+        }
+        else
+        {
+            LoadPostponed(node.Log, port.Noun, reason);
         }
     }
 
@@ -209,7 +245,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         return null;
     }
 
-    /// <returns>The error message if the load failed for lack of a resource; null if the server is running.</returns>
+    /// <returns>The conflict or the lack of a resource that prevents the load; null if the server runs.</returns>
     private async Task<string?> TryLoadAsync()
     {
         try
@@ -217,6 +253,16 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
             if (_hasServer)
             {
                 await UndoFailedLoadAsync();
+            }
+
+            // The search loads assemblies too, so it is left out where the load is going to fail.
+            if (!_programFiles.AreReplaced())
+            {
+                _conflict = await OwnThreads.Run(() => FindConflictAsync(_conflict)).Unwrap();
+                if (_conflict is not null)
+                {
+                    return _conflict;
+                }
             }
 
             // Loading runs for a long time without yielding. Use a dedicated thread, because the broker needs the pool.
@@ -251,6 +297,8 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         _hasServer = true;
         try
         {
+            // Assemblies of two builds in one process could fail at any later call.
+            _programFiles.ThrowIfReplaced();
             await StartServerAsync(new BoundEndPoint(_sockets!, ready.Task));
         }
         catch
@@ -286,6 +334,9 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "This node loads the {Api} when a shortage has ended: {Reason}")]
     private static partial void LoadPostponed(ILogger log, string api, string reason);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "This node does not load the {Api} yet: {Reason}")]
+    private static partial void LoadRefused(ILogger log, string api, string reason);
 
     [LoggerMessage(
         Level = LogLevel.Error, Message = "The {Api} failed to load. This node runs without it until its next start")]
