@@ -64,10 +64,16 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
         return [.. settings.StateTopics, .. hubTopics];
     }
 
-    public override void AddTo(NodeContext node) =>
-        node.Add(
-            new ConnectService(
-                node, node.Configuration.SettingsOf<ConnectSettings>(), LoadBuiltIn(), node.Get<SchemasService>()));
+    public override void AddTo(NodeContext node)
+    {
+        var settings = node.Configuration.SettingsOf<ConnectSettings>();
+        var service = node.Add(new ConnectService(node, settings, LoadBuiltIn(), node.Get<SchemasService>()));
+        var hasOwnNames = settings.Worker.Keys.Any(key => key.EndsWith(".storage.topic", StringComparison.Ordinal));
+        if ((node.Broker is null || hasOwnNames) && node.Configuration.AddressOf(Port) is not null)
+        {
+            node.Add(new ServiceTopicMonitor(node, service.Name, () => settings.StateTopics));
+        }
+    }
 }
 
 /// <param name="Worker">The worker settings, under the names that Kafka Connect uses.</param>

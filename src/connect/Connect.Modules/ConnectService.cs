@@ -77,6 +77,9 @@ internal sealed class ConnectService(
         return _leaving;
     }
 
+    protected override Task<string?> FindConflictAsync(string? known) =>
+        Node.FindForeignWorkerAsync(Name, ConnectOptions.Of(settings.Worker).Group, known);
+
     protected override async Task StopServerAsync()
     {
         if (Server is not null)

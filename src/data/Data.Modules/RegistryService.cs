@@ -26,6 +26,8 @@ internal sealed class RegistryService(NodeContext node, SchemasService schemas)
     protected override async Task StartServerAsync(IPEndPoint listen) =>
         Server = await RegistryServer.StartAsync(listen, schemas.Open(), Node.Logs, Node.Http.Security);
 
+    protected override Task<string?> FindConflictAsync(string? known) => Node.FindForeignRegistryAsync(Name, known);
+
     protected override async Task StopServerAsync()
     {
         if (Server is not null)

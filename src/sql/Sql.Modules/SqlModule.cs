@@ -41,8 +41,20 @@ public sealed class SqlModule : NodeModule
         return settings.Values.ContainsKey("ksql.internal.topic.replicas") ? [] : [settings.CommandTopic];
     }
 
-    public override void AddTo(NodeContext node) =>
-        node.Add(new SqlService(node, node.Configuration.SettingsOf<SqlSettings>(), node.Get<SchemasService>()));
+    public override void AddTo(NodeContext node)
+    {
+        var settings = node.Configuration.SettingsOf<SqlSettings>();
+        var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>()));
+        var usesTopic = node.Configuration.AddressOf(Port) is not null
+            && !settings.Values.ContainsKey("ksql.queries.file");
+        if (usesTopic && (node.Broker is null || settings.Values.ContainsKey("ksql.service.id")))
+        {
+            node.Add(new ServiceTopicMonitor(node, service.Name, () => [settings.CommandTopic])
+            {
+                AddsReplicas = StateTopics(node.Configuration).Any(),
+            });
+        }
+    }
 }
 
 /// <param name="Values">The settings, keyed by their names in ksqlDB.</param>

@@ -72,6 +72,9 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     /// </summary>
     protected override Task DrainServerAsync() => _shutdown ??= ShutDownServerAsync();
 
+    protected override Task<string?> FindConflictAsync(string? known) =>
+        Node.FindForeignSqlServerAsync(Name, $"_confluent-ksql-{ReadOptions().ServiceId}query_", known);
+
     protected override async Task StopServerAsync()
     {
         await DrainServerAsync();
