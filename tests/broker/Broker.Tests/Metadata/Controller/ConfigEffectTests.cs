@@ -89,7 +89,7 @@ public sealed class ConfigEffectTests
             created.ErrorMessage?.Contains("broker 2 runs an earlier version", StringComparison.Ordinal) == true);
         Assert.Equal(expected, SetConfig(image, Orders, KeyIndexes.Setting, "true").Error);
         Assert.Equal(ErrorCode.None, SetConfig(image, Orders, KeyIndexes.Setting, "false").Error);
-        Assert.Equal(ErrorCode.InvalidConfig, SetConfig(image, Orders, "milena.key.partitioner", "murmur2").Error);
+        Assert.Equal(ErrorCode.None, SetConfig(image, Orders, "milena.key.partitioner", "murmur2").Error);
     }
 
     [Theory]

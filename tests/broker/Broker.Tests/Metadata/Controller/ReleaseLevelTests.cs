@@ -20,7 +20,7 @@ public sealed class ReleaseLevelTests
         { "remote.log.copy.disable=true", 3 },
         { "a listener's limit", 4 },
         { "milena.key.index=true", 4 },
-        { "milena.schedule.target=orders", 4 },
+        { "milena.schedule.target=orders cleanup.policy=compact", 4 },
         { "milena.forks=1700000000:0", 4 },
         { "milena.key.index=true milena.key.partitioner=crc32", 5 },
         { "milena.log.id=MkU3OEVBNTcwNTJENDM2Qg", 5 },
