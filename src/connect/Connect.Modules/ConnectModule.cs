@@ -69,7 +69,7 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
     public override void AddTo(NodeContext node)
     {
         var settings = node.Configuration.SettingsOf<ConnectSettings>();
-        node.Add(new ConnectService(node, settings, LoadBuiltIn(), node.Get<SchemasService>()));
+        var service = node.Add(new ConnectService(node, settings, LoadBuiltIn(), node.Get<SchemasService>()));
         if (node.Configuration.AddressOf(Port) is null)
         {
             return;
@@ -83,6 +83,12 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
         if (!settings.HasStrictAcls)
         {
             node.Add(new LenientSetting(StrictAclsKey));
+        }
+
+        var hasOwnNames = settings.Worker.Keys.Any(key => key.EndsWith(".storage.topic", StringComparison.Ordinal));
+        if (node.Broker is null || hasOwnNames)
+        {
+            node.Add(new ServiceTopicMonitor(node, service.Name, () => settings.StateTopics));
         }
     }
 }

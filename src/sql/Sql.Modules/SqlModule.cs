@@ -54,6 +54,16 @@ public sealed class SqlModule : NodeModule
         {
             node.Add(new LenientSetting(StrictAclsKey));
         }
+
+        var usesTopic = node.Configuration.AddressOf(Port) is not null
+            && !settings.Values.ContainsKey("ksql.queries.file");
+        if (usesTopic && (node.Broker is null || settings.Values.ContainsKey("ksql.service.id")))
+        {
+            node.Add(new ServiceTopicMonitor(node, service.Name, () => [settings.CommandTopic])
+            {
+                AddsReplicas = StateTopics(node.Configuration).Any(),
+            });
+        }
     }
 }
 

@@ -77,6 +77,9 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     /// </summary>
     protected override Task DrainServerAsync() => _shutdown ??= ShutDownServerAsync();
 
+    protected override Task<string?> FindConflictAsync(string? known) =>
+        Node.FindForeignSqlServerAsync(Name, $"_confluent-ksql-{ReadOptions().ServiceId}query_", known);
+
     protected override async Task StopServerAsync()
     {
         await DrainServerAsync();
@@ -115,6 +118,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         IdentitySlot = () => Node.IdentitySlot,
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
         ObserveTopicSettings = ObserveTopicSettings,
+        RequireRelease = (level, use) => Node.Broker?.Releases.Require(level, use),
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
     };

@@ -17,8 +17,10 @@ using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
+using Milena.Metadata.Releases;
 using Milena.Mirroring;
 using Milena.Network;
+using Milena.Protocol;
 using Milena.Replication;
 using Milena.Security;
 using Milena.Security.Auditing;
@@ -40,6 +42,7 @@ public sealed class LocalBroker : IClusterAccess
     private readonly MetadataService _metadata;
     private readonly ClientSecurity? _security;
     private readonly ILeaderConnector _leaderConnector;
+    private readonly BrokerRequests _requests;
     private readonly BrokerLifecycle _lifecycle;
     private readonly LdapDirectory? _ldap;
     private readonly AuditTrail? _audit;
@@ -63,7 +66,8 @@ public sealed class LocalBroker : IClusterAccess
         _terminator = terminator;
         _recordTime = recordTime;
         _configs = new ConfigResolver(configuration.Kafka, NodeId);
-        _metadata = MetadataService.Open(bootstrap, links, time, logs.CreateLogger("Milena.Metadata"), terminator);
+        _metadata = MetadataService.Open(
+            bootstrap, links, time, logs.CreateLogger("Milena.Metadata"), terminator, DescribeLogDirsAsync);
         _security = BrokerSecurity.Of(configuration);
         _credentials = new NodeCredentials(configuration, bootstrap.Tls, ListCertificateUses, time);
         _leaderConnector = links.Leaders(new TcpLeaderConnector(NodeId, _security, configuration.Timeouts));
@@ -79,6 +83,7 @@ public sealed class LocalBroker : IClusterAccess
             recordTime,
             configuration.Tier?.Open(),
             configuration.Repair);
+        _requests = new BrokerRequests(Replicas, _leaderConnector);
         _lifecycle = new BrokerLifecycle(
             NodeId,
             Controller,
@@ -89,6 +94,8 @@ public sealed class LocalBroker : IClusterAccess
             time,
             log,
             terminator.Fail);
+        Releases = new ReleaseRequirements(Metadata, Controller, log);
+        Replicas.Directory.LeadershipChanged += RequireReleaseForFolder;
         _ldap = LdapDirectory.Of(configuration.Kafka, time, log);
         _audit = configuration.Audit is { } audit ? new AuditTrail(audit.Topic, audit.Events, recordTime) : null;
         _clientMetrics = configuration.HasMetrics ? new ClientMetrics(time) : null;
@@ -129,6 +136,8 @@ public sealed class LocalBroker : IClusterAccess
     public bool CanBecomeVoter => _metadata.CanBecomeVoter;
 
     public ReplicaHost Replicas { get; }
+
+    public ReleaseRequirements Releases { get; }
 
     public CoordinatorDirectory Coordinators { get; } = new();
 
@@ -222,11 +231,10 @@ public sealed class LocalBroker : IClusterAccess
         var broker = CreateBrokerContext(node, tierStore, mirroring);
 
         var coordinators = Coordinators;
-        var requests = new BrokerRequests(Replicas, _leaderConnector);
-        var shares = CreateShareStates(broker, requests);
+        var shares = CreateShareStates(broker, _requests);
         var schemas = node.Find<IRecordSchemas>() ?? new NoRecordSchemas();
         var ports = new KafkaPortsService(
-            configuration, broker, _metadata, coordinators, schemas, Authorizer, _ldap, _audit, requests, node.Time,
+            configuration, broker, _metadata, coordinators, schemas, Authorizer, _ldap, _audit, _requests, node.Time,
             node.Log);
         _ports = ports;
         _dryRun = new ProduceDryRun(broker, schemas);
@@ -292,6 +300,31 @@ public sealed class LocalBroker : IClusterAccess
 
         uses.Add(_ldap?.CertificateUse);
         return uses.OfType<CertificateUse>();
+    }
+
+    /// <summary>Earlier releases do not find a log whose folder has a number before the partition's name.</summary>
+    private void RequireReleaseForFolder(Replica replica)
+    {
+        var folder = Path.GetFileName(replica.Log.Folder);
+        var partition = replica.TopicPartition.ToString();
+        if (folder != partition && folder.EndsWith(partition, StringComparison.Ordinal))
+        {
+            Releases.Require(Model.ReleaseLevels.Release05, $"the folder {folder}");
+        }
+    }
+
+    private async Task<DescribeLogDirsResponse?> DescribeLogDirsAsync(int brokerId)
+    {
+        var request = new DescribeLogDirsRequest { Topics = null };
+        try
+        {
+            return await _requests.RequestAsync(brokerId, request, TimeSpan.FromSeconds(5), CancellationToken.None);
+        }
+        catch (Exception e) when (BrokerRequests.IsNoResponse(e))
+        {
+            // The balancer logs which brokers do not respond.
+            return null;
+        }
     }
 
     private TierStoreService? CreateTierStoreService(NodeContext node)

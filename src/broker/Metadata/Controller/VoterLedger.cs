@@ -19,9 +19,6 @@ namespace Milena.Metadata.Controller;
 /// </param>
 public sealed record VoterLedger(int? Count, ImmutableArray<ReplicaKey> Released)
 {
-    /// <summary>The feature that a broker registers if it knows <see cref="OwnBrokerSettings.Voters"/>.</summary>
-    public const string Feature = "milena.quorum.voters";
-
     private const string CountName = "count";
     private const string ReleasedName = "released";
 
@@ -43,18 +40,6 @@ public sealed record VoterLedger(int? Count, ImmutableArray<ReplicaKey> Released
 
     /// <summary>The number of voters that is set, or that the quorum had before a replacement; else null.</summary>
     public static int? FindWantedCount(MetadataImage image) => FindChosenCount(image) ?? Of(image).Count;
-
-    /// <returns>Why the setting cannot be given; null if it can.</returns>
-    internal static string? CheckSetting(MetadataImage image, string setting)
-    {
-        // A broker that does not know a cluster-wide setting can no longer describe the others.
-        if (setting == OwnBrokerSettings.Voters && image.FindBrokerWithout(Feature) is { } outdatedBroker)
-        {
-            return $"{setting} cannot be set while broker {outdatedBroker.Id} runs an earlier version.";
-        }
-
-        return null;
-    }
 
     public VoterLedger Release(IEnumerable<ReplicaKey> voters) =>
         this with { Released = [.. Released.Union(voters).TakeLast(MaxReleased)] };

@@ -93,7 +93,7 @@ public sealed class MirrorStateTests
     private static RegisterBrokerRecord Upgraded(int id)
     {
         var broker = Images.Broker(id, epoch: 10);
-        broker.Features = [new() { Name = MirrorsImage.Feature, MaxSupportedVersion = 1 }];
+        broker.Features = [new() { Name = "milena.version", MaxSupportedVersion = 5 }];
         return broker;
     }
 
