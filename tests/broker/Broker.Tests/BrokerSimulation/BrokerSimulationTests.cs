@@ -37,6 +37,28 @@ public sealed class BrokerSimulationTests
         Assert.Contains($"dotnet {SimulatorProgram.AssemblyPath} 7 --trace", result.Output, StringComparison.Ordinal);
     }
 
+    [SkippableFact]
+    public async Task The_work_per_broker_does_not_grow_up_to_300_brokers()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it simulates 300 brokers; PROFILE=nightly has it");
+
+        var result = await RunSimulatorAsync(SimulatorProgram.ScaleOption, "10", "30", "100", "300");
+
+        Assert.True(result.ExitCode == 0, result.Text);
+        Assert.Contains("| at rest | 300 |", result.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_count_that_grows_with_the_cluster_is_named()
+    {
+        var smaller = new WorkPerBroker("at rest", 100, [40, 5, 300, 80, 90], TimeSpan.Zero);
+        var larger = new WorkPerBroker("at rest", 300, [41, 5, 300, 240, 30], TimeSpan.Zero);
+
+        Assert.Equal(
+            ["'Controller: steps' per broker grows from 100 to 300 brokers: at rest."],
+            larger.FindGrowthSince(smaller));
+    }
+
     private static Task<ProgramResult> RunSimulatorAsync(params string[] arguments) => ExternalProgram.RunAsync(
         new("dotnet", [SimulatorProgram.AssemblyPath, .. arguments]),
         timeout: TestProfile.IsNightly ? NightlyTimeout : null);

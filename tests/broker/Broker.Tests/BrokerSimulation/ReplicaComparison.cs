@@ -64,13 +64,28 @@ internal static class ReplicaComparison
         }
     }
 
-    public static List<StoredBatch> ReadLog(Log log)
+    /// <summary>No fault destroys the last copy of a record. This also covers the coordinators' topics.</summary>
+    /// <exception cref="ViolationException">A broker alerts of lost records.</exception>
+    public static void CheckNoLossIsReported(SimulatedCluster cluster)
+    {
+        foreach (var broker in cluster.RunningBrokers)
+        {
+            if (broker.Replicas.Repairs.Damage.FirstOrDefault() is { } damage)
+            {
+                throw new ViolationException($"{broker.Process} reports {damage}.");
+            }
+        }
+    }
+
+    public static List<StoredBatch> ReadLog(Log log) => ReadLog(log, log.LogStartOffset, log.LogEndOffset);
+
+    public static List<StoredBatch> ReadLog(Log log, long startOffset, long endOffset)
     {
         List<StoredBatch> batches = [];
-        var offset = log.LogStartOffset;
-        while (offset < log.LogEndOffset)
+        var offset = startOffset;
+        while (offset < endOffset)
         {
-            using var slice = log.Read(offset, log.LogEndOffset, int.MaxValue, atLeastOneBatch: true, out var info)
+            using var slice = log.Read(offset, endOffset, int.MaxValue, atLeastOneBatch: true, out var info)
                 ?? throw new ViolationException($"{log.TopicPartition} cannot be read at offset {offset}: {info}");
             batches.AddRange(StoredBatch.ParseAll(slice.ToArray()));
             offset = batches[^1].Header.NextOffset;

@@ -6,41 +6,37 @@ internal sealed class Scenario(SimulationLoop loop)
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FaultPeriod = TimeSpan.FromSeconds(40);
 
-    /// <summary>The bound on progress: no phase without new faults may take longer.</summary>
-    private static readonly TimeSpan MaxPhaseDuration = TimeSpan.FromSeconds(60);
-
+    private readonly Phases _phases = new(loop.World);
     private FaultSchedule? _faults;
 
     public int FaultCount => _faults?.FaultCount ?? 0;
 
     public async Task RunAsync()
     {
-        var cluster = new SimulatedCluster(loop);
-        loop.World.Log($"{cluster.Nodes.Count} brokers; durable acknowledgements: {cluster.HasDurableAcks}");
-        foreach (var node in cluster.Nodes)
-        {
-            node.StartProcess();
-        }
-
-        await WaitForNoProblemAsync("the start", cluster.FindMissingRedundancy);
+        var cluster = new SimulatedCluster(loop, ClusterOptions.ChooseForFaults(loop.Random));
+        loop.World.Log($"{cluster.Options}");
+        cluster.StartNodes();
+        await _phases.WaitForNoProblemAsync("the start", cluster.FindMissingRedundancy);
         var creating = CreateWorkloadsAsync(cluster);
-        await AwaitPhaseAsync("the creation of topics", creating, cluster.FindMissingRedundancy);
+        await _phases.AwaitAsync("the creation of topics", creating, cluster.FindMissingRedundancy);
         var workloads = await creating;
         var running = workloads.ToDictionary(
             workload => workload, workload => loop.World.ReportFailureOfAsync(workload.RunAsync));
+        loop.World.Spawn(new PowerCutProbe(cluster).RunAsync);
         await loop.World.DelayAsync(WarmUp);
 
         _faults = new FaultSchedule(cluster);
         var lastFaults = await _faults.StartFaultsAsync(FaultPeriod);
-        await AwaitPhaseAsync("the end of the faults", Task.WhenAll(lastFaults), cluster.FindMissingRedundancy);
+        await _phases.AwaitAsync("the end of the faults", Task.WhenAll(lastFaults), cluster.FindMissingRedundancy);
         cluster.HaveFaultsEnded = true;
-        await AwaitPhaseAsync("the last operations", Task.WhenAll(running.Values), DescribeRunningWorkloads);
-        await WaitForNoProblemAsync("the recovery", () => ReplicaComparison.FindUnfinishedWork(cluster));
+        await _phases.AwaitAsync("the last operations", Task.WhenAll(running.Values), DescribeRunningWorkloads);
+        await _phases.WaitForNoProblemAsync("the recovery", () => ReplicaComparison.FindUnfinishedWork(cluster));
 
         ReplicaComparison.CheckEqualContents(cluster);
+        ReplicaComparison.CheckNoLossIsReported(cluster);
         foreach (var workload in workloads)
         {
-            await AwaitPhaseAsync("the last reads", workload.CheckAsync(), () => workload.GetType().Name);
+            await _phases.AwaitAsync("the last reads", workload.CheckAsync(), () => workload.GetType().Name);
         }
 
         string DescribeRunningWorkloads()
@@ -50,12 +46,13 @@ internal sealed class Scenario(SimulationLoop loop)
         }
     }
 
-    /// <summary>Creates the plain workload and a random choice of the others.</summary>
+    /// <summary>Creates the workloads of plain records and offsets, and a random choice of the others.</summary>
     private async Task<List<IWorkload>> CreateWorkloadsAsync(SimulatedCluster cluster)
     {
         var admin = new TopicAdmin(cluster.CreateClient("setup"));
         var plain = await admin.CreateTopicAsync("plain", partitionCount: 2);
         List<IWorkload> workloads = [.. plain.Select(partition => new PlainRecordsWorkload(cluster, partition))];
+        workloads.Add(new OffsetWorkload(cluster, plain[0]));
         if (IsChosen())
         {
             workloads.Add(new TransactionWorkload(cluster, await admin.CreateTopicAsync("transactions", 2)));
@@ -64,6 +61,10 @@ internal sealed class Scenario(SimulationLoop loop)
         if (IsChosen())
         {
             workloads.Add(new ConsumerGroupWorkload(cluster, plain));
+        }
+
+        if (IsChosen())
+        {
             workloads.Add(new ClassicGroupWorkload(cluster));
         }
 
@@ -92,21 +93,6 @@ internal sealed class Scenario(SimulationLoop loop)
 
         return workloads;
 
-        bool IsChosen() => loop.Random.Chance(0.5);
-    }
-
-    private Task WaitForNoProblemAsync(string phase, Func<string?> findProblem) =>
-        AwaitPhaseAsync(phase, loop.World.WaitUntilAsync(() => findProblem() is null), findProblem);
-
-    private async Task AwaitPhaseAsync(string phase, Task work, Func<string?> describeProblem)
-    {
-        loop.World.Log($"PHASE {phase}");
-        if (await Task.WhenAny(work, loop.World.DelayAsync(MaxPhaseDuration)) != work)
-        {
-            throw new ViolationException(
-                $"No progress in {phase} for {MaxPhaseDuration.TotalSeconds} s: {describeProblem()}");
-        }
-
-        await work;
+        bool IsChosen() => loop.Random.Chance(0.6);
     }
 }

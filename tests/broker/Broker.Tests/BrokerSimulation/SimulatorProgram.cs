@@ -9,41 +9,50 @@ internal static class SimulatorProgram
 {
     public const string TraceOption = "--trace";
     public const string StepsOption = "--steps";
+    public const string ScaleOption = "--scale";
     public const string RealTimerOption = "--start-real-timer";
     public const string RealThreadOption = "--start-real-thread";
+
+    private static readonly string[] Options =
+        [TraceOption, StepsOption, ScaleOption, RealTimerOption, RealThreadOption];
 
     /// <summary>Real time. No step takes nearly as long, even on a busy machine.</summary>
     private static readonly TimeSpan MaxStepDuration = TimeSpan.FromMinutes(1);
 
     public static string AssemblyPath => typeof(SimulatorProgram).Assembly.Location;
 
-    /// <param name="arguments">Seeds such as <c>7</c>, ranges such as <c>1-100</c>, and options.</param>
-    /// <returns>0 if every seed has passed.</returns>
+    /// <param name="arguments">
+    /// Options, and seeds such as <c>7</c> or <c>1-100</c>. With <see cref="ScaleOption"/>, numbers are sizes.
+    /// </param>
+    /// <returns>0 if every run has passed.</returns>
     private static int Main(string[] arguments)
     {
         HiddenRandomness.FixHashCodes();
         CapturedThreadPool.LimitToOneThread();
         CapturedThreadPool.DisableBufferTrimming();
         var options = arguments.Where(argument => argument.StartsWith("--", StringComparison.Ordinal)).ToList();
-        var seeds = arguments.Except(options).SelectMany(ParseSeeds).ToList();
-        if (seeds.Count == 0 || options.Except([TraceOption, StepsOption, RealTimerOption, RealThreadOption]).Any())
+        var numbers = arguments.Except(options).SelectMany(ParseRange).ToList();
+        if (numbers.Count == 0 || options.Except(Options).Any())
         {
             Console.Error.WriteLine($"usage: dotnet {AssemblyPath} SEED|FIRST-LAST... [{TraceOption}|{StepsOption}]");
+            Console.Error.WriteLine($"       dotnet {AssemblyPath} {ScaleOption} BROKERS... [{TraceOption}]");
             return 2;
         }
 
-        var simulation = Task.Run(() => seeds.Count(seed => !RunSeed(seed, options)));
+        var simulation = Task.Run(
+            () => options.Contains(ScaleOption) ? CompareSizes(numbers, options) : RunSeeds(numbers, options));
         if (!WaitWhileStepsRun(simulation))
         {
             var loop = SimulationLoop.Running!;
-            PrintFailure(loop, $"{loop.CurrentProcess} blocks the simulation's thread, or spins without an end.");
+            var failure = $"{loop.CurrentProcess} blocks the simulation's thread, or spins without an end.";
+            PrintFailure(loop, failure, options.Contains(ScaleOption) ? string.Join(' ', arguments) : $"{loop.Seed}");
             return 1;
         }
 
-        return simulation.Result == 0 ? 0 : 1;
+        return simulation.Result ? 0 : 1;
     }
 
-    private static IEnumerable<int> ParseSeeds(string text)
+    private static IEnumerable<int> ParseRange(string text)
     {
         var bounds = Array.ConvertAll(text.Split('-'), bound => int.Parse(bound, CultureInfo.InvariantCulture));
         return Enumerable.Range(bounds[0], bounds[^1] - bounds[0] + 1);
@@ -57,6 +66,42 @@ internal static class SimulatorProgram
         }
 
         return options.Contains(TraceOption) ? TraceLevel.Lines : TraceLevel.None;
+    }
+
+    /// <returns>Whether all sizes have run, and none needs more work per broker than the next smaller one.</returns>
+    private static bool CompareSizes(List<int> sizes, List<string> options)
+    {
+        Console.WriteLine(WorkPerBroker.TableHeader);
+        List<WorkPerBroker> smaller = [];
+        List<string> growths = [];
+        foreach (var size in sizes.Order())
+        {
+            var loop = new SimulationLoop(seed: 1, ParseTraceLevel(options), hasIdleMachines: true)
+            {
+                MaxClockReadsInStep = SimulationLoop.UsualMaxClockReadsInStep * size,
+            };
+            var scenario = new ScaleScenario(loop, size);
+            loop.Run(scenario.RunAsync);
+            if (loop.Failure is { } failure)
+            {
+                PrintFailure(loop, failure, $"{ScaleOption} {size}");
+                return false;
+            }
+
+            scenario.Results.ForEach(result => Console.WriteLine(result.ToTableRow()));
+            growths.AddRange(scenario.Results.Zip(smaller).SelectMany(pair => pair.First.FindGrowthSince(pair.Second)));
+            smaller = scenario.Results;
+        }
+
+        growths.ForEach(Console.WriteLine);
+        return growths.Count == 0;
+    }
+
+    /// <returns>Whether all seeds have passed. A failure does not stop the later ones.</returns>
+    private static bool RunSeeds(List<int> seeds, List<string> options)
+    {
+        var results = seeds.ConvertAll(seed => RunSeed(seed, options));
+        return !results.Contains(false);
     }
 
     /// <returns>Whether the seed has passed.</returns>
@@ -73,7 +118,7 @@ internal static class SimulatorProgram
             + $"{loop.Now.TotalSeconds:0} s, {scenario.FaultCount} faults");
         if (loop.Failure is { } failure)
         {
-            PrintFailure(loop, failure);
+            PrintFailure(loop, failure, $"{seed}");
         }
 
         return loop.Failure is null;
@@ -113,7 +158,7 @@ internal static class SimulatorProgram
         return true;
     }
 
-    private static void PrintFailure(SimulationLoop loop, string failure)
+    private static void PrintFailure(SimulationLoop loop, string failure, string replayArguments)
     {
         foreach (var line in loop.Trace.LastLines)
         {
@@ -121,6 +166,6 @@ internal static class SimulatorProgram
         }
 
         Console.WriteLine($"Seed {loop.Seed} fails at {loop.Now.TotalSeconds:0.0000} s. {failure}");
-        Console.WriteLine($"Replay it: dotnet {AssemblyPath} {loop.Seed} {TraceOption}");
+        Console.WriteLine($"Replay it: dotnet {AssemblyPath} {replayArguments} {TraceOption}");
     }
 }

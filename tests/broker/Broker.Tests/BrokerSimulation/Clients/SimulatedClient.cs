@@ -10,6 +10,7 @@ internal sealed class SimulatedClient(SimulatedCluster cluster, SimulatedProcess
     private const sbyte TransactionKeyType = 1;
 
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan BurstInterval = TimeSpan.FromMilliseconds(250);
 
     public SimulatedProcess Process => process;
 
@@ -18,6 +19,8 @@ internal sealed class SimulatedClient(SimulatedCluster cluster, SimulatedProcess
     public long NowMs => process.Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
     public BrokerRoute RouteToAnyBroker() => new(cluster, process, () => Task.FromResult<int?>(PickBroker()));
+
+    public BrokerRoute RouteToBroker(int brokerId) => new(cluster, process, () => Task.FromResult<int?>(brokerId));
 
     public BrokerRoute RouteToLeader(SimulatedPartition partition) =>
         new(cluster, process, async () => (await TryDescribePartitionAsync(partition))?.LeaderId);
@@ -34,13 +37,26 @@ internal sealed class SimulatedClient(SimulatedCluster cluster, SimulatedProcess
     public BrokerRoute RouteToTransactionCoordinator(string transactionalId) =>
         new(cluster, process, () => TryFindCoordinatorAsync(TransactionKeyType, transactionalId));
 
+    /// <summary>Waits a random time. In a run with bursts, it then waits for the next one.</summary>
+    public Task PauseAsync(TimeSpan maxPause)
+    {
+        var pause = Random.NextDuration(maxPause);
+        if (cluster.Options.HasBursts)
+        {
+            var sinceBurst = TimeSpan.FromTicks((process.Loop.Now + pause).Ticks % BurstInterval.Ticks);
+            pause += BurstInterval - sinceBurst;
+        }
+
+        return process.DelayAsync(pause);
+    }
+
     /// <summary>Repeats an operation with random pauses. The last time begins after the faults have ended.</summary>
     public async Task RepeatThroughFaultsAsync(TimeSpan maxPause, Func<Task> operation)
     {
         var isLastTime = false;
         while (!isLastTime)
         {
-            await process.DelayUpToAsync(maxPause);
+            await PauseAsync(maxPause);
             isLastTime = cluster.HaveFaultsEnded;
             await operation();
         }

@@ -17,6 +17,8 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 /// </summary>
 internal sealed class MetadataReplica : IMetadataLogListener
 {
+    private const int MaxBootstrapNodes = 4;
+
     private readonly SimulatedNode _node;
     private readonly SimulatedProcess _process;
     private readonly ActorSystem _system;
@@ -39,10 +41,11 @@ internal sealed class MetadataReplica : IMetadataLogListener
         var log = QuorumLog.Open(BrokerSettings.MetadataPath, wasCleanShutdown: false, environment, logSettings);
         log.CheckRecords();
         var isFirstVoter = cluster.FirstVoters.Contains(node.AsVoter.Key);
+        var bootstrapNodes = cluster.Nodes.Take(MaxBootstrapNodes).Where(other => other != node);
         var configuration = new QuorumConfiguration(
             new QuorumIdentity(SimulatedCluster.ClusterId, node.AsVoter.Key, node.AsVoter.Endpoints),
             isFirstVoter ? cluster.FirstVoters : VoterSet.Empty,
-            [.. cluster.Nodes.Where(other => other != node).Select(other => other.AsVoter.Peer with { Id = -1 })],
+            [.. bootstrapNodes.Select(other => other.AsVoter.Peer with { Id = -1 })],
             QuorumSettings.From(node.Configuration.Timeouts));
         var transport = new SimulatedQuorumTransport(cluster, process);
         Quorum = ReplicatedMetadataLog.Open(configuration, log, transport, environment, process.Random);

@@ -25,16 +25,17 @@ internal sealed class ModelledMembership(
     private readonly HashSet<(int BrokerId, long Epoch)> _deadBrokers = [];
     private readonly HashSet<int> _fencing = [];
     private readonly BrokerSilences _silences = new(metadata.Controller.Timeouts);
+    private bool _isVoter;
 
     private int NodeId => process.Machine.Id;
 
     public void Start()
     {
         process.Repeat(TickInterval, OnTick);
-        process.Repeat(metadata.Controller.Timeouts.HeartbeatInterval, () => NotifyPeers(peer => peer.OnHeartbeat));
+        process.Repeat(metadata.Controller.Timeouts.HeartbeatInterval, SendHeartbeats);
 
         // A killed process breaks its connections, and its machine refuses new ones.
-        process.Killed += () => NotifyPeers(peer => peer.OnProcessEnded);
+        process.Killed += () => NotifyPeers(cluster.RunningBrokers, peer => peer.OnProcessEnded);
     }
 
     public bool IsReachable(BrokerRegistration broker)
@@ -49,9 +50,13 @@ internal sealed class ModelledMembership(
             && process.Loop.Now - last < timeouts.HeartbeatInterval + timeouts.Session;
     }
 
-    private void NotifyPeers(Func<ModelledMembership, Action<int>> selectHandler)
+    /// <summary>Only a controller reads the heartbeats, so only the voters get them.</summary>
+    private void SendHeartbeats() =>
+        NotifyPeers(cluster.RunningBrokers.Where(peer => peer.Membership._isVoter), peer => peer.OnHeartbeat);
+
+    private void NotifyPeers(IEnumerable<SimulatedBroker> brokers, Func<ModelledMembership, Action<int>> selectHandler)
     {
-        var peers = cluster.RunningBrokers.Where(
+        var peers = brokers.Where(
             peer => peer.Process != process && cluster.Network.IsOpenBothWays(process.Machine, peer.Process.Machine));
         foreach (var peer in peers)
         {
@@ -75,6 +80,7 @@ internal sealed class ModelledMembership(
     private void OnTick()
     {
         var status = metadata.Quorum.Status;
+        _isVoter = status.IsVoter;
         if (status.CaughtUpMs is { } caughtUpMs)
         {
             var age = TimeSpan.FromMilliseconds(status.AtMs - caughtUpMs);

@@ -49,7 +49,7 @@ internal sealed class SimulatedBroker
             RunInBackground = action => _ = _directories.RunInBackgroundAsync(action),
             Threads = Threads,
         };
-        _dataDirectory = OpenDataDirectory(environment);
+        _dataDirectory = node.OpenDataDirectory(environment);
         _directories.Add(_dataDirectory);
         _system = SimulatedActorSystem.Create(node.Configuration, _logger);
         Metadata = new MetadataReplica(cluster, node, process, _system, environment with { Disk = node.MetadataDisk });
@@ -163,17 +163,6 @@ internal sealed class SimulatedBroker
         {
             Replicas.Compaction.CleanNext();
         }
-    }
-
-    private LogDirectory OpenDataDirectory(LogEnvironment environment)
-    {
-        if (!LogDirectory.TryOpen(
-            BrokerSettings.DataPath, SimulatedCluster.ClusterId, _node.Id, environment, out var opened, out var problem))
-        {
-            throw new IOException(problem);
-        }
-
-        return opened!;
     }
 
     private async Task StartCoordinatorsAsync()

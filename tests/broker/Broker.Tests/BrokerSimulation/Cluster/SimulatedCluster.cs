@@ -1,9 +1,10 @@
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
+using Milena.Storage;
 
 namespace Milena.Broker.Tests.BrokerSimulation;
 
-/// <summary>The nodes of a run and their network. The seed chooses their number and their durability.</summary>
+/// <summary>The nodes of a run and their network.</summary>
 internal sealed class SimulatedCluster
 {
     public const string ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
@@ -14,13 +15,12 @@ internal sealed class SimulatedCluster
 
     private readonly List<Machine> _clientMachines = [];
 
-    public SimulatedCluster(SimulationLoop loop)
+    public SimulatedCluster(SimulationLoop loop, ClusterOptions options)
     {
         World = loop.World;
         Network = new SimulatedNetwork(loop);
-        HasDurableAcks = loop.Random.Chance(0.5);
-        var nodeCount = ReplicationFactor + loop.Random.Next(2);
-        Nodes = [.. Enumerable.Range(1, nodeCount).Select(id => new SimulatedNode(this, id))];
+        Options = options;
+        Nodes = [.. Enumerable.Range(1, options.NodeCount).Select(id => new SimulatedNode(this, id))];
         FirstVoters = VoterSet.Of(Nodes.Take(FirstVoterCount).Select(node => node.AsVoter));
     }
 
@@ -29,8 +29,7 @@ internal sealed class SimulatedCluster
 
     public SimulatedNetwork Network { get; }
 
-    /// <summary>Whether records are synced before they are acknowledged, so that all nodes may lose power.</summary>
-    public bool HasDurableAcks { get; }
+    public ClusterOptions Options { get; }
 
     public IReadOnlyList<SimulatedNode> Nodes { get; }
 
@@ -53,6 +52,29 @@ internal sealed class SimulatedCluster
         RunningBrokers.Select(broker => broker.Metadata.Quorum.Status).MaxBy(status => status.Epoch);
 
     public SimulatedNode NodeOf(int id) => Nodes[id - 1];
+
+    public void StartNodes()
+    {
+        foreach (var node in Nodes)
+        {
+            node.StartProcess();
+        }
+    }
+
+    /// <summary>The logs of all replicas of a partition, by their brokers' processes.</summary>
+    /// <exception cref="ViolationException">A replica does not run.</exception>
+    public Dictionary<SimulatedProcess, Log> GetLogs(SimulatedPartition partition)
+    {
+        var logs = RunningBrokers
+            .Where(broker => broker.FindLog(partition) is not null)
+            .ToDictionary(broker => broker.Process, broker => broker.FindLog(partition)!);
+        if (logs.Count < ReplicationFactor)
+        {
+            throw new ViolationException($"{partition} has {logs.Count} running replicas.");
+        }
+
+        return logs;
+    }
 
     public SimulatedClient CreateClient(string name)
     {

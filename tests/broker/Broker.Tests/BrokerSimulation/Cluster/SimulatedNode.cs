@@ -1,6 +1,7 @@
 using Milena.Host.Configuration;
 using Milena.Metadata.Quorum;
 using Milena.Model;
+using Milena.Storage;
 using Milena.Support;
 
 namespace Milena.Broker.Tests.BrokerSimulation;
@@ -23,7 +24,8 @@ internal sealed class SimulatedNode
     {
         _cluster = cluster;
         Machine = new Machine(id);
-        Configuration = BrokerSettings.CreateConfiguration(id, cluster.HasDurableAcks);
+        HostName = $"node-{id}";
+        Configuration = BrokerSettings.CreateConfiguration(id, cluster.Options);
         var quorumEndpoint = new QuorumEndpoint("CONTROLLER", HostName, QuorumPort);
         AsVoter = new Voter(new ReplicaKey(id, Uuid.New(cluster.World.Random)), [quorumEndpoint]);
         _disks = [DataDisk, MetadataDisk];
@@ -35,7 +37,7 @@ internal sealed class SimulatedNode
 
     public int Id => Machine.Id;
 
-    public string HostName => $"node-{Id}";
+    public string HostName { get; }
 
     public NodeConfiguration Configuration { get; }
 
@@ -47,6 +49,12 @@ internal sealed class SimulatedNode
 
     /// <summary>The share of the writes to <see cref="DataDisk"/> that find no space.</summary>
     public double FailingWriteShare { get; set; }
+
+    /// <summary>Stays true, because damage to a file that the broker seldom reads can remain.</summary>
+    public bool WasDamaged { get; set; }
+
+    /// <summary>Whether <see cref="DataDisk"/> was ever so full that it could take only a part of a write.</summary>
+    public bool HasRunOutOfSpace { get; set; }
 
     public bool IsDiskFull => DataDisk.CapacityBytes < long.MaxValue || FailingWriteShare > 0;
 
@@ -63,6 +71,17 @@ internal sealed class SimulatedNode
         var process = new SimulatedProcess(_cluster.World.Loop, Machine, $"broker-{Id}.{_startCount}");
         Process = process;
         process.Spawn(() => RunBrokerAsync(process));
+    }
+
+    public LogDirectory OpenDataDirectory(LogEnvironment environment)
+    {
+        if (!LogDirectory.TryOpen(
+            BrokerSettings.DataPath, SimulatedCluster.ClusterId, Id, environment, out var opened, out var problem))
+        {
+            throw new IOException(problem);
+        }
+
+        return opened!;
     }
 
     /// <summary>Ends the process at once. What it has written stays in the page cache.</summary>

@@ -4,6 +4,7 @@ internal enum FaultKind
 {
     Delay,
     Loss,
+    ConnectionResets,
     Isolation,
     OneWayCut,
     ClientCut,
@@ -16,6 +17,7 @@ internal enum FaultKind
     SlowDisk,
     FullDisk,
     FailingWrites,
+    FailingWritesOfAll,
     Damage,
     ClockStep,
     Reassignment,
@@ -33,7 +35,14 @@ internal sealed class FaultSchedule
 
     private static readonly TimeSpan[] MaxIntervals = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3)];
 
+    /// <summary>
+    /// These strike single operations, and seldom one that matters. So most seeds begin with one of them, for half of
+    /// the period.
+    /// </summary>
+    private static readonly FaultKind[] LongKinds = [FaultKind.ConnectionResets, FaultKind.FailingWritesOfAll];
+
     private readonly SimulatedCluster _cluster;
+    private readonly List<Task> _faults = [];
     private readonly NetworkFaults _network;
     private readonly NodeFaults _nodes;
     private readonly AdminChanges _admin;
@@ -53,7 +62,7 @@ internal sealed class FaultSchedule
     }
 
     /// <summary>The faults that were started.</summary>
-    public int FaultCount { get; private set; }
+    public int FaultCount => _faults.Count;
 
     private SimulatedProcess World => _cluster.World;
 
@@ -63,25 +72,31 @@ internal sealed class FaultSchedule
     /// <returns>The faults, of which the last ones are still running.</returns>
     public async Task<List<Task>> StartFaultsAsync(TimeSpan period)
     {
-        List<Task> faults = [];
+        const double longFaultShare = 0.6;
+        if (Random.Chance(longFaultShare))
+        {
+            StartFaultIfAllowed(Random.Pick(LongKinds), period / 2);
+        }
+
         var maxInterval = Random.Pick(MaxIntervals);
         var end = World.Loop.Now + period;
         while (World.Loop.Now < end)
         {
-            var kind = Random.Pick(_kinds);
-            var node = PickNode();
-            var duration = Random.NextDuration(Random.Pick(MaxDurations));
-            if (FindFault(kind, node, duration) is { } fault)
-            {
-                FaultCount++;
-                World.Log($"FAULT {kind}, node {node.Id}, {duration.TotalSeconds:0.00} s");
-                faults.Add(World.ReportFailureOfAsync(fault));
-            }
-
+            StartFaultIfAllowed(Random.Pick(_kinds), Random.NextDuration(Random.Pick(MaxDurations)));
             await World.DelayUpToAsync(maxInterval);
         }
 
-        return faults;
+        return _faults;
+    }
+
+    private void StartFaultIfAllowed(FaultKind kind, TimeSpan duration)
+    {
+        var node = PickNode();
+        if (FindFault(kind, node, duration) is { } fault)
+        {
+            World.Log($"FAULT {kind}, node {node.Id}, {duration.TotalSeconds:0.00} s");
+            _faults.Add(World.ReportFailureOfAsync(fault));
+        }
     }
 
     private SimulatedNode PickNode()
@@ -100,6 +115,7 @@ internal sealed class FaultSchedule
     {
         FaultKind.Delay => () => _network.DelayPacketsAsync(duration),
         FaultKind.Loss => () => _network.LosePacketsAsync(duration),
+        FaultKind.ConnectionResets => () => _network.ResetConnectionsAsync(duration),
         FaultKind.Isolation => () => _network.IsolateNodeAsync(node.Machine, duration),
         FaultKind.OneWayCut => () => _network.CutOneWayAsync(node.Machine, duration),
         FaultKind.ClientCut => () => _network.CutClientsOneWayAsync(node.Machine, duration),
@@ -116,10 +132,12 @@ internal sealed class FaultSchedule
         FaultKind.CleanRestart => OnIdleNodes([node], () => _nodes.RestartCleanlyAsync(node, duration)),
         FaultKind.CleanRestartOfAll => OnAllIdleNodes(_nodes.RestartCleanlyAsync, duration),
         FaultKind.FailingWrites => OnIdleNodes([node], () => _nodes.FailSomeWritesAsync(node, duration)),
+        FaultKind.FailingWritesOfAll => OnEachIdleNode(each => _nodes.FailSomeWritesAsync(each, duration)),
         FaultKind.FullDisk => OnIdleNodes([node], () => _nodes.FillDiskAsync(node, duration)),
-        FaultKind.PowerCut when _cluster.HasDurableAcks =>
+        FaultKind.PowerCut when _cluster.Options.HasDurableAcks =>
             OnIdleNodes([node], () => _nodes.CutPowerAsync(node, duration)),
-        FaultKind.PowerCutOfAll when _cluster.HasDurableAcks => OnAllIdleNodes(_nodes.CutPowerAsync, duration),
+        FaultKind.PowerCutOfAll when _cluster.Options.HasDurableAcks =>
+            OnAllIdleNodes(_nodes.CutPowerAsync, duration),
         FaultKind.PowerCut => WithFullRedundancy(() => _nodes.CutPowerAsync(node, duration)),
         FaultKind.Damage => WithFullRedundancy(() => _nodes.DamageFileAsync(node, duration)),
         _ => null,
@@ -128,6 +146,12 @@ internal sealed class FaultSchedule
     private Func<Task>? OnAllIdleNodes(Func<SimulatedNode, TimeSpan, Task> fault, TimeSpan maxDuration) => OnIdleNodes(
         _cluster.Nodes,
         () => Task.WhenAll(_cluster.Nodes.Select(node => fault(node, Random.NextDuration(maxDuration)))));
+
+    private Func<Task>? OnEachIdleNode(Func<SimulatedNode, Task> fault)
+    {
+        var idleNodes = _cluster.Nodes.Except(_busyNodes).ToList();
+        return idleNodes.Count == 0 ? null : OnIdleNodes(idleNodes, () => Task.WhenAll(idleNodes.Select(fault)));
+    }
 
     private Func<Task>? OnIdleNodes(IReadOnlyList<SimulatedNode> nodes, Func<Task> fault)
     {

@@ -23,6 +23,12 @@ internal sealed class NetworkFaults(SimulatedCluster cluster)
         Network.LossShare = 0;
     }
 
+    public Task ResetConnectionsAsync(TimeSpan duration)
+    {
+        Network.Resets.EnableFor(duration);
+        return cluster.World.DelayAsync(duration);
+    }
+
     /// <summary>Cuts a node off from the other nodes. Clients still reach it, so they meet a replaced leader.</summary>
     public Task IsolateNodeAsync(Machine node, TimeSpan duration) =>
         CutLinksAsync([.. OthersOf(node).SelectMany(other => new[] { (node, other), (other, node) })], duration);

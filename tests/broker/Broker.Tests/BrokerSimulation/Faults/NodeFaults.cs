@@ -40,6 +40,7 @@ internal sealed class NodeFaults(SimulatedCluster cluster)
 
     public async Task FillDiskAsync(SimulatedNode node, TimeSpan duration)
     {
+        node.HasRunOutOfSpace = true;
         node.DataDisk.CapacityBytes = node.DataDisk.UsedBytes + World.Random.Next(MaxFreeBytes);
         await World.DelayAsync(duration);
         node.DataDisk.CapacityBytes = long.MaxValue;
@@ -109,6 +110,7 @@ internal sealed class NodeFaults(SimulatedCluster cluster)
         }
 
         var path = World.Random.Pick(World.Random.Chance(0.5) ? segments : partitionFiles);
+        node.WasDamaged = true;
         World.Log($"On broker {node.Id}: {FileDamage.Apply(node.DataDisk, path, World.Random)}");
     }
 

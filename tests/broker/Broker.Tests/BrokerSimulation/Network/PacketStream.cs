@@ -10,17 +10,35 @@ internal sealed class PacketStream(SimulatedNetwork network, Machine from, Machi
 
     private static readonly TimeSpan FirstRetransmissionDelay = TimeSpan.FromMilliseconds(200);
 
-    private readonly Queue<Action> _unsent = new();
+    private readonly Queue<(Action Arrive, TimeSpan Delay)> _unsent = new();
     private readonly int _powerCutsAtStart = from.PowerCutCount;
 
     /// <summary>Whether the stream has given up. Nothing arrives afterwards.</summary>
     public bool IsBroken { get; private set; }
 
-    /// <inheritdoc cref="SimulatedNetwork.TrySendPacket" path="/param"/>
-    public void Send(Action arrive)
+    /// <summary>Whether a packet may still arrive.</summary>
+    public bool IsSending => _unsent.Count > 0 && !IsBroken;
+
+    /// <param name="arrive"><inheritdoc cref="SimulatedNetwork.TrySendPacket" path="/param"/></param>
+    /// <param name="delay">How long this packet, and so all later ones, are held back.</param>
+    public void Send(Action arrive, TimeSpan delay = default)
     {
-        _unsent.Enqueue(arrive);
+        network.MessageCount++;
+        _unsent.Enqueue((arrive, delay));
         if (_unsent.Count == 1)
+        {
+            StartOldestPacket();
+        }
+    }
+
+    private void StartOldestPacket()
+    {
+        var delay = _unsent.Peek().Delay;
+        if (delay > TimeSpan.Zero)
+        {
+            network.World.Post(delay, () => TransmitOldestPacket(retransmissions: 0));
+        }
+        else
         {
             TransmitOldestPacket(retransmissions: 0);
         }
@@ -43,10 +61,10 @@ internal sealed class PacketStream(SimulatedNetwork network, Machine from, Machi
 
     private void DeliverOldestPacket()
     {
-        var arrive = _unsent.Dequeue();
+        var arrive = _unsent.Dequeue().Arrive;
         if (_unsent.Count > 0)
         {
-            TransmitOldestPacket(retransmissions: 0);
+            StartOldestPacket();
         }
 
         arrive();

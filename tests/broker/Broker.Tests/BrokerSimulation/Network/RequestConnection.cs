@@ -11,12 +11,14 @@ internal sealed class RequestConnection : ILeaderConnection
 
     private readonly SimulatedProcess _process;
     private readonly SimulatedSocket _socket;
+    private readonly ConnectionResets _resets;
     private readonly Queue<TaskCompletionSource<Frame?>> _pendingResponses = new();
 
-    private RequestConnection(SimulatedProcess process, SimulatedSocket socket)
+    private RequestConnection(SimulatedProcess process, SimulatedSocket socket, ConnectionResets resets)
     {
         _process = process;
         _socket = socket;
+        _resets = resets;
         process.Spawn(ReadResponsesAsync);
     }
 
@@ -27,7 +29,7 @@ internal sealed class RequestConnection : ILeaderConnection
         SimulatedNetwork network, SimulatedProcess process, Machine target, Port port)
     {
         var socket = await SimulatedSocket.ConnectAsync(network, process, target, port);
-        return socket is null ? null : new RequestConnection(process, socket);
+        return socket is null ? null : new RequestConnection(process, socket, network.Resets);
     }
 
     public short VersionOf(ApiKey key) =>
@@ -89,8 +91,20 @@ internal sealed class RequestConnection : ILeaderConnection
         return ValueTask.CompletedTask;
     }
 
-    private void SendRequest(ApiKey key, IRequestMessage request) =>
-        _socket.Send(Frame.Encode((short)key, VersionOf(key), request));
+    private void SendRequest(ApiKey key, IRequestMessage request)
+    {
+        var frame = Frame.Encode((short)key, VersionOf(key), request);
+        if (_resets.TryReset(frame) is { } delay)
+        {
+            _process.Log($"A connection is reset, and its {key} request arrives after {delay.TotalSeconds:0.00} s");
+            _socket.Send(frame, delay);
+            _socket.Close();
+        }
+        else
+        {
+            _socket.Send(frame);
+        }
+    }
 
     private async Task ReadResponsesAsync()
     {

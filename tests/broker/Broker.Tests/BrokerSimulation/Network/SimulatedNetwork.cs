@@ -14,6 +14,14 @@ internal sealed class SimulatedNetwork(SimulationLoop loop)
 
     public TimeSpan MaxExtraDelay { get; set; }
 
+    public ConnectionResets Resets { get; } = new(loop);
+
+    /// <summary>All that connections have carried, including their setup. Heartbeats and probes do not count.</summary>
+    public long MessageCount { get; set; }
+
+    /// <summary>The size of all requests and responses on the brokers' ports.</summary>
+    public long FrameBytes { get; set; }
+
     public void CutLink(Machine from, Machine to) => _cutLinks.Add((from, to));
 
     public void RepairLink(Machine from, Machine to) => _cutLinks.Remove((from, to));

@@ -34,7 +34,7 @@ internal sealed class SimulatedQuorumTransport(SimulatedCluster cluster, Simulat
 
     private async Task<IResponseMessage?> ConnectAndSendAsync(QuorumPeer to, IRequestMessage request, TimeSpan timeout)
     {
-        var target = cluster.Nodes.Single(node => node.HostName == to.Host).Machine;
+        var target = cluster.Nodes.First(node => node.HostName == to.Host).Machine;
         var connection = TakeIdleConnection(to.Host)
             ?? await RequestConnection.OpenAsync(cluster.Network, process, target, Port.Quorum);
         if (connection is null)

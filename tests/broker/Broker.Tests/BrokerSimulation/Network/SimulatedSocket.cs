@@ -69,13 +69,16 @@ internal sealed class SimulatedSocket
         }
     }
 
-    public void Send(Frame frame)
+    public void Send(Frame frame, TimeSpan delay = default)
     {
-        if (!IsClosed)
+        if (IsClosed)
         {
-            _owner.Loop.Trace.AddMessage(frame);
-            _outgoing.Send(() => _peer.ReceiveFrame(frame));
+            return;
         }
+
+        _owner.Loop.Trace.AddMessage(frame);
+        _network.FrameBytes += frame.Body.Length;
+        _outgoing.Send(() => _peer.ReceiveFrame(frame), delay);
     }
 
     public void Close()
@@ -119,7 +122,8 @@ internal sealed class SimulatedSocket
         }
 
         var isReachable = _network.IsOpenBothWays(_owner.Machine, _peer._owner.Machine);
-        var isReset = isReachable && (_peer.IsClosed || !_peer._owner.IsAlive);
+        var hasPeerEnded = _peer.IsClosed || !_peer._owner.IsAlive;
+        var isReset = isReachable && hasPeerEnded && !_peer._outgoing.IsSending;
         if (isReset || _outgoing.IsBroken || failedProbes == MaxFailedProbes)
         {
             EndConnection();

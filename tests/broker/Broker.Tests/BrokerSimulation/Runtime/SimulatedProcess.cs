@@ -35,6 +35,9 @@ internal sealed class SimulatedProcess
 
     public bool IsPaused { get; private set; }
 
+    /// <summary>Null unless the process is being measured.</summary>
+    public WorkMeter? Meter { get; set; }
+
     public void Post(Action action) => Loop.Schedule(this, TimeSpan.Zero, action);
 
     public void Post(TimeSpan delay, Action action) => Loop.Schedule(this, delay, action);

@@ -6,13 +6,13 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 /// </summary>
 internal sealed class SimulationLoop
 {
+    public const int UsualMaxClockReadsInStep = 700;
+
     /// <summary>Far more than any run needs. A run that gets here has a loop that never waits.</summary>
     private const long MaxSteps = 20_000_000;
 
     /// <summary>The share of the steps that wait for a processor, as behind a preempted thread.</summary>
     private const double StallShare = 0.002;
-
-    private const int MaxClockReadsInStep = 700;
 
     private static readonly TimeSpan ClockReadDuration = TimeSpan.FromMicroseconds(1);
     private static readonly TimeSpan MaxStall = TimeSpan.FromMilliseconds(100);
@@ -29,11 +29,12 @@ internal sealed class SimulationLoop
     private long _stepCount;
     private int _clockReadsInStep;
 
-    public SimulationLoop(int seed, TraceLevel traceLevel)
+    /// <param name="hasIdleMachines">False to let the seed choose how long steps wait.</param>
+    public SimulationLoop(int seed, TraceLevel traceLevel, bool hasIdleMachines = false)
     {
         Seed = seed;
         Random = new Random(seed);
-        _maxUsualDelay = Random.Pick(MaxUsualDelays);
+        _maxUsualDelay = hasIdleMachines ? MaxUsualDelays[0] : Random.Pick(MaxUsualDelays);
         Trace = new SimulationTrace(traceLevel);
         World = new SimulatedProcess(this, new Machine(id: 0), "world");
         CurrentProcess = World;
@@ -43,6 +44,9 @@ internal sealed class SimulationLoop
     public static SimulationLoop? Running { get; private set; }
 
     public int Seed { get; }
+
+    /// <summary>A step that reads the clock this often counts as spinning.</summary>
+    public int MaxClockReadsInStep { get; init; } = UsualMaxClockReadsInStep;
 
     public Random Random { get; }
 
@@ -136,7 +140,9 @@ internal sealed class SimulationLoop
         _escapes.MarkExecutionContext();
         try
         {
+            step.Owner.Meter?.BeginStep();
             RunWork(step.Work);
+            step.Owner.Meter?.EndStep();
         }
         catch (Exception error)
         {

@@ -87,6 +87,11 @@ internal sealed class ClassicGroupWorkload(SimulatedCluster cluster) : IWorkload
 
     private void CheckAssignment(JoinGroupResponse joined, string assignment)
     {
+        if (!assignment.Split(' ').Contains(joined.MemberId))
+        {
+            throw new ViolationException($"{joined.MemberId} is missing in its assignment '{assignment}'.");
+        }
+
         _assignmentsByGeneration.TryAdd(joined.GenerationId, assignment);
         var ofOtherMembers = _assignmentsByGeneration[joined.GenerationId];
         if (assignment != ofOtherMembers)

@@ -26,20 +26,15 @@ internal sealed class CompactionWorkload(SimulatedCluster cluster, SimulatedPart
     public Task CheckAsync()
     {
         var expected = FindLiveRecords(_history.Records);
-        foreach (var broker in cluster.RunningBrokers)
+        foreach (var (broker, log) in cluster.GetLogs(partition))
         {
-            if (broker.FindLog(partition) is not { } log)
-            {
-                continue;
-            }
-
             var difference = FindLiveRecords(ReplicaComparison.ReadLog(log).SelectMany(batch => batch.Records));
             difference.SymmetricExceptWith(expected);
             if (difference.FirstOrDefault() is { } record)
             {
                 var problem = expected.Contains(record) ? "lacks" : "has the outdated";
                 throw new ViolationException(
-                    $"{partition} on {broker.Process} {problem} record {record.Content} of offset {record.Offset}.");
+                    $"{partition} on {broker} {problem} record {record.Content} of offset {record.Offset}.");
             }
         }
 

@@ -10,11 +10,10 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 internal sealed class ConsumerGroupWorkload(SimulatedCluster cluster, SimulatedPartition[] partitions) : IWorkload
 {
     private const string GroupId = "consumers";
-    private const int MemberCount = 3;
+    private const int MemberCount = 6;
     private const int RebalanceTimeoutMs = 300_000;
     private const int JoinEpoch = 0;
     private const int LeaveEpoch = -1;
-    private const double LeaveShare = 0.04;
 
     private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(800);
 
@@ -22,11 +21,12 @@ internal sealed class ConsumerGroupWorkload(SimulatedCluster cluster, SimulatedP
         [ErrorCode.UnknownMemberId, ErrorCode.FencedMemberEpoch, ErrorCode.StaleMemberEpoch, ErrorCode.GroupIdNotFound];
 
     private readonly SimulatedClient _client = cluster.CreateClient("consumer-group");
+    private readonly double _leaveShare = cluster.World.Random.Pick([0.04, 0.3, 0.3]);
     private readonly List<Member> _members = [];
     private readonly long[] _acknowledgedOffsets = [.. partitions.Select(_ => -1L)];
 
     /// <summary>The offsets whose commit got no clear response. Each may be applied at any later time.</summary>
-    private readonly HashSet<long> _uncertainOffsets = [];
+    private readonly HashSet<(int Partition, long Offset)> _uncertainOffsets = [];
     private readonly HashSet<int> _committedAfterFaults = [];
     private long _lastOffset;
 
@@ -34,7 +34,11 @@ internal sealed class ConsumerGroupWorkload(SimulatedCluster cluster, SimulatedP
 
     private TimeSpan Now => _client.Process.Loop.Now;
 
-    public Task RunAsync() => _client.Process.RunAllAsync([.. Enumerable.Repeat(RunConsumerAsync, MemberCount)]);
+    public Task RunAsync()
+    {
+        cluster.World.Spawn(new ConsumerGroupLogCheck(cluster, GroupId).RunAsync);
+        return _client.Process.RunAllAsync([.. Enumerable.Repeat(RunConsumerAsync, MemberCount)]);
+    }
 
     public async Task CheckAsync()
     {
@@ -42,7 +46,7 @@ internal sealed class ConsumerGroupWorkload(SimulatedCluster cluster, SimulatedP
         {
             var offset = await GroupOffsets.FetchStableOffsetAsync(_client, GroupId, partition);
             var acknowledged = _acknowledgedOffsets[partition.Index];
-            if (offset != acknowledged && !_uncertainOffsets.Contains(offset))
+            if (offset != acknowledged && !_uncertainOffsets.Contains((partition.Index, offset)))
             {
                 throw new ViolationException(
                     $"The group has committed {acknowledged} for {partition}, and has {offset}.");
@@ -73,8 +77,8 @@ internal sealed class ConsumerGroupWorkload(SimulatedCluster cluster, SimulatedP
                 await CommitOffsetAsync(coordinator, member, _client.Random.Pick(member.Partitions));
             }
 
-            await _client.Process.DelayUpToAsync(MaxPause);
-            if (!cluster.HaveFaultsEnded && _client.Random.Chance(LeaveShare))
+            await _client.PauseAsync(MaxPause);
+            if (!cluster.HaveFaultsEnded && _client.Random.Chance(_leaveShare))
             {
                 return;
             }
@@ -119,8 +123,7 @@ internal sealed class ConsumerGroupWorkload(SimulatedCluster cluster, SimulatedP
                 member => Now < member.SessionEnd && member.Partitions.Contains(partition.Index));
             if (owners is [var first, var second, ..])
             {
-                throw new ViolationException(
-                    $"{partition} has two owners: {first} and {second}.");
+                throw new ViolationException($"{partition} has two owners: {first} and {second}.");
             }
         }
     }
@@ -130,26 +133,15 @@ internal sealed class ConsumerGroupWorkload(SimulatedCluster cluster, SimulatedP
         _lastOffset++;
         var offset = _lastOffset;
         var beginsAfterFaults = cluster.HaveFaultsEnded;
-        var request = new OffsetCommitRequest
-        {
-            GroupId = GroupId,
-            MemberId = member.Id,
-            GenerationIdOrMemberEpoch = member.Epoch,
-            Topics =
-            [
-                new()
-                {
-                    TopicId = partitions[0].TopicId,
-                    Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset }],
-                },
-            ],
-        };
-        var response = await coordinator.TrySendAsync(request, ErrorOf, MembershipErrors);
+        var request = GroupOffsets.CreateCommit(GroupId, partitions[partition], offset);
+        request.MemberId = member.Id;
+        request.GenerationIdOrMemberEpoch = member.Epoch;
+        var response = await coordinator.TrySendAsync(request, GroupOffsets.ErrorOf, MembershipErrors);
         if (response is null)
         {
-            _uncertainOffsets.Add(offset);
+            _uncertainOffsets.Add((partition, offset));
         }
-        else if (ErrorOf(response) == ErrorCode.None)
+        else if (GroupOffsets.ErrorOf(response) == ErrorCode.None)
         {
             _acknowledgedOffsets[partition] = Math.Max(_acknowledgedOffsets[partition], offset);
             if (beginsAfterFaults)
@@ -157,8 +149,6 @@ internal sealed class ConsumerGroupWorkload(SimulatedCluster cluster, SimulatedP
                 _committedAfterFaults.Add(partition);
             }
         }
-
-        static ErrorCode ErrorOf(OffsetCommitResponse response) => response.Topics[0].Partitions[0].ErrorCode;
     }
 
     private ConsumerGroupHeartbeatRequest CreateHeartbeat(Member member)

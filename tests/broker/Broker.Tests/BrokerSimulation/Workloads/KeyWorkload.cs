@@ -22,6 +22,8 @@ internal sealed class KeyWorkload(SimulatedCluster cluster, SimulatedPartition p
     /// <summary>The highest version of each key that any client has been told.</summary>
     private readonly Dictionary<string, long> _knownVersions = Keys.ToDictionary(key => key, _ => KeyVersion.None);
 
+    private readonly HashSet<(string Key, long Version)> _reportedVersions = [];
+
     public static (string, string)[] TopicConfigs { get; } = [(KeyIndexes.Setting, "true")];
 
     public Task RunAsync() => _client.Process.RunAllAsync([.. Enumerable.Repeat(RunClientAsync, ClientCount)]);
@@ -40,6 +42,12 @@ internal sealed class KeyWorkload(SimulatedCluster cluster, SimulatedPartition p
             }
 
             versions[key] = offset;
+        }
+
+        var stored = log.Select(record => (record.Content.Key, record.Offset));
+        if (_reportedVersions.Except(stored).ToList() is [var lost, ..])
+        {
+            throw new ViolationException($"A client was told a version that the log lacks: {lost}.");
         }
     }
 
@@ -102,5 +110,9 @@ internal sealed class KeyWorkload(SimulatedCluster cluster, SimulatedPartition p
         }
 
         _knownVersions[key] = Math.Max(_knownVersions[key], version);
+        if (version != KeyVersion.None)
+        {
+            _reportedVersions.Add((key, version));
+        }
     }
 }

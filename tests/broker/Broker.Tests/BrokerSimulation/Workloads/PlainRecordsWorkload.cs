@@ -1,6 +1,5 @@
 using Milena.Model;
 using Milena.Protocol;
-using Milena.Storage;
 
 namespace Milena.Broker.Tests.BrokerSimulation;
 
@@ -11,9 +10,12 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 internal sealed class PlainRecordsWorkload(SimulatedCluster cluster, SimulatedPartition partition) : IWorkload
 {
     private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(300);
-    private static readonly TimeSpan MaxPauseBetweenDeletions = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan MaxPauseBetweenDeletions = TimeSpan.FromSeconds(10);
 
     private readonly SimulatedClient _client = cluster.CreateClient($"plain-{partition.Index}");
+
+    /// <summary>How much a deletion may take. With all, the log start moves into unsynced records.</summary>
+    private readonly double _maxDeletedShare = cluster.World.Random.Pick([0.5, 1]);
     private long _createdCount;
     private long _acknowledgedCount;
     private long _deletedUpTo;
@@ -39,8 +41,7 @@ internal sealed class PlainRecordsWorkload(SimulatedCluster cluster, SimulatedPa
                 $"{partition} ends at {reader.Position}, and {_acknowledgedCount} records were acknowledged.");
         }
 
-        var logStarts = cluster.RunningBrokers.Select(broker => broker.FindLog(partition)).OfType<Log>()
-            .Select(log => log.LogStartOffset);
+        var logStarts = cluster.GetLogs(partition).Values.Select(log => log.LogStartOffset);
         if (logStarts.Any(start => start != _deletedUpTo))
         {
             throw new ViolationException(
@@ -74,7 +75,9 @@ internal sealed class PlainRecordsWorkload(SimulatedCluster cluster, SimulatedPa
 
     private async Task DeleteOldRecordsAsync()
     {
-        _deletedUpTo = Math.Max(_deletedUpTo, _client.Random.NextInt64(_acknowledgedCount + 1) / 2);
+        // The last record stays, because a replica without any batch of the producer takes a duplicate for new.
+        var limit = (long)(_acknowledgedCount * _maxDeletedShare);
+        _deletedUpTo = _client.Random.NextInt64(_deletedUpTo, limit);
         var request = new DeleteRecordsRequest
         {
             TimeoutMs = BrokerRoute.BrokerTimeoutMs,

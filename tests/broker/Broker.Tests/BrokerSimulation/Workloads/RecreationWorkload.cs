@@ -41,7 +41,15 @@ internal sealed class RecreationWorkload(SimulatedCluster cluster) : IWorkload
             RecordContent.BuildBatch(new RecordBatchBuilder(), _client.NowMs, content));
         var leader = _client.RouteToLeader(partition);
         await leader.SendAsync(request, response => SimulatedPartition.ResultOf(response).ErrorCode);
-        var records = await new PartitionReader(leader, partition).ReadToEndAsync();
+        var reader = new PartitionReader(leader, partition);
+        List<StoredRecord> records = [];
+
+        // A new leader may not know yet that the record is committed.
+        while (!records.Exists(record => record.Content == content))
+        {
+            records.AddRange(await reader.FetchOnceAsync());
+        }
+
         leader.Disconnect();
         if (records.Find(record => record.Content != content) is { } foreign)
         {

@@ -120,9 +120,9 @@ internal sealed class ShareGroupWorkload(SimulatedCluster cluster, SimulatedPart
                 return;
             }
 
-            var ranges = fetched.Responses.SelectMany(topic => topic.Partitions)
-                .SelectMany(result => result.AcquiredRecords)
-                .ToList();
+            var results = fetched.Responses.SelectMany(topic => topic.Partitions).ToList();
+            results.ForEach(CheckAcquiredRecordsAreSent);
+            var ranges = results.SelectMany(result => result.AcquiredRecords).ToList();
             RecordDelivery(ranges.SelectMany(OffsetsOf), acceptedBefore);
             await _client.Process.DelayUpToAsync(MaxPause);
             if (ranges.Count == 0)
@@ -139,6 +139,16 @@ internal sealed class ShareGroupWorkload(SimulatedCluster cluster, SimulatedPart
             }
 
             _accepted.UnionWith(ranges.SelectMany(OffsetsOf));
+        }
+    }
+
+    private void CheckAcquiredRecordsAreSent(ShareFetchResponse.PartitionData result)
+    {
+        var sent = StoredBatch.ParseAll(result.Records.Memory.Span)
+            .SelectMany(batch => batch.Records, (_, record) => record.Offset);
+        if (result.AcquiredRecords.SelectMany(OffsetsOf).Except(sent).ToList() is [var missing, ..])
+        {
+            throw new ViolationException($"Offset {missing} of {partition} was acquired without its record.");
         }
     }
 

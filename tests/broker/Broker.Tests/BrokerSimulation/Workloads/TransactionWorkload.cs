@@ -13,6 +13,7 @@ internal sealed class TransactionWorkload(SimulatedCluster cluster, SimulatedPar
     private static readonly string[] TransactionalIds = ["first", "second"];
 
     private readonly SimulatedClient _client = cluster.CreateClient("transactions");
+    private readonly TimeSpan _maxOpenTime = cluster.World.Random.Pick([TimeSpan.Zero, MaxPause, MaxPause]);
     private readonly Dictionary<RecordContent, Outcome> _outcomes = [];
     private readonly RecordHistory[] _histories = [.. partitions.Select(partition => new RecordHistory(partition))];
 
@@ -86,6 +87,7 @@ internal sealed class TransactionWorkload(SimulatedCluster cluster, SimulatedPar
             return false;
         }
 
+        await _client.Process.DelayUpToAsync(_maxOpenTime);
         if (!commits)
         {
             return await producer.TryEndTransactionAsync(commits: false);
