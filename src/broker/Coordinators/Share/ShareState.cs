@@ -60,7 +60,7 @@ internal sealed record ShareState(
             LeaderEpoch = Math.Max(LeaderEpoch, leaderEpoch),
             StartOffset = start,
             CompleteCount = completeCount,
-            Batches = StateBatches.Merge(Batches, batches, start),
+            Batches = StateBatches.ApplyUpdate(Batches, batches, start),
             Updates = Updates + 1,
             HasProgress = HasProgress || start > StartOffset || batches.Count > 0,
         };

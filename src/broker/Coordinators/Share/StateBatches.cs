@@ -95,6 +95,25 @@ public static class StateBatches
         }
     }
 
+    /// <summary>
+    /// Like <see cref="Merge"/>, but a finished record does not become available again: an update may arrive after its
+    /// retry, and after later updates.
+    /// </summary>
+    internal static List<StateBatch> ApplyUpdate(
+        IReadOnlyList<StateBatch> stored, IReadOnlyList<StateBatch> update, long startOffset)
+    {
+        var merged = Merge(stored, update, startOffset);
+        if (update.All(IsFinished))
+        {
+            return merged;
+        }
+
+        var finished = Merge([.. stored.Where(IsFinished)], [.. update.Where(IsFinished)], startOffset);
+        return Merge(merged, finished, startOffset);
+    }
+
+    private static bool IsFinished(StateBatch batch) => batch.State != DeliveryStates.Available;
+
     private static void AppendOrCoalesce(List<StateBatch> batches, StateBatch batch, long startOffset)
     {
         if (batch.Last < startOffset)

@@ -59,6 +59,21 @@ public sealed class ShareCoordinatorTests
     }
 
     [Fact]
+    public void A_late_copy_of_a_release_does_not_undo_an_acceptance()
+    {
+        Initialize(stateEpoch: 1, startOffset: 0);
+        var release = new StateBatch(0, 9, DeliveryStates.Available, 1);
+        Write(leaderEpoch: 0, 0, release);
+        Write(leaderEpoch: 0, 0, new StateBatch(5, 9, DeliveryStates.Acknowledged, 2));
+
+        Write(leaderEpoch: 0, 0, release);
+
+        Assert.Equal(
+            [(0L, DeliveryStates.Available), (5L, DeliveryStates.Acknowledged)],
+            Read(leaderEpoch: 0).StateBatches.Select(batch => (batch.FirstOffset, batch.DeliveryState)));
+    }
+
+    [Fact]
     public void Share_state_can_be_initialized_written_read_and_deleted()
     {
         Assert.Equal(ErrorCode.InvalidRequest, Write(leaderEpoch: 0, 5).ErrorCode);
