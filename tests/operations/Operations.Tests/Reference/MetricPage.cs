@@ -28,7 +28,10 @@ internal static partial class MetricPage
             "Replicas, logs and disks",
             "A log has the labels `topic` and `partition`, and a log directory `directory`.",
             "kafka_server_replicamanager_", "kafka_log_", "milena_log_", "milena_tier_", "milena_metrics_"),
-        new("Controller and metadata quorum", "Every broker reports these.", "kafka_controller_", "kafka_server_raftmetrics_"),
+        new(
+            "Controller and metadata quorum",
+            "Every broker reports these.",
+            "kafka_controller_", "kafka_server_raftmetrics_", "milena_release_"),
         new(
             "Topics and consumer lag",
             "Only the quorum's leader reports these. The labels are `consumergroup`, `topic` and `partition`, where they apply.",

@@ -27,7 +27,7 @@ public sealed class SecureChangeAuthorityCommand(TimeProvider time) : ICommand
 
         Replaces the CA in a folder that milena secure init has written. No node restarts, and the old ca.key is not
         needed. Take the steps in this order. Each can be repeated, and says what to copy.
-        milena doctor says when the next is due.
+        To see when the next is due, run milena doctor.
 
           --step trust   create a new CA, and add it to ca.pem
           --step issue   issue the nodes' certificates from the new CA, whose key becomes ca.key

@@ -23,7 +23,7 @@ public sealed class SecureChangePasswordCommand : ICommand
 
         Replaces the password of the user node in each node-N.properties of a folder that milena secure init has written.
         No node restarts. Take the steps in this order. Each can be repeated, and says what to copy.
-        milena doctor says when the next is due.
+        To see when the next is due, run milena doctor.
 
           --step accept   create a new password, which the nodes accept besides the old one
           --step use      let the nodes send the new password
