@@ -37,15 +37,12 @@ internal sealed class PartitionRecovery(IReadOnlyList<Survivor> survivors, bool 
     {
         var name = new TopicPartition(topic.Name, index);
         var previous = topic.Partitions[index];
-        var candidates = _candidates[name]
-            .Where(candidate => candidate.Log.BelongsTo(topic))
-            .OrderByDescending(candidate => (candidate.Log.End.Epoch, candidate.Log.End.EndOffset))
-            .ThenByDescending(candidate => previous.Holders.Contains(candidate.NodeId))
-            .ToList();
+        var candidates = RankCandidates([.. _candidates[name].Where(found => found.Log.BelongsTo(topic))], previous);
         var best = candidates.FirstOrDefault();
         var leader = best?.NodeId ?? ChooseEmptyReplica(previous, index);
         var replicas = ChooseReplicas(previous, leader);
         var leaderDirectory = best?.Log.DirectoryId ?? DirectoryIds.Unassigned;
+        var epochs = candidates.Select(candidate => candidate.Log.End.Epoch);
         var record = new PartitionRecord
         {
             TopicId = topic.Id,
@@ -54,10 +51,28 @@ internal sealed class PartitionRecovery(IReadOnlyList<Survivor> survivors, bool 
             Directories = replicas.ConvertAll(id => id == leader ? leaderDirectory : previous.DirectoryOf(id)),
             Isr = [leader],
             Leader = PartitionRegistration.NoLeader,
-            LeaderEpoch = Math.Max(previous.LeaderEpoch, best?.Log.End.Epoch ?? 0) + EpochMargin,
+            LeaderEpoch = epochs.Append(previous.LeaderEpoch).Max() + EpochMargin,
             PartitionEpoch = previous.PartitionEpoch + EpochMargin,
         };
         return new RecoveredPartition(name, JudgeOutcome(previous, candidates), record);
+    }
+
+    /// <remarks>
+    /// A log whose batches were all deleted or moved to tiered storage shows no epoch. All offsets below its end were
+    /// committed, so a log that ends earlier is behind it.
+    /// </remarks>
+    private static List<Candidate> RankCandidates(List<Candidate> candidates, PartitionRegistration previous)
+    {
+        var committedEnd = candidates.Where(candidate => candidate.Log.End.Epoch < 0)
+            .Select(candidate => candidate.Log.End.EndOffset)
+            .DefaultIfEmpty()
+            .Max();
+        return
+        [
+            .. candidates.OrderByDescending(candidate => candidate.Log.End.EndOffset >= committedEnd)
+                .ThenByDescending(candidate => (candidate.Log.End.Epoch, candidate.Log.End.EndOffset))
+                .ThenByDescending(candidate => previous.Holders.Contains(candidate.NodeId)),
+        ];
     }
 
     private static PartitionOutcome JudgeOutcome(PartitionRegistration previous, List<Candidate> candidates)

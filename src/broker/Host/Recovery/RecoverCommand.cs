@@ -88,7 +88,7 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
         }
 
         RequireCurrentExport(plan, self);
-        await RequireLostVotersStoppedAsync(plan, options.Node);
+        await RequireLostNodesStoppedAsync(plan, options.Node);
         await terminal.Output.WriteLineAsync(string.Join(Environment.NewLine, RecoveryText.Describe(plan)));
         if (!options.IsConfirmed)
         {
@@ -156,22 +156,26 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
         }
     }
 
-    private static async Task RequireLostVotersStoppedAsync(RecoveryPlan plan, NodeConfiguration node)
+    private static async Task RequireLostNodesStoppedAsync(RecoveryPlan plan, NodeConfiguration node)
     {
         var tls = ClusterTls.Of(node, TimeProvider.System, NullLogger.Instance);
         await using var transport = TcpQuorumTransport.Bind(
             new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, tls is null ? null : tls.SecureAsync);
-        foreach (var voter in plan.LostVoters)
+        var found = await Task.WhenAll(plan.LostVoters.Concat(plan.LostObservers).Select(FindRunningAsync));
+        if (found.OfType<Voter>().FirstOrDefault() is { } running)
         {
-            var probe = QuorumProbe.CreateRequest(plan.Source.ClusterId, voter.Key, senderId: -1, [], logEpoch: 0);
-            var response = await transport.SendAsync(voter.Peer, probe, ProbeTimeout);
-            if (QuorumProbe.ReadResult(response, logEpoch: 0) == ProbeResult.Responds)
-            {
-                throw new CommandException(
-                    $"Voter {voter.Key.Id} runs with its disk at {new HostPort(voter.Peer.Host, voter.Peer.Port)}. "
-                        + "If the quorum is lost nevertheless, stop that node, and add its export to --survivors.",
-                    ExitCodes.Failure);
-            }
+            var role = plan.LostVoters.Contains(running) ? "Voter" : "Node";
+            throw new CommandException(
+                $"{role} {running.Key.Id} runs with its disk at {new HostPort(running.Peer.Host, running.Peer.Port)}. "
+                    + "If the quorum is lost nevertheless, stop that node, and add its export to --survivors.",
+                ExitCodes.Failure);
+        }
+
+        async Task<Voter?> FindRunningAsync(Voter replica)
+        {
+            var probe = QuorumProbe.CreateRequest(plan.Source.ClusterId, replica.Key, senderId: -1, [], logEpoch: 0);
+            var response = await transport.SendAsync(replica.Peer, probe, ProbeTimeout);
+            return QuorumProbe.ReadResult(response, logEpoch: 0) == ProbeResult.Responds ? replica : null;
         }
     }
 

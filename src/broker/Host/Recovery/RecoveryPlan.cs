@@ -1,4 +1,6 @@
 using Milena.Host.Configuration;
+using Milena.Host.Membership;
+using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
 using Milena.Metadata.Quorum;
@@ -38,7 +40,7 @@ internal sealed class RecoveryPlan
         var members = Survivors.Select(survivor => survivor.ToVoter()).ToList();
         LostVoters = [.. previousVoters.ExceptBy(members.Select(member => member.Key), voter => voter.Key)];
 
-        // Former voters come first, because a node that has lost its vote does not regain it by itself.
+        // Former voters come first, because the operator or the cluster has chosen them.
         var ranked = members.OrderByDescending(member => previousVoters.Exists(voter => voter.Key == member.Key));
         Voters = VoterSet.Of(ranked.Take(MaxVoters));
         var nodeIds = SourceImage.Brokers.Keys.Union(Source.Metadata.DecodeVoters().All.Select(voter => voter.Key.Id));
@@ -47,7 +49,13 @@ internal sealed class RecoveryPlan
         var image = UnlistedTopics.AddTo(SourceImage, Source.Metadata.End.Epoch, Survivors);
         Partitions = RecoverPartitions(image);
         Image = image.With(
-            [.. Partitions.Select(partition => partition.Record), .. CreateBrokerRecords(), SkipProducerIds()]);
+        [
+            .. Partitions.Select(partition => partition.Record),
+            .. SourceImage.Brokers.Values.SelectMany(CreateBrokerRecords),
+            .. Survivors.Select(survivor => AwaitedSurvivors.CreateAwaitRecord(survivor.NodeId)),
+            .. UpdateLedger(previousVoters).CreateRecords(image),
+            SkipProducerIds(),
+        ]);
         Snapshot = ChooseSnapshotId();
     }
 
@@ -70,11 +78,28 @@ internal sealed class RecoveryPlan
 
     public IReadOnlyList<int> LostNodeIds { get; }
 
+    /// <summary>The lost nodes without a vote, once for each directory that may hold their metadata.</summary>
+    public IEnumerable<Voter> LostObservers => SourceImage.Brokers.Values
+        .IntersectBy(LostNodeIds.Except(LostVoters.Select(voter => voter.Key.Id)), broker => broker.Id)
+        .SelectMany(ListPossibleReplicas);
+
     public IReadOnlyList<RecoveredPartition> Partitions { get; }
 
     public MetadataImage Image { get; }
 
     public SnapshotId Snapshot { get; }
+
+    private static IEnumerable<Voter> ListPossibleReplicas(BrokerRegistration broker)
+    {
+        if (broker.EndPoint(BrokerEndPoint.ClusterListener) is not { } cluster)
+        {
+            return [];
+        }
+
+        // By convention the quorum listens one port above the cluster.
+        var quorum = new QuorumEndpoint(VoterList.EndpointName, cluster.Host, (ushort)(cluster.Port + 1));
+        return broker.LogDirectories.Select(directory => new Voter(new ReplicaKey(broker.Id, directory), [quorum]));
+    }
 
     private List<RecoveredPartition> RecoverPartitions(MetadataImage image)
     {
@@ -88,14 +113,25 @@ internal sealed class RecoveryPlan
     }
 
     /// <summary>No broker runs, so all are fenced. Each registers again when it starts.</summary>
-    private IEnumerable<IMessage> CreateBrokerRecords()
+    private IEnumerable<IMessage> CreateBrokerRecords(BrokerRegistration broker) =>
+        ForgetsLostNodes && LostNodeIds.Contains(broker.Id)
+            ? UnregisterBrokerDecision.CreateRemovalRecords(SourceImage, broker)
+            : [new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = 1 }];
+
+    /// <summary>Lets the quorum return to its size, also with the survivors whose vote this plan takes.</summary>
+    private VoterLedger UpdateLedger(List<Voter> previousVoters)
     {
-        foreach (var broker in SourceImage.Brokers.Values)
+        var released = previousVoters.Select(voter => voter.Key)
+            .Intersect(Survivors.Select(survivor => survivor.ToVoter().Key))
+            .Where(key => !Voters.Contains(key));
+        var ledger = VoterLedger.Of(SourceImage).Release(released);
+        var previousCount = Source.Metadata.DecodeVoters().Count;
+        if (ledger.Count is not null || previousCount <= Voters.Count)
         {
-            yield return ForgetsLostNodes && LostNodeIds.Contains(broker.Id)
-                ? new UnregisterBrokerRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch }
-                : new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = 1 };
+            return ledger;
         }
+
+        return ledger with { Count = Math.Max(MaxVoters, previousCount) };
     }
 
     private ProducerIdsRecord SkipProducerIds()

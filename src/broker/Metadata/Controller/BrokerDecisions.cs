@@ -334,6 +334,7 @@ public static class BrokerHeartbeatDecision
         [
             new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = ClearFlag },
             .. context.CreatePartitionChanges(unfenced, mayLead: _ => true).OnBrokerActive(broker.Id),
+            .. AwaitedSurvivors.EndWait(image, broker.Id),
         ];
     }
 
@@ -396,18 +397,22 @@ public static class UnregisterBrokerDecision
         var records = context.CreatePartitionChanges(image, id => id != broker.Id)
             .BrokerLostRecords(broker.Id)
             .ToList();
-        records.Add(new UnregisterBrokerRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch });
+        records.AddRange(CreateRemovalRecords(image, broker));
+        return new Decision(records, new UnregisterBrokerResponse());
+    }
+
+    /// <summary>Removes a registration, and what must not apply to a later broker with its id.</summary>
+    public static IEnumerable<IMessage> CreateRemovalRecords(MetadataImage image, BrokerRegistration broker)
+    {
+        List<IMessage> records = [new UnregisterBrokerRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch }];
         if (BalancerSettings.IsLeaving(image, broker.Id))
         {
             records.Add(ClearDecommission(broker.Id));
         }
 
-        return new Decision(records, new UnregisterBrokerResponse());
+        return records.Concat(AwaitedSurvivors.EndWait(image, broker.Id));
     }
 
-    /// <summary>
-    /// Clears the decommission setting, so that it does not apply to a later broker with the same id.
-    /// </summary>
     private static ConfigRecord ClearDecommission(int brokerId)
     {
         var target = ConfigResource.Broker(brokerId);

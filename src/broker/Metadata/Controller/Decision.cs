@@ -82,8 +82,11 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
                 && image.Brokers.TryGetValue(id, out var broker)
                 && !broker.Fenced
                 && !broker.InControlledShutdown,
-            topic => electUncleanly || bool.Parse(configs.TopicValue(image, topic, "unclean.leader.election.enable")!),
+            (topic, partition) => electUncleanly || AllowsUncleanElection(topic, partition),
             new EligibleLeaders(Features.KeepsEligibleLeaders(image) ? MinInSyncReplicas : null));
+        bool AllowsUncleanElection(string topic, PartitionRegistration partition) =>
+            bool.Parse(configs.TopicValue(image, topic, "unclean.leader.election.enable")!)
+            && !AwaitedSurvivors.HoldPartition(image, partition);
         int MinInSyncReplicas(string topic) =>
             int.Parse(
                 configs.TopicValue(image, topic, InternalTopics.MinInSyncReplicas)!, CultureInfo.InvariantCulture);

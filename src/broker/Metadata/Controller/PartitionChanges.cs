@@ -12,7 +12,7 @@ namespace Milena.Metadata.Controller;
 /// Whether a broker may lead after this decision: it is registered, unfenced and not shutting down.
 /// </param>
 /// <param name="mayElectUncleanly">
-/// Whether a topic, by name, accepts a leader that may lack records rather than have none
+/// Whether a partition of a topic, by name, accepts a leader that may lack records rather than have none
 /// (<c>unclean.leader.election.enable</c>).
 /// </param>
 /// <param name="eligible">Computes the eligible leader replicas.</param>
@@ -22,7 +22,10 @@ namespace Milena.Metadata.Controller;
 /// are remembered as eligible.
 /// </remarks>
 internal sealed class PartitionChanges(
-    MetadataImage image, Func<int, bool> mayLead, Func<string, bool> mayElectUncleanly, EligibleLeaders eligible)
+    MetadataImage image,
+    Func<int, bool> mayLead,
+    Func<string, PartitionRegistration, bool> mayElectUncleanly,
+    EligibleLeaders eligible)
 {
     private const int NoReplica = -1;
     private const sbyte LeaderRecovering = 1;
@@ -251,7 +254,7 @@ internal sealed class PartitionChanges(
     /// have all records, the last known leader is allowed anyway, because it may still have them.
     /// </summary>
     private bool MayLeadUncleanly(TopicImage topic, PartitionRegistration partition, int replica) =>
-        mayElectUncleanly(topic.Name)
+        mayElectUncleanly(topic.Name, partition)
         || (partition.Isr.IsEmpty
             && partition.EligibleLeaderReplicas.IsEmpty
             && partition.LastKnownElr.Contains(replica));

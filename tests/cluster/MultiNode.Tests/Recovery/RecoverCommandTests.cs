@@ -61,6 +61,18 @@ public sealed class RecoverCommandTests
         await cluster.UntilProducedAsync(1, Topic);
     }
 
+    [Fact]
+    public async Task A_running_node_without_a_vote_is_not_given_up()
+    {
+        await using var cluster = new InProcessCluster(1);
+        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
+        await cluster.StopAsync(1);
+
+        var refusal = await Assert.ThrowsAsync<CommandException>(() => RecoverAsync(cluster, 1, "--yes"));
+
+        Assert.StartsWith("Node 2 runs with its disk", refusal.Message);
+    }
+
     [SkippableFact]
     public async Task Two_survivors_keep_the_newest_records_and_topics_and_a_replacement_copies_them()
     {

@@ -1,5 +1,9 @@
 using Milena.Host.Recovery;
+using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
+using Milena.Metadata.Log;
+using Milena.Protocol;
+using Milena.Settings;
 using static Milena.MultiNode.Tests.Recovery.Survivors;
 
 namespace Milena.MultiNode.Tests.Recovery;
@@ -10,6 +14,8 @@ public sealed class RecoveryPlanTests
     [InlineData(5, 100, 5, 90, 1)]
     [InlineData(5, 90, 5, 100, 2)]
     [InlineData(5, 100, 6, 90, 2)]
+    [InlineData(5, 90, -1, 100, 2)]
+    [InlineData(5, 100, -1, 100, 1)]
     public void The_most_advanced_log_leads_whatever_the_most_current_metadata_says(
         int firstEpoch, long firstEnd, int secondEpoch, long secondEnd, int expected)
     {
@@ -78,6 +84,47 @@ public sealed class RecoveryPlanTests
 
         Assert.Equal(IdOf(101), Assert.Single(plan.Image.TopicsByName.Values).Id);
     }
+
+    [Fact]
+    public void A_topic_that_allows_unclean_elections_waits_for_its_longest_log_only_until_that_broker_has_run()
+    {
+        var unclean = CreateSetting(ConfigResource.Topic("orders"), "unclean.leader.election.enable");
+        var shorter = AddRecord(Create(1, isr: [1, 2], logs: CreateLog(5, 90)), unclean);
+        var longer = AddRecord(Create(2, isr: [1, 2], logs: CreateLog(5, 100)), unclean);
+        var image = new RecoveryPlan([shorter, longer], forgetsLostNodes: false).Image;
+        var context = new ControllerContext(StaticSettings.Defaults, new Random(0), Guid.NewGuid);
+
+        Assert.Equal(PartitionRegistration.NoLeader, FindLeaderAfter(new() { BrokerId = 1 }));
+        Assert.Equal(2, FindLeaderAfter(new() { BrokerId = 2 }));
+        Assert.Equal(1, FindLeaderAfter(new() { BrokerId = 2, WantFence = true }));
+
+        int FindLeaderAfter(BrokerHeartbeatRequest heartbeat)
+        {
+            heartbeat.BrokerEpoch = image.Brokers[heartbeat.BrokerId].Epoch;
+            image = image.With(BrokerHeartbeatDecision.Decide(image, heartbeat, context).Records);
+            return image.FindTopic(Orders)!.Partitions[0].Leader;
+        }
+    }
+
+    [Fact]
+    public void The_quorum_keeps_its_wanted_size_and_a_forgotten_id_is_not_decommissioned()
+    {
+        var lost = ConfigResource.Broker(3);
+        var survivor = AddRecord(Create(1, isr: [1]), CreateSetting(lost, OwnBrokerSettings.Decommission));
+
+        var plan = new RecoveryPlan([survivor], forgetsLostNodes: true);
+
+        Assert.Equal(3, VoterLedger.FindWantedCount(plan.Image));
+        Assert.Empty(plan.Image.ConfigOf(lost));
+    }
+
+    private static ConfigRecord CreateSetting(ConfigResource resource, string name) =>
+        new() { ResourceType = (sbyte)resource.Type, ResourceName = resource.Name, Name = name, Value = "true" };
+
+    private static Survivor AddRecord(Survivor survivor, IMessage record) => survivor with
+    {
+        Metadata = survivor.Metadata with { Records = [.. survivor.Metadata.Records, MetadataRecords.Encode(record)] },
+    };
 
     private static PartitionRegistration PartitionOf(RecoveryPlan plan) => plan.Image.FindTopic(Orders)!.Partitions[0];
 }
