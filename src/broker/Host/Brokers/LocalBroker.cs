@@ -135,6 +135,9 @@ public sealed class LocalBroker : IClusterAccess
     /// <summary>Whether the quorum's leader may make this node a voter.</summary>
     public bool CanBecomeVoter => _metadata.CanBecomeVoter;
 
+    /// <summary>Where another cluster calls from that expects one of its nodes here; null if none does.</summary>
+    public string? ClaimedFrom => _metadata.ForeignClaim?.Sender.ToString();
+
     public ReplicaHost Replicas { get; }
 
     public ReleaseRequirements Releases { get; }

@@ -42,6 +42,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     private readonly NodeTerminator _terminator;
     private readonly TimeProvider _time;
     private readonly FenceFile _fence;
+    private readonly SecondClusterGuard _guard;
     private readonly Func<int, Task<DescribeLogDirsResponse?>> _describeLogDirs;
     private Action _becameLeader = () => { };
 
@@ -62,6 +63,11 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         _terminator = terminator;
         _time = environment.Clock;
         _fence = new FenceFile(PhysicalDisk.Instance, node.Directories.Metadata.FullPath);
+        _guard = new SecondClusterGuard(
+            node.Identity, node.WasEmpty, reason => _fence.FenceNode(reason, terminator), _time, logger)
+        {
+            ConfiguredClusterId = node.Configuration.NewCluster.Id,
+        };
         Controller = new ControllerClient { Timeouts = node.Configuration.Timeouts };
         Eligibility = new VoterEligibility(
             PhysicalDisk.Instance, node.Directories.Metadata.FullPath, node.Configuration.Kafka);
@@ -87,6 +93,9 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     public QuorumStatus Status => _log.Status;
 
     public VoterEligibility Eligibility { get; }
+
+    /// <inheritdoc cref="SecondClusterGuard.ForeignClaim"/>
+    public AddressClaim? ForeignClaim => _guard.ForeignClaim;
 
     public bool CanBecomeVoter =>
         Eligibility.CanBecomeVoter(Status, Store.Current, new(_node.Configuration.NodeId, _node.Identity.DirectoryId));
@@ -188,9 +197,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     public void JoinQuorum(Action becameLeader)
     {
         _becameLeader = becameLeader;
-        var guard = new SecondClusterGuard(
-            _node.Identity, _node.WasEmpty, reason => _fence.FenceNode(reason, _terminator), _time, _logger);
-        _node.Claims.Received += guard.CheckClaim;
+        _node.Claims.Received += _guard.CheckClaim;
         _log.Start(this);
         _scrubber.Start();
         StartProber();

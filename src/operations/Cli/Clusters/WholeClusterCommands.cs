@@ -46,6 +46,7 @@ internal static class WholeClusterCommands
             // Overdue schedules do not affect the exit code, because the brokers still work.
             session.Warn(new OverdueSchedules().Check(health.Facts).Select(finding => $"{finding}"));
             await WorkWarnings.PrintAsync(session, health).ConfigureAwait(false);
+            session.Warn(new SecondClusters().Check(health.Facts).Select(finding => $"{finding}"));
             var membership = new ClusterMembership(health.Facts);
             session.Output.WriteDetails(
                 ("cluster", cluster.ClusterId),

@@ -75,6 +75,7 @@ public static class Checks
     [
         new QuorumWithoutLeader(),
         new LostVoters(),
+        new SecondClusters(),
         new LeaderlessPartitions(),
         new MissingReplicas(),
         new SilentBrokers(),

@@ -18,6 +18,9 @@ public enum SymptomKind
 
     /// <summary>A vote of the metadata quorum belongs to no node. It affects no single broker or partition.</summary>
     LostVoter,
+
+    /// <summary>Another cluster expects one of its nodes at a broker's address. It affects all brokers.</summary>
+    SecondCluster,
 }
 
 /// <summary>The effect of a finding on a specific broker, log directory or partition.</summary>

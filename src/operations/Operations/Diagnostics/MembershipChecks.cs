@@ -27,6 +27,24 @@ internal sealed class LostVoters : ICheck
     }
 }
 
+/// <summary>Finds nodes that have probably lost their disk, and serve a second cluster at the old address.</summary>
+internal sealed class SecondClusters : ICheck
+{
+    public IEnumerable<Finding> Check(Facts facts) =>
+        from report in new ClusterMembership(facts).Reports
+        where report.Value.ClaimedFrom is not null
+        select new Finding(
+            Danger.Serious,
+            $"Another cluster, with a node at {report.Value.ClaimedFrom}, expects its node {report.Key} at the address "
+                + $"of this cluster's node {report.Key}. Clients of that cluster may write to this one.",
+            "If this node has lost its disk, save any new records, empty its data directories, and start it with "
+                + "--join. Otherwise stop that cluster, or have it forget the node.")
+        {
+            About = $"{report.Key}",
+            Symptoms = [new(SymptomKind.SecondCluster)],
+        };
+}
+
 /// <summary>Says what the next failure or restart would do to a cluster that already lacks something.</summary>
 /// <remarks>Setups that never had a node to spare are <see cref="FewVoters"/> and <see cref="SingleCopies"/>.</remarks>
 internal sealed class UnsafeRestarts : ICheck

@@ -23,8 +23,17 @@ public sealed record MembershipFacts
 
     public IReadOnlyList<DecommissionFacts> Decommissions { get; init; } = [];
 
+    /// <summary>How many partitions the cluster copies to new replicas at a time.</summary>
+    public int PartitionsInFlight { get; init; } = 10;
+
     /// <summary>Whether nodes need a certificate to join.</summary>
     public bool HasClusterTls { get; init; }
+
+    /// <summary>
+    /// The quorum address from which another cluster calls that expects one of its nodes in the reporting node's place;
+    /// null if none does.
+    /// </summary>
+    public string? ClaimedFrom { get; init; }
 
     /// <summary>Whether the reporting node would accept a vote.</summary>
     public bool CanBecomeVoter { get; init; }

@@ -25,6 +25,8 @@ public sealed class ClusterHealthTests
         (CreateFacts(HealthyBroker with { Report = new() { QuorumLeader = -1 } }), "no quorum; ok; unknown; unknown"),
         (CreateFacts(HealthyBroker with { Report = Report with { Membership = new() { Voters = [new(3, null)] } } }),
             "ok; ok; ok; ok"),
+        (CreateFacts(HealthyBroker with { Report = Report with { Membership = new() { ClaimedFrom = "host2:4054" } } }),
+            "ok; ok; ok; ok"),
         (CreateFacts(SilentBroker), "silent; unknown; ok; unknown"),
         (CreateFacts(SilentBroker) with { QuorumLeader = null }, "silent; unknown; unknown; unknown"),
         (CreateFacts(new(1, IsFenced: true), leader: 2, inSync: [2]), "silent; unknown; ok; 1 lack replicas"),

@@ -96,6 +96,34 @@ public sealed class NodeCommandTests : IDisposable
         await alerts.AllClearedAsync();
     }
 
+    [SkippableFact]
+    [FollowsAdvice(typeof(SecondClusters))]
+    public async Task A_second_cluster_that_has_restarted_is_unhealthy_while_the_first_one_calls()
+    {
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
+        await Task.WhenAll(StartAsync(1), StartAsync(2), StartAsync(3));
+        _nodes[2].Process.Kill();
+        _nodes[3].Process.Kill();
+        var second = _nodes[1].Process;
+        second.Kill();
+        Directory.Delete(second.Data, recursive: true);
+        string[] alone = [.. NodeProcess.SmallCoordinators, "--cluster-listen", _nodes[1].ClusterAddress];
+        second.Start(alone);
+        second.Stop();
+        second.Start(alone);
+        await using var alerts = new AlertWatch(second.Address);
+
+        await Task.WhenAll(StartAsync(2), StartAsync(3));
+
+        await alerts.WaitForAlertAsync<SecondClusters>("stop that cluster");
+        var status = await Run.OfAsync(["status", "--server", second.Address]).InTime();
+        Assert.Matches("healthy +no", status.Output);
+        Assert.Contains("Another cluster", status.Errors, StringComparison.Ordinal);
+        _nodes[2].Process.Kill();
+        _nodes[3].Process.Kill();
+        await alerts.AllClearedAsync();
+    }
+
     /// <summary>Asks one node directly, because a client might turn to the paused one.</summary>
     private static bool IsThirdFenced(NodeProcess node)
     {
