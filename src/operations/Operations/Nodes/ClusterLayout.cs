@@ -15,7 +15,14 @@ internal sealed record NodeLayout(int Id, string? Rack = null)
     public bool IsCordoned { get; init; }
 
     public bool CanBecomeVoter { get; init; }
+
+    /// <summary>The log directories that take new replicas, as far as their space is known.</summary>
+    public IReadOnlyList<DiskLayout> Disks { get; init; } = [];
 }
+
+/// <param name="Bytes">The size of its logs.</param>
+/// <param name="Capacity">What its logs may grow to: their size and the free space, less the reserve.</param>
+internal sealed record DiskLayout(long Bytes, long Capacity);
 
 /// <param name="Replicas">The replicas that it has when its move, if any, is done. The preferred leader first.</param>
 /// <param name="InSync">Empty if it has no leader.</param>
@@ -26,6 +33,9 @@ internal sealed record PartitionLayout(TopicPartition Name, IReadOnlyList<int> R
     public IReadOnlyList<int> Removing { get; init; } = [];
 
     public int MinInSync { get; init; } = 1;
+
+    /// <summary>The size of its largest replica.</summary>
+    public long Bytes { get; init; }
 
     public bool IsMoving => Adding.Count + Removing.Count > 0;
 

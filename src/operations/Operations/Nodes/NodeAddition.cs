@@ -49,7 +49,7 @@ internal sealed class NodeAddition(IReadOnlyList<int> nodes, bool movesReplicas)
 
         if (PlanMoves(layout) is { Count: > 0 } moves)
         {
-            return new NodeStep.Move($"Moving {NodeTexts.Count(moves.Count, "partition")}.", moves);
+            return MovePacing.ChooseStep(layout, moves, "Moving");
         }
 
         var arriving = CountArriving(layout);
@@ -64,7 +64,7 @@ internal sealed class NodeAddition(IReadOnlyList<int> nodes, bool movesReplicas)
     }
 
     private Dictionary<TopicPartition, IReadOnlyList<int>> PlanMoves(ClusterLayout layout) =>
-        movesReplicas ? new ReplicaMoves(layout).ShareWith(nodes) : [];
+        movesReplicas ? new ReplicaMoves(layout, DiskRoom.SharingFill).ShareWith(nodes) : [];
 
     private int CountArriving(ClusterLayout layout) =>
         layout.Partitions.Count(partition => partition.Adding.Any(nodes.Contains));

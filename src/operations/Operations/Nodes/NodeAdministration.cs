@@ -32,12 +32,14 @@ internal sealed class NodeAdministration(AdminClient admin, HealthReader health,
         }
 
         var nodes = facts.Brokers.Join(facts.Cluster.Brokers, broker => broker.Id, broker => broker.Id, DescribeNode);
+        var sizes = facts.PartitionSizes();
         var partitions =
             from partition in facts.Partitions()
             orderby partition.Name.Partition
             select DescribePartition(partition.Name, partition.State, moves.GetValueOrDefault(partition.Name)) with
             {
                 MinInSync = partition.Topic.MinInSync,
+                Bytes = sizes.GetValueOrDefault(partition.Name) ?? 0,
             };
         return new ClusterLayout(
             [.. nodes], [.. partitions.OrderBy(partition => partition.Name.Topic, StringComparer.Ordinal)], membership);
@@ -60,7 +62,15 @@ internal sealed class NodeAdministration(AdminClient admin, HealthReader health,
             Responds = broker.Responds,
             IsCordoned = broker.Directories.Count > 0 && broker.Directories.All(directory => directory.IsCordoned),
             CanBecomeVoter = broker.Report?.Membership?.CanBecomeVoter == true,
+            Disks = [.. DescribeDisks(broker)],
         };
+
+    private static IEnumerable<DiskLayout> DescribeDisks(BrokerFacts broker) =>
+        from directory in broker.Directories
+        where directory is { HasFailed: false, IsCordoned: false, FreeBytes: not null }
+        let bytes = directory.Replicas.Sum(replica => replica.SizeBytes)
+        let usableBytes = directory.FreeBytes.GetValueOrDefault() - directory.ReservedBytes.GetValueOrDefault()
+        select new DiskLayout(bytes, Math.Max(0, bytes + usableBytes));
 
     private static PartitionLayout DescribePartition(
         TopicPartition name, PartitionDescription partition, Reassignment? move)

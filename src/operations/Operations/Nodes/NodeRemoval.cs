@@ -74,17 +74,16 @@ internal sealed class NodeRemoval(int node, int? successor, bool mayDropReplicas
             return new NodeStep.AwaitStart($"Waiting for node {id} to start.");
         }
 
-        // The moves to a successor come first, because the controller would give the replicas to any node.
         var moves = ChooseOwnMoves(layout);
-        var awaitsHandover = successor is not null && moves.Count > 0;
-        if (layout.FindNode(node) is not null && !layout.IsDecommissioned(node) && !awaitsHandover)
+        var moveStep = moves.Count > 0 ? MovePacing.ChooseStep(layout, moves, "Reassigning") : null;
+        if (layout.FindNode(node) is not null && !layout.IsDecommissioned(node) && !AwaitsHandover(layout, moveStep))
         {
             return new NodeStep.Decommission($"Decommissioning node {node}.", node);
         }
 
-        if (moves.Count > 0)
+        if (moveStep is not null)
         {
-            return new NodeStep.Move($"Reassigning {NodeTexts.Count(moves.Count, "partition")}.", moves);
+            return moveStep;
         }
 
         var replicas = layout.CountReplicas(node);
@@ -105,6 +104,20 @@ internal sealed class NodeRemoval(int node, int? successor, bool mayDropReplicas
             not null => new NodeStep.Forget($"Forgetting node {node}.", node),
             null => new NodeStep.Done($"Node {node} is not in the cluster. {NodeTexts.DescribeVoters(layout)}"),
         };
+    }
+
+    /// <summary>
+    /// The moves to a successor precede the decommission, because the controller would give the replicas to any node.
+    /// But only the decommission frees a dead voter's vote, which must not wait for long copies.
+    /// </summary>
+    private bool AwaitsHandover(ClusterLayout layout, NodeStep? moveStep)
+    {
+        if (successor is null || moveStep is null)
+        {
+            return false;
+        }
+
+        return moveStep is NodeStep.Move || !layout.AbsentVoters.Contains(node);
     }
 
     private ClusterLayout WithSuccessor(ClusterLayout layout) =>
@@ -192,7 +205,7 @@ internal sealed class NodeRemoval(int node, int? successor, bool mayDropReplicas
 
     private List<PlannedMove> PlanMoves(ClusterLayout layout)
     {
-        var moves = new ReplicaMoves(layout);
+        var moves = new ReplicaMoves(layout, DiskRoom.RemovalFill);
         return
         [
             .. layout.Partitions.Where(partition => partition.IsOn(node) && partition.HasLeader && !partition.IsMoving)

@@ -12,16 +12,19 @@ internal sealed class ReplicaMoves
     private readonly ClusterLayout _layout;
     private readonly Dictionary<int, string?> _racks;
     private readonly Dictionary<int, int> _replicasByTarget;
+    private readonly DiskRoom _room;
 
-    public ReplicaMoves(ClusterLayout layout)
+    /// <param name="fill">The share of a disk's capacity that the moves may fill.</param>
+    public ReplicaMoves(ClusterLayout layout, double fill)
     {
         _layout = layout;
+        _room = new DiskRoom(layout, fill);
         _racks = layout.Nodes.ToDictionary(node => node.Id, node => node.Rack);
         var counts = layout.Partitions.SelectMany(partition => partition.Replicas).CountBy(id => id).ToDictionary();
         _replicasByTarget = layout.Targets.ToDictionary(node => node.Id, node => counts.GetValueOrDefault(node.Id));
     }
 
-    /// <summary>Gives the nodes the average number of replicas. No partition loses a rack.</summary>
+    /// <summary>Gives the nodes the average number of replicas, if they fit. No partition loses a rack.</summary>
     public Dictionary<TopicPartition, IReadOnlyList<int>> ShareWith(IReadOnlyList<int> nodes)
     {
         var share = _replicasByTarget.Values.Sum() / Math.Max(1, _replicasByTarget.Count);
@@ -33,11 +36,13 @@ internal sealed class ReplicaMoves
             var replicas = partition.Replicas.ToList();
             foreach (var node in nodes.Except(partition.Replicas).Where(_replicasByTarget.ContainsKey))
             {
-                if (_replicasByTarget[node] < share && FindSource(replicas, node, share) is { } source)
+                var takesMore = _replicasByTarget[node] < share && _room.Fits(partition, node);
+                if (takesMore && FindSource(replicas, node, share) is { } source)
                 {
                     replicas[replicas.IndexOf(source)] = node;
                     _replicasByTarget[source]--;
                     _replicasByTarget[node]++;
+                    _room.Book(partition, node);
                     moves[partition.Name] = replicas;
                 }
             }
@@ -49,8 +54,8 @@ internal sealed class ReplicaMoves
     /// <summary>
     /// Replaces a partition's replica on a node, and those on nodes that are decommissioned or forgotten.
     /// </summary>
-    /// <param name="successor">Preferred among the nodes that keep the partition's racks.</param>
-    /// <returns>Fewer replicas than before if too few nodes can take one.</returns>
+    /// <param name="successor">Preferred among the nodes that keep the partition's racks and have room.</param>
+    /// <returns>Fewer replicas than before if too few nodes can take one, but never for lack of room.</returns>
     public IReadOnlyList<int> MoveOff(PartitionLayout partition, int node, int? successor)
     {
         var replicas = partition.Replicas.ToList();
@@ -60,6 +65,7 @@ internal sealed class ReplicaMoves
             var racks = replicas.Except(leaving).Select(id => _racks[id]).OfType<string>().ToHashSet();
             var targets = _replicasByTarget.Keys.Except(partition.Replicas).Except(replicas)
                 .OrderBy(id => _racks[id] is { } rack && racks.Contains(rack))
+                .ThenByDescending(id => _room.Fits(partition, id))
                 .ThenBy(id => id != successor)
                 .ThenBy(id => _replicasByTarget[id])
                 .ToList();
@@ -67,6 +73,7 @@ internal sealed class ReplicaMoves
             {
                 replicas[replicas.IndexOf(source)] = target;
                 _replicasByTarget[target]++;
+                _room.Book(partition, target);
             }
             else
             {

@@ -115,12 +115,7 @@ public sealed class NodeChangeTests
         layout = layout with { Nodes = [.. layout.Nodes.Select(node => node with { Rack = RackOf(node.Id) })] };
         var change = new NodeAddition([4, 5, 6], movesReplicas: true);
 
-        var moves = Assert.IsType<NodeStep.Move>(change.ChooseStep(layout)).Replicas;
-        var moved =
-            from partition in layout.Partitions
-            let replicas = moves.GetValueOrDefault(partition.Name) ?? partition.Replicas
-            select Partition(partition.Name.Partition, [.. replicas]);
-        layout = layout with { Partitions = [.. moved] };
+        layout = FinishMoves(change, layout);
 
         Assert.All(layout.Nodes, node => Assert.Equal(150, layout.CountReplicas(node.Id)));
         Assert.All(
@@ -128,6 +123,68 @@ public sealed class NodeChangeTests
             partition => Assert.Equal(3, partition.Replicas.DistinctBy(id => RackOf(id) ?? $"{id}").Count()));
         Assert.IsType<NodeStep.Done>(change.ChooseStep(layout));
     }
+
+    [Fact]
+    public void A_new_node_gets_only_what_fits_on_its_disk()
+    {
+        var partitions = Enumerable.Range(0, 40).Select(index => Partition(index, 1, 2, 3) with { Bytes = 100 });
+        var layout = WithDisk(CreateLayout(nodes: 4, [.. partitions]), node: 4, capacity: 1000);
+        var change = new NodeAddition([4], movesReplicas: true);
+
+        layout = FinishMoves(change, layout);
+
+        Assert.Equal(7, layout.CountReplicas(4));
+        Assert.IsType<NodeStep.Done>(change.ChooseStep(layout));
+    }
+
+    [Fact]
+    public void A_lack_of_room_sends_a_replica_to_another_node_or_stops_its_move_but_never_drops_it()
+    {
+        var layout = Forget(CreateLayout(nodes: 5, Partition(0, 1, 2, 3) with { Bytes = 100 }), 3);
+        layout = WithDisk(layout, node: 4, capacity: 100);
+        Assert.Equal([1, 2, 5], Assert.IsType<NodeStep.Move>(ReplaceThird.ChooseStep(layout)).Replicas.Single().Value);
+
+        layout = WithDisk(layout, node: 5, capacity: 100);
+        Assert.All(
+            [ReplaceThird.ChooseStep(layout), DropThird.ChooseStep(layout)],
+            step => Assert.StartsWith("No disk has room for 1 partition.", step.Message, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Running_copies_delay_further_moves_but_not_the_vote_of_a_dead_node()
+    {
+        var copying = Enumerable.Range(1, 10)
+            .Select(index => Partition(index, 1, 2, 4) with { Adding = [4], Removing = [3] });
+        var layout = CreateLayout(nodes: 4, [Partition(0, 1, 2, 3), .. copying]);
+        Assert.Equal("Still copying 10 partitions, and 1 wait.", ReplaceThird.ChooseStep(layout).Message);
+        Assert.IsType<NodeStep.Decommission>(ReplaceThird.ChooseStep(Stop(layout, 3)));
+    }
+
+    private static ClusterLayout FinishMoves(NodeAddition change, ClusterLayout layout)
+    {
+        while (change.ChooseStep(layout) is NodeStep.Move move)
+        {
+            Assert.InRange(move.Replicas.Count, 1, layout.Membership.PartitionsInFlight);
+            var partitions = layout.Partitions
+                .Select(partition => Place(partition, move.Replicas.GetValueOrDefault(partition.Name)))
+                .ToList();
+            layout = layout with { Partitions = partitions, Nodes = [.. layout.Nodes.Select(Measure)] };
+
+            NodeLayout Measure(NodeLayout node)
+            {
+                var bytes = partitions.Where(partition => partition.IsOn(node.Id)).Sum(partition => partition.Bytes);
+                return node with { Disks = [.. node.Disks.Select(disk => disk with { Bytes = bytes })] };
+            }
+        }
+
+        return layout;
+    }
+
+    private static PartitionLayout Place(PartitionLayout partition, IReadOnlyList<int>? replicas) =>
+        replicas is null ? partition : partition with { Replicas = replicas, InSync = replicas };
+
+    private static ClusterLayout WithDisk(ClusterLayout layout, int node, long capacity) =>
+        layout with { Nodes = [.. Forget(layout, node).Nodes, new(node) { Disks = [new(Bytes: 0, capacity)] }] };
 
     private static void AssertRefused(INodeChange change, ClusterLayout layout, string reason) =>
         Assert.Contains(reason, string.Join('\n', change.FindObstacles(layout)), StringComparison.Ordinal);
