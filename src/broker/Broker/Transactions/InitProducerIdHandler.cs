@@ -1,3 +1,4 @@
+using Milena.Metadata.Controller;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
@@ -69,8 +70,14 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
         }
 
         // The coordinator needs a spare producer id only for a new transactional id, or to replace an exhausted or
-        // retired producer id. So continue even if the allocation fails.
+        // retired producer id. So continue if the allocation fails, unless the cluster has retired any.
         var allocation = await ids.TakeAsync(context.Connection.Closed);
+        var hasRetiredIds = ProducerIdRanges.IsRetired(producerId: 0, broker.Image.NextProducerId);
+        if (allocation.Error != ErrorCode.None && hasRetiredIds)
+        {
+            return CreateErrorResponse(allocation.Error);
+        }
+
         long? spareProducerId = allocation.Error == ErrorCode.None ? allocation.Id : null;
         var result = await routing.RequestAsync(transactionalId, request, context.ApiVersion, spareProducerId);
         var response = (InitProducerIdResponse?)result.Response ?? CreateErrorResponse(result.Error);

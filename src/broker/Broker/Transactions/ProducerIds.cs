@@ -21,7 +21,7 @@ public sealed class ProducerIds(BrokerContext broker) : IDisposable
         await _gate.WaitAsync(cancellation);
         try
         {
-            var needsBlock = _nextId == _blockEnd || MirrorIdentities.IsRetired(_nextId, broker.Image.NextProducerId);
+            var needsBlock = _nextId == _blockEnd || ProducerIdRanges.IsRetired(_nextId, broker.Image.NextProducerId);
             if (needsBlock)
             {
                 var error = await AllocateBlockAsync();

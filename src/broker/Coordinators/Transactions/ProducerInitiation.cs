@@ -64,11 +64,11 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
             return new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch };
         }
 
-        // A producer id that mirroring has retired is replaced. A recovering producer keeps its id, though, because
-        // the coordinator recognizes a retry of the request by that id.
+        // A retired producer id is replaced. A recovering producer keeps its id, though, because the coordinator
+        // recognizes a retry of the request by that id.
         var isRetired = !isRecovering
             && spareProducerId is { } spare
-            && MirrorIdentities.IsRetired(transaction.ProducerId, spare);
+            && ProducerIdRanges.IsRetired(transaction.ProducerId, spare);
         if (!transaction.IsEpochExhausted && !isRetired)
         {
             transaction.PreviousProducerId = isRecovering ? transaction.ProducerId : Transaction.NoProducerId;

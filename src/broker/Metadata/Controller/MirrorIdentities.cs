@@ -38,13 +38,6 @@ public static class MirrorIdentities
             : null;
 
     /// <summary>
-    /// Whether a producer id must not be given out again, because the cluster has got its slot since the id was
-    /// allocated.
-    /// </summary>
-    /// <param name="laterId">An id that the cluster has allocated since, or will allocate next.</param>
-    public static bool IsRetired(long producerId, long laterId) => IsInSlot(laterId) && !IsInSlot(producerId);
-
-    /// <summary>
     /// Reserves a slot if the cluster has, or once had, mirrors that were started by a version without slots.
     /// </summary>
     internal static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context) =>

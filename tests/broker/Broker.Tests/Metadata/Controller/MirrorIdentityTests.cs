@@ -92,7 +92,7 @@ public sealed class MirrorIdentityTests
         Assert.Null(site.Slot);
         site.Restart();
         Assert.NotNull(site.Slot);
-        Assert.True(MirrorIdentities.IsRetired(source.AllocateProducerIds(), site.AllocateProducerIds()));
+        Assert.True(ProducerIdRanges.IsRetired(source.AllocateProducerIds(), site.AllocateProducerIds()));
     }
 
     [Fact]
