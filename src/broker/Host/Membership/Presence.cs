@@ -34,6 +34,9 @@ internal static class NodeAddress
         return new Address(protocol, SystemName, host, port);
     }
 
+    public static bool UsesTls(BrokerRegistration broker) =>
+        broker.EndPoint(BrokerEndPoint.ClusterListener) is { SecurityProtocol: SslProtocol };
+
     /// <summary>Returns a broker's Akka address; null if the broker registered no cluster listener.</summary>
     public static Address? Of(BrokerRegistration broker)
     {

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Host.Configuration;
+using Milena.Host.Membership;
 using Milena.Host.Modules;
 using Milena.Metadata.Quorum;
 using Milena.Storage;
@@ -88,6 +89,8 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
         }
 
         RequireCurrentExport(plan, self);
+        RequireOneHistory(plan);
+        RequireTlsSettings(plan, options.Node);
         await RequireLostNodesStoppedAsync(plan, options.Node);
         await terminal.Output.WriteLineAsync(string.Join(Environment.NewLine, RecoveryText.Describe(plan)));
         if (!options.IsConfirmed)
@@ -153,6 +156,29 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
             throw new CommandException(
                 $"The data or the address of node {self.NodeId} has changed since its export. "
                     + "Export all survivors again.");
+        }
+    }
+
+    private static void RequireOneHistory(RecoveryPlan plan)
+    {
+        if (plan.FormerMembers.FirstOrDefault() is { } former)
+        {
+            throw new CommandException(
+                $"Node {plan.Source.NodeId} was recovered without node {former.NodeId}, so their logs cannot be "
+                    + "joined. Continue with one of them, and read the other's records with 'milena log'.",
+                ExitCodes.Failure);
+        }
+    }
+
+    /// <summary>A probe in clear text would take the running nodes of a cluster with TLS for dead.</summary>
+    private static void RequireTlsSettings(RecoveryPlan plan, NodeConfiguration node)
+    {
+        var usesTls = plan.SourceImage.Brokers.Values.Any(NodeAddress.UsesTls);
+        if (usesTls && !node.ClusterTls)
+        {
+            throw new CommandException(
+                "The nodes of this cluster use TLS. Name the node's settings with --config, so that the command can "
+                    + "check that the lost nodes are stopped.");
         }
     }
 

@@ -36,7 +36,7 @@ internal sealed class RecoveryFiles(IDisk disk, string directory)
         }
     }
 
-    /// <summary>The quorum addresses of the voters that the last recovery has left out.</summary>
+    /// <summary>The quorum addresses of the voters that recoveries have left out.</summary>
     /// <exception cref="StartupException">A line is no address.</exception>
     public List<HostPort> ReadFormerVoters()
     {
@@ -56,7 +56,8 @@ internal sealed class RecoveryFiles(IDisk disk, string directory)
 
         var files = Path.Combine(draft, NewFiles);
         WriteLog(plan, Path.Combine(files, LogFolder));
-        var formerVoters = string.Concat(plan.LostVoterAddresses.Select(address => $"{address}\n"));
+        var addresses = ReadFormerVoters().Union(plan.LostVoterAddresses);
+        var formerVoters = string.Concat(addresses.Select(address => $"{address}\n"));
         disk.Replace(Path.Combine(files, FormerVotersFile), Encoding.UTF8.GetBytes(formerVoters), sync: true);
         if (!disk.FileExists(Path.Combine(directory, MetaProperties.FileName)))
         {

@@ -22,7 +22,8 @@ internal sealed class RecoveryPlan
     /// <summary>Offsets are also broker epochs.</summary>
     private const long OffsetMargin = 1_000_000;
 
-    private const long ProducerIdMargin = 1_000_000_000;
+    /// <summary>Retires all earlier producer ids, because the transactions' log may be older than the others.</summary>
+    private const long ProducerIdMargin = ProducerIdRanges.Size;
 
     /// <summary>A producer id that is this far above the cluster's own was mirrored from another cluster.</summary>
     private const long MaxProducerIdDistance = 100 * ProducerIdMargin;
@@ -77,6 +78,14 @@ internal sealed class RecoveryPlan
         LostVoters.Select(voter => new HostPort(voter.Peer.Host, voter.Peer.Port));
 
     public IReadOnlyList<int> LostNodeIds { get; }
+
+    /// <summary>
+    /// The survivors that an earlier recovery has left out. Their logs and the others' have different records at the
+    /// same offsets, so one side would be lost.
+    /// </summary>
+    public IEnumerable<Survivor> FormerMembers => Survivors.Where(
+        survivor => RecoveryEpochs.AreSeparated(survivor.Metadata.End.Epoch, Source.Metadata.End.Epoch)
+            && !AwaitedSurvivors.IsAwaited(SourceImage, survivor.NodeId));
 
     /// <summary>The lost nodes without a vote, once for each directory that may hold their metadata.</summary>
     public IEnumerable<Voter> LostObservers => SourceImage.Brokers.Values

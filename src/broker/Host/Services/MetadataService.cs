@@ -272,7 +272,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         {
             _fence.FenceNode(
                 $"{cause.Message} Its data is unchanged. To rejoin, empty its data directories. To keep its records, "
-                    + "make it a survivor in 'milena cluster recover'.",
+                    + "read them with 'milena log' first.",
                 _terminator);
         }
         else if (MetadataDamagedException.IsCauseOf(cause))

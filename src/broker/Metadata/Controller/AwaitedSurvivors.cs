@@ -25,7 +25,7 @@ public static class AwaitedSurvivors
             .Concat(partition.LastKnownElr)
             .Any(id => IsAwaited(image, id));
 
-    private static bool IsAwaited(MetadataImage image, int brokerId) =>
+    public static bool IsAwaited(MetadataImage image, int brokerId) =>
         image.ConfigOf(Resource).ContainsKey(FormatId(brokerId));
 
     private static string FormatId(int brokerId) => brokerId.ToString(CultureInfo.InvariantCulture);

@@ -2,8 +2,10 @@ using Milena.Host.Recovery;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
+using Milena.Metadata.Snapshots;
 using Milena.Protocol;
 using Milena.Settings;
+using Milena.Storage;
 using static Milena.MultiNode.Tests.Recovery.Survivors;
 
 namespace Milena.MultiNode.Tests.Recovery;
@@ -42,6 +44,34 @@ public sealed class RecoveryPlanTests
         Assert.True(PartitionOf(plan).LeaderEpoch > 5000);
         Assert.True(plan.Image.NextProducerId > 3_000_000_000);
         Assert.Contains("Partitions whose replicas may lack records: 1", RecoveryText.Describe(plan));
+    }
+
+    [Fact]
+    public void Every_earlier_producer_id_is_retired()
+    {
+        var plan = new RecoveryPlan([Create(1, isr: [1])], forgetsLostNodes: false);
+
+        Assert.False(ProducerIdRanges.IsRetired(0, plan.SourceImage.NextProducerId));
+        Assert.True(ProducerIdRanges.IsRetired(plan.SourceImage.NextProducerId, plan.Image.NextProducerId));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_a_node_that_the_first_recovery_included_can_join_a_second(bool wasIncluded)
+    {
+        var first = Create(1, isr: [1]);
+        var second = Create(2, isr: [1]);
+        var plan = new RecoveryPlan(wasIncluded ? [first, second] : [first], forgetsLostNodes: false);
+        var metadata = first.Metadata with
+        {
+            End = new EpochEnd(plan.Snapshot.Epoch, plan.Snapshot.EndOffset),
+            Records = [.. ImageRecords.Of(plan.Image).Select(MetadataRecords.Encode)],
+        };
+
+        var again = new RecoveryPlan([first with { Metadata = metadata }, second], forgetsLostNodes: false);
+
+        Assert.Equal(wasIncluded ? [] : [2], again.FormerMembers.Select(survivor => survivor.NodeId));
     }
 
     [Theory]
