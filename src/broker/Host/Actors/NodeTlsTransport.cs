@@ -114,7 +114,7 @@ internal sealed class NodeTlsTransport(ActorSystem system, Config config) : TlsT
 
             if (firstByte[0] != ClientGreeting.Bytes.Span[0])
             {
-                var secured = await _node.Tls.AcceptAsync(plain, host, deadline.Token);
+                var secured = await _node.Tls.AcceptForAkkaAsync(plain, host, deadline.Token);
                 var association = StartAssociation(secured, CreateAddress(host, peer.Port), isOutgoing: false);
                 akka.Notify(new InboundAssociation(association));
                 isOwnedByAkka = true;

@@ -16,6 +16,7 @@ namespace Milena.Host;
 internal sealed class ClusterTls
 {
     private readonly NodeCertificateRule _rule;
+    private readonly TlsOptions _akkaOptions;
     private readonly ILogger _log;
 
     private ClusterTls(CertificateStores stores, NodeCertificateRule rule, ILogger log)
@@ -23,6 +24,15 @@ internal sealed class ClusterTls
         Stores = stores;
         _rule = rule;
         _log = log;
+
+        // On the Akka port, nodes of 0.4.0 and earlier speak only TLS 1.2, with the system's cipher suites.
+        // A node's Akka address need not be in its certificate.
+        _akkaOptions = stores.Options with
+        {
+            Protocols = stores.Options.Protocols | SslProtocols.Tls12,
+            CipherSuites = [],
+            CheckHostName = false,
+        };
     }
 
     public CertificateStores Stores { get; }
@@ -68,35 +78,20 @@ internal sealed class ClusterTls
     {
         if (isServer)
         {
-            return await AcceptAsync(plain, "a peer of the quorum", cancellation);
+            return await AcceptAsync(plain, "a peer of the quorum", Stores.Options, cancellation);
         }
 
-        return await ConnectAsync(plain, host, Stores.Options.CheckHostName, cancellation);
+        return await ConnectAsync(plain, host, Stores.Options, cancellation);
     }
 
-    /// <summary>Checks no host name, because a node's Akka address need not be in its certificate.</summary>
     /// <exception cref="IOException">The handshake has failed.</exception>
     public Task<Stream> ConnectToAkkaAsync(Stream plain, string host, CancellationToken cancellation) =>
-        ConnectAsync(plain, host, checksHostName: false, cancellation);
+        ConnectAsync(plain, host, _akkaOptions, cancellation);
 
     /// <param name="peer">The peer's name in the log.</param>
     /// <exception cref="IOException">The handshake has failed.</exception>
-    public Task<Stream> AcceptAsync(Stream plain, string peer, CancellationToken cancellation)
-    {
-        return RunHandshakeAsync(plain, peer, expectedHost: null, Authenticate, cancellation);
-
-        Task Authenticate(SslStream tls, LoadedCertificates certificates) => tls.AuthenticateAsServerAsync(
-            new SslServerAuthenticationOptions
-            {
-                ServerCertificateContext = certificates.Identity,
-                EnabledSslProtocols = Stores.Options.Protocols,
-                ClientCertificateRequired = true,
-                AllowTlsResume = false,
-                AllowRenegotiation = false,
-                CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
-            },
-            cancellation);
-    }
+    public Task<Stream> AcceptForAkkaAsync(Stream plain, string peer, CancellationToken cancellation) =>
+        AcceptAsync(plain, peer, _akkaOptions, cancellation);
 
     /// <summary>The most specific value wins: the nodes' own, the inter-broker listener's, the broker's.</summary>
     private static string? FindTlsSetting(StaticSettings kafka, string? listener, string name)
@@ -114,17 +109,34 @@ internal sealed class ClusterTls
         return kafka.FindSet(name);
     }
 
-    private Task<Stream> ConnectAsync(Stream plain, string host, bool checksHostName, CancellationToken cancellation)
+    private Task<Stream> AcceptAsync(Stream plain, string peer, TlsOptions options, CancellationToken cancellation)
     {
-        return RunHandshakeAsync(plain, host, checksHostName ? host : null, Authenticate, cancellation);
+        return RunHandshakeAsync(plain, peer, expectedHost: null, Authenticate, cancellation);
+
+        Task Authenticate(SslStream tls, LoadedCertificates certificates) => tls.AuthenticateAsServerAsync(
+            new SslServerAuthenticationOptions
+            {
+                ServerCertificateContext = certificates.Identity,
+                EnabledSslProtocols = options.Protocols,
+                ClientCertificateRequired = true,
+                AllowTlsResume = false,
+                AllowRenegotiation = false,
+                CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
+            },
+            cancellation);
+    }
+
+    private Task<Stream> ConnectAsync(Stream plain, string host, TlsOptions options, CancellationToken cancellation)
+    {
+        return RunHandshakeAsync(plain, host, options.CheckHostName ? host : null, Authenticate, cancellation);
 
         Task Authenticate(SslStream tls, LoadedCertificates certificates) => tls.AuthenticateAsClientAsync(
             new SslClientAuthenticationOptions
             {
                 TargetHost = host,
                 ClientCertificateContext = certificates.Identity,
-                EnabledSslProtocols = Stores.Options.Protocols,
-                CipherSuitesPolicy = ClientTls.SuitesOf(Stores.Options),
+                EnabledSslProtocols = options.Protocols,
+                CipherSuitesPolicy = ClientTls.SuitesOf(options),
                 AllowTlsResume = false,
                 AllowRenegotiation = false,
                 CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
