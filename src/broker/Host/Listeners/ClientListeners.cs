@@ -138,6 +138,8 @@ internal sealed class ClientListeners : IAsyncDisposable
     /// <inheritdoc cref="ListenerSecurity.CertificateUses"/>
     public IReadOnlyList<CertificateUse> CertificateUses => _security.CertificateUses;
 
+    public ConnectionQuota ConnectionQuota => _quota;
+
     /// <summary>Whether clients may connect over Akka remoting with TLS.</summary>
     public bool HasRemotingListener => _configuration.RemotingListener is not null;
 

@@ -17,6 +17,7 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
     public void CheckNonKafkaAddresses()
     {
         CheckClusterAddresses();
+        CheckRemotingListener();
         CheckMetricsAddress();
         var certificates = NodeHttp.CertificatesOf(configuration);
         CheckForwardedPermissions(certificates);
@@ -39,6 +40,19 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
             WarnOrReject(
                 $"the metadata quorum at {quorum} gives every client the cluster's metadata, with the credentials of its users",
                 $"set {NodeKeys.ClusterTls}=true, or let it listen on 127.0.0.1");
+        }
+    }
+
+    /// <summary>A listener on loopback may take anonymous clients or unsigned tokens.</summary>
+    private void CheckRemotingListener()
+    {
+        var listener = configuration.Listeners.FirstOrDefault(each => each.Name == configuration.RemotingListener);
+        if (listener is not null && !IsReachableRemotely(listener.Bind)
+            && IsReachableRemotely(configuration.ClusterListen))
+        {
+            throw new StartupException(
+                $"The listener {listener.Name} is only for this machine, and {NodeKeys.RemotingListener} would open it "
+                    + $"to others at {configuration.ClusterListen}. Name another listener, or remove the setting.");
         }
     }
 

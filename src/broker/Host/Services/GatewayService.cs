@@ -24,8 +24,9 @@ internal sealed class GatewayService(ActorSystem system, KafkaPortsService ports
         if (ports.Listeners.HasRemotingListener)
         {
             var transport = system.Settings.Setup.Get<NodeTlsSetup>().Value;
-            transport.Clients =
-                new SecuredClients(system, _gateway, ports.Listeners.Gateway, ports.Listeners.FindRemotingSettings);
+            var listeners = ports.Listeners;
+            transport.Clients = new SecuredClients(
+                system, _gateway, listeners.Gateway, listeners.FindRemotingSettings, listeners.ConnectionQuota);
         }
 
         return Task.CompletedTask;

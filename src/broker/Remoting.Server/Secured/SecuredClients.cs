@@ -10,8 +10,13 @@ namespace Milena.Remoting.Server;
 
 /// <summary>Serves clients at a secured node's Akka port, with the certificates and logins of a listener.</summary>
 /// <param name="findListener">The listener's current settings; null while the node does not have it.</param>
+/// <param name="quota">The connection limits, which these clients share with those of the listeners.</param>
 public sealed class SecuredClients(
-    ActorSystem system, IActorRef gateway, GatewayServices services, Func<NetworkSettings?> findListener)
+    ActorSystem system,
+    IActorRef gateway,
+    GatewayServices services,
+    Func<NetworkSettings?> findListener,
+    ConnectionQuota quota)
 {
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(30);
 
@@ -23,6 +28,12 @@ public sealed class SecuredClients(
     /// <exception cref="IOException">The connection is lost.</exception>
     public async Task ServeAsync(Stream plain, string host, CancellationToken stopping)
     {
+        if (quota.TryEnter(host, isBroker: false) is { } rejection)
+        {
+            GatewayLog.Refused(services.Log, host, rejection);
+            return;
+        }
+
         var count = Interlocked.Increment(ref _connectionCount);
         try
         {
@@ -42,6 +53,7 @@ public sealed class SecuredClients(
         finally
         {
             Interlocked.Decrement(ref _connectionCount);
+            quota.Leave(host);
         }
     }
 

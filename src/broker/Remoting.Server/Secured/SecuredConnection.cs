@@ -45,8 +45,11 @@ internal sealed class SecuredConnection(
                         Send(AkkaFrames.Heartbeat);
                         break;
                     case ClientFrame.Session frame:
-                        idle.CancelAfter(IdleTimeout);
-                        RelayMessage(frame);
+                        if (TryRelayMessage(frame))
+                        {
+                            idle.CancelAfter(IdleTimeout);
+                        }
+
                         break;
                     case ClientFrame.Disassociate:
                         return;
@@ -64,14 +67,21 @@ internal sealed class SecuredConnection(
         }
     }
 
-    private void RelayMessage(ClientFrame.Session frame)
+    /// <returns>False if the sender has no session.</returns>
+    private bool TryRelayMessage(ClientFrame.Session frame)
     {
         if (frame.Message is OpenSession && !_relaysBySender.ContainsKey(frame.Sender))
         {
             StartRelay(frame.Sender, gatewayPath: $"{frame.Recipient.TrimEnd('/')}/user/{SessionSettings.GatewayName}");
         }
 
-        _relaysBySender.GetValueOrDefault(frame.Sender)?.Tell(new SessionRelayActor.FromClient(frame.Message));
+        if (!_relaysBySender.TryGetValue(frame.Sender, out var relay))
+        {
+            return false;
+        }
+
+        relay.Tell(new SessionRelayActor.FromClient(frame.Message));
+        return true;
     }
 
     /// <param name="gatewayPath">Has the address that the client has used, so that it keeps to this connection.</param>

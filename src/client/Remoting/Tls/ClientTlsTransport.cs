@@ -20,7 +20,8 @@ internal sealed class ClientTlsTransport(ActorSystem system, Config config) : Tl
         """akka.remote.dot-netty.tcp.transport-class = "Milena.Remoting.ClientTlsTransport, Milena.Remoting" """;
 
     private const string NoClientsReason =
-        "it accepts no clients with TLS: it is starting, or lacks milena.cluster-tls or milena.remoting-listener";
+        "it accepts no clients with TLS: it is starting, has reached a connection limit, "
+            + "or lacks milena.cluster-tls or milena.remoting-listener";
 
     private readonly ClientSecurity _security = system.Settings.Setup.Get<ClientTlsSetup>().Value.Security;
 

@@ -14,6 +14,9 @@ internal sealed class FrameStream
     /// <summary>A peer that does not read must not make this process run out of memory.</summary>
     private const int MaxQueuedBytes = 48 * 1024 * 1024;
 
+    /// <summary>The memory that a queued frame takes besides its bytes. It bounds the number of tiny frames.</summary>
+    private const int QueueEntryBytes = 64;
+
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Stream _stream;
@@ -57,7 +60,7 @@ internal sealed class FrameStream
             return false;
         }
 
-        Interlocked.Add(ref _queuedBytes, frame.Length);
+        Interlocked.Add(ref _queuedBytes, frame.Length + QueueEntryBytes);
         return _outgoing.Writer.TryWrite(frame);
     }
 
@@ -85,7 +88,7 @@ internal sealed class FrameStream
             BinaryPrimitives.WriteInt32LittleEndian(length, frame.Length);
             await buffered.WriteAsync(length).ConfigureAwait(false);
             await buffered.WriteAsync(frame).ConfigureAwait(false);
-            Interlocked.Add(ref _queuedBytes, -frame.Length);
+            Interlocked.Add(ref _queuedBytes, -(frame.Length + QueueEntryBytes));
             if (!_outgoing.Reader.TryPeek(out _))
             {
                 await buffered.FlushAsync().ConfigureAwait(false);

@@ -1,12 +1,14 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Milena.Client;
 using Milena.Host;
 using Milena.Host.Commands.Secure;
 using Milena.Host.Configuration;
+using Milena.Remoting;
 using Milena.Support;
 using Milena.Support.Nodes;
 using Milena.Wire;
@@ -92,6 +94,48 @@ public sealed class CredentialChangeTests
             () => cluster.StartAsync(1, more: files.ArgumentsOf(1, setting)));
 
         Assert.Contains(reason, error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_Akka_port_does_not_open_a_loopback_listener_to_other_machines()
+    {
+        using var files = await SecuredFiles.CreateAsync(nodes: 1);
+        await using var cluster = new InProcessCluster(1);
+
+        var error = await Assert.ThrowsAsync<StartupException>(
+            () => cluster.StartAsync(1, more: [.. files.ArgumentsOf(1), "--cluster-listen", "0.0.0.0:0"]));
+
+        Assert.Contains("CLIENTS is only for this machine", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_Akka_port_keeps_the_TLS_version_of_old_nodes_and_the_connection_limits_of_clients()
+    {
+        using var files = await SecuredFiles.CreateAsync(nodes: 1);
+        using var logs = new CapturedLogs();
+        await using var cluster = new InProcessCluster(1);
+        var arguments = files.ArgumentsOf(
+            1,
+            "ssl.enabled.protocols=TLSv1.3",
+            "max.connections.per.ip=0",
+            "max.connections.per.ip.overrides=10.0.0.1:1");
+        await cluster.StartAsync(1, logs, more: arguments);
+
+        using var socket = new TcpClient();
+        await socket.ConnectAsync(IPAddress.Loopback, cluster.ClusterPortOf(1), Wait.Token());
+        var ofOldNode = files.Admin.Tls! with
+        {
+            KeyStoreFile = files.PathOf("node-1.pem"),
+            Protocols = SslProtocols.Tls12,
+        };
+        await using var tls = await ClientTls.OpenAsync(
+            socket.GetStream(), "localhost", new CertificateStores(ofOldNode, TimeProvider.System), Wait.Token());
+
+        await using var transport =
+            RemotingTransport.WithTls(files.Admin, settings: new() { OpenTimeout = Wait.Timeout });
+        await Assert.ThrowsAsync<IOException>(() => transport.ConnectAsync(
+            "127.0.0.1", cluster.ClusterPortOf(1), "test", Wait.Timeout, CancellationToken.None));
+        await logs.WhenLoggedAsync("connections from this address already");
     }
 
     private static CredentialStatus ReadStatus(MilenaNode node) => node.Context.Broker!.ReadCredentialStatus();
