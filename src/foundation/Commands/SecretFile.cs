@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Milena.Commands;
 
 /// <summary>Files that only their owner may read.</summary>
@@ -37,13 +39,18 @@ public static class SecretFile
 
     private static async Task WriteOwnerOnlyFileAsync(string path, string text)
     {
-        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
+        // A file or link that exists already would keep its owner and its permissions.
+        File.Delete(path);
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
         {
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         }
 
-        await using var writer = new StreamWriter(path, options);
-        await writer.WriteAsync(text);
+        await using var file = new FileStream(path, options);
+        await file.WriteAsync(Encoding.UTF8.GetBytes(text));
+
+        // Otherwise a power loss could leave an empty file in place of the only copy of a key.
+        file.Flush(flushToDisk: true);
     }
 }

@@ -72,6 +72,20 @@ public sealed class SecureCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task A_key_is_not_written_into_a_temporary_file_that_exists_already()
+    {
+        await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System), "--nodes", "a.test");
+        var leftover = Path.Combine(_folder, "node-1.pem.new");
+        await File.WriteAllTextAsync(leftover, "left over");
+        using var earlierReader = new StreamReader(
+            File.Open(leftover, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
+
+        await RunAsync(new SecureRenewCommand(TimeProvider.System));
+
+        Assert.Equal("left over", await earlierReader.ReadToEndAsync());
+    }
+
+    [Fact]
     public async Task A_new_node_gets_the_settings_of_the_first_with_its_own_addresses_and_files()
     {
         await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System), "--nodes", "a.test,b.test");
