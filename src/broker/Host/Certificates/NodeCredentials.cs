@@ -70,6 +70,8 @@ internal sealed class NodeCredentials(
         return !isForBrokersOnly || !HasOwnTrustStore(ofBrokers!.Name);
     }
 
-    private bool HasOwnTrustStore(string listener) => TrustStoreSettings
-        .Any(setting => configuration.Kafka.FindSet(ListenerSettings.NameOf(listener, setting)) is not null);
+    /// <summary>A setting that repeats the broker's trust store keeps no client out.</summary>
+    private bool HasOwnTrustStore(string listener) => TrustStoreSettings.Any(setting =>
+        configuration.Kafka.FindSet(ListenerSettings.NameOf(listener, setting)) is { } store
+        && store != configuration.Kafka.FindSet(setting));
 }
