@@ -14,33 +14,35 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
 
     public const string Help = """
           --worker URL       works on the whole cluster, through this Connect worker and with its feeds. --config FILE then has the credentials.
-                             A client's file with bootstrap.servers or connect.url finds the worker by itself
+                             With "auto" for the URL, that file also finds the worker
         """;
+
+    private const string AutomaticUrl = "auto";
 
     /// <summary>
     /// Longer than the worker's 30-minute download timeout, so that the worker's error is the one shown.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(40);
 
-    /// <returns>Null without <c>--worker</c> or a client's settings.</returns>
+    /// <returns>Null without <c>--worker</c>.</returns>
     /// <exception cref="CommandException">An option that applies only to local installation is also given.</exception>
     public static ClusterPackages? Open(Arguments options, Terminal terminal)
     {
-        string[] localOptions = ["--source", "--plugins", "--data"];
-        var localOption = Array.Find(localOptions, option => options.Find(option) is not null);
-        var url = options.Find(Option);
-        if (url is null && (localOption is not null || !IsClientFile(options.Find("--config"))))
+        if (options.Find(Option) is not { } worker)
         {
+            WarnOfClientFile(options.Find("--config"), terminal);
             return null;
         }
 
-        if (localOption is not null)
+        string[] localOptions = ["--source", "--plugins", "--data"];
+        if (Array.Find(localOptions, option => options.Find(option) is not null) is { } localOption)
         {
             throw new CommandException(
                 $"{localOption} does not go with {Option}: the node's own settings name its feeds and folders.");
         }
 
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
+        var url = worker == AutomaticUrl ? null : worker;
         return new ClusterPackages(new ServiceClient(Service.Connect, url, terminal, settings, Timeout), terminal);
     }
 
@@ -124,6 +126,15 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
         return packages.Exists(package => package.Nodes.Any(node => node.Problem is not null))
             ? ExitCodes.Failure
             : ExitCodes.Success;
+    }
+
+    private static void WarnOfClientFile(string? file, Terminal terminal)
+    {
+        if (IsClientFile(file))
+        {
+            terminal.Errors.WriteLine(
+                $"milena: This works on this machine alone. For the file's cluster, add {Option} {AutomaticUrl}.");
+        }
     }
 
     /// <summary>For these commands, <c>--config</c> may also be a node's file, which locates its plug-ins.</summary>

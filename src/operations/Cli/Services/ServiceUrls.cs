@@ -87,6 +87,11 @@ internal static partial class ServiceUrls
     {
         try
         {
+            if (servers.Contains("://", StringComparison.Ordinal))
+            {
+                return MilenaClient.Connect(servers, settings.Client);
+            }
+
             var transport =
                 new BootstrapTransport(servers, settings.Security, unreachable, new WaitIndicator(terminal));
             return MilenaClient.Connect(transport, servers, settings.Client);

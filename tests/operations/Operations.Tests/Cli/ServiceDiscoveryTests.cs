@@ -13,7 +13,7 @@ public sealed class ServiceDiscoveryTests(WholeNode node)
     [Theory]
     [InlineData("schema", "subjects")]
     [InlineData("connect", "status")]
-    [InlineData("connect", "list")]
+    [InlineData("connect", "list", "--worker", "auto")]
     [InlineData("sql", "-e", "SHOW STREAMS;")]
     public async Task A_file_that_names_only_the_brokers_finds_each_service(params string[] command)
     {
@@ -26,7 +26,7 @@ public sealed class ServiceDiscoveryTests(WholeNode node)
 
     [Theory]
     [InlineData("schema.registry.url", "schema", "subjects")]
-    [InlineData("connect.url", "connect", "list")]
+    [InlineData("connect.url", "connect", "list", "--worker", "auto")]
     [InlineData("ksql.url", "sql", "-e", "SHOW STREAMS;")]
     public async Task A_URL_in_the_file_overrides_the_brokers(string setting, params string[] command)
     {
@@ -36,6 +36,15 @@ public sealed class ServiceDiscoveryTests(WholeNode node)
 
         Assert.Equal(ExitCodes.Unreachable, run.ExitCode);
         Assert.Contains(url, run.Errors);
+    }
+
+    [Fact]
+    public async Task A_plug_in_command_stays_on_this_machine_unless_it_names_a_worker()
+    {
+        var run = await RunAsync(["connect", "list"], $"connect.url=http://{node.UnusedAddress}");
+
+        Assert.Equal(ExitCodes.Success, run.ExitCode);
+        Assert.Contains("add --worker auto", run.Errors);
     }
 
     [Theory]
