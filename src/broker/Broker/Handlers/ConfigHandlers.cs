@@ -21,7 +21,6 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         new(Operation.DescribeConfigs, ResourceType.Topic),
         new(Operation.DescribeConfigs, ResourceType.Group),
         new(Operation.Describe, ResourceType.Topic),
-        new(Operation.Describe, ResourceType.Cluster),
     ])
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(
@@ -49,13 +48,14 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         var isTopic = resource.ResourceType == (sbyte)ConfigResourceType.Topic;
         var requestsClientSetting = resource.ConfigurationKeys
             is [TopicForks.Setting or LogHistory.IdSetting or Schedules.TargetSetting or Standby.Setting];
+        var operation = isTopic && requestsClientSetting ? Operation.Describe : Operation.DescribeConfigs;
 
-        // Commands ask where the services are, for users that may use them but not read the brokers' settings.
+        // Like the brokers' addresses, those of the services need no permission. Each service checks its users.
         var requestsServices = resource.ResourceType == (sbyte)ConfigResourceType.Broker
             && resource.ConfigurationKeys is [NodeReports.Services];
-        var needsOnlyDescribe = (isTopic && requestsClientSetting) || requestsServices;
-        var operation = needsOnlyDescribe ? Operation.Describe : Operation.DescribeConfigs;
-        var rejection = context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
+        var rejection = requestsServices
+            ? ErrorCode.None
+            : context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
         {
             result.ErrorCode = rejection;

@@ -21,10 +21,15 @@ internal static class ReportConfigs
         var (resource, result) = request.Resources.Zip(response.Results)
             .FirstOrDefault(pair => IsSingleBroker(pair.First) && pair.Second.ErrorCode == ErrorCode.None);
         var names = resource?.ConfigurationKeys?.FindAll(IsReportName) ?? [];
+        if (names.Count == 0)
+        {
+            return;
+        }
 
         // Describe on the cluster suffices, because that permission already reveals comparable data: connector failures
         // through the REST API, and the ACLs of users and groups through DescribeAcls.
-        if (names.Count == 0 || context.Check(Operation.Describe, Resource.Cluster) != ErrorCode.None)
+        var needsPermission = names.Exists(name => name != NodeReports.Services);
+        if (needsPermission && context.Check(Operation.Describe, Resource.Cluster) != ErrorCode.None)
         {
             return;
         }

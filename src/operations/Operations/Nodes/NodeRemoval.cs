@@ -26,6 +26,13 @@ internal sealed class NodeRemoval(int node, int? successor, bool mayDropReplicas
             return [$"Node {id} is being removed itself. Name another node."];
         }
 
+        var hasWork = layout.Voters.Contains(node) || layout.CountReplicas(node) > 0;
+        var isUnknown = layout.FindNode(node) is null && !hasWork;
+        if (isUnknown && successor is { } added && layout.FindNode(added) is null)
+        {
+            return [$"Node {node} is not in the cluster. To add a node, use: milena cluster add {added}"];
+        }
+
         var expected = WithSuccessor(layout);
         return FindQuorumObstacles(expected).Concat(FindPartitionObstacles(expected));
     }
@@ -162,7 +169,10 @@ internal sealed class NodeRemoval(int node, int? successor, bool mayDropReplicas
         if (blocked.Count > 0)
         {
             var names = NodeTexts.NamePartitions(blocked.Select(move => move.Partition));
-            yield return $"No other running node can take the replicas of {names}. {ExplainBlockedMoves(layout)}";
+            var isRedundant = successor is { } id && blocked.TrueForAll(move => move.Partition.IsOn(id));
+            var cause = isRedundant ? $", which node {successor} has already" : "";
+            yield return $"No other running node can take the replicas of {names}{cause}. "
+                + ExplainBlockedMoves(layout);
         }
     }
 

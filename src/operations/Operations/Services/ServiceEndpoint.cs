@@ -14,16 +14,10 @@ public sealed record ServiceEndpoint(string Key, string Scheme, string? Host, in
     /// <summary>Asks the brokers for a service, until one has it.</summary>
     /// <remarks>In the order of their ids, so that consecutive commands use the same node.</remarks>
     /// <returns>Null if no broker names an address that this client can reach.</returns>
-    /// <exception cref="ClientException">The cluster does not respond, or the client lacks Describe on it.</exception>
+    /// <exception cref="ClientException">The cluster does not respond.</exception>
     internal static async Task<Uri?> FindUrlAsync(AdminClient admin, string key)
     {
-        var cluster = await admin.DescribeClusterAsync(includeAuthorizedOperations: true).ConfigureAwait(false);
-        if (cluster.AuthorizedOperations?.Contains(AclOperation.Describe) == false)
-        {
-            throw new ClientException(
-                ErrorCode.ClusterAuthorizationFailed, "They name services only to users with Describe on the cluster.");
-        }
-
+        var cluster = await admin.DescribeClusterAsync().ConfigureAwait(false);
         foreach (var broker in cluster.Brokers.OrderBy(broker => broker.Id))
         {
             var endpoints = await ResponseTimeout

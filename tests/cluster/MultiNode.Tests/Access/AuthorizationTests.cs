@@ -57,7 +57,7 @@ public sealed partial class AuthorizationTests : IDisposable
         DescribeTransactions: Describe TransactionalId, Describe Topic
         ListTransactions: Describe TransactionalId
         OffsetForLeaderEpoch: ClusterAction Cluster, Describe Topic
-        DescribeConfigs: DescribeConfigs Cluster, DescribeConfigs Topic, DescribeConfigs Group, Describe Topic, Describe Cluster
+        DescribeConfigs: DescribeConfigs Cluster, DescribeConfigs Topic, DescribeConfigs Group, Describe Topic
         AlterConfigs: AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group
         AlterReplicaLogDirs: Alter Cluster
         DescribeLogDirs: Describe Cluster

@@ -118,14 +118,17 @@ public sealed class SecureChangeAuthorityCommand(TimeProvider time) : ICommand
                 $"The nodes have no certificates from the new CA: take {StepOption} issue first.");
         }
 
-        var trusted = folder.ReadCertificates(SecuredFolder.AuthoritiesFile).ToList();
-        if (folder.Has(PreviousFile))
+        if (!folder.Has(PreviousFile))
         {
-            trusted = [.. trusted.Except(folder.ReadCertificates(PreviousFile))];
-            RequireTrustedNodes(folder, trusted);
-            await folder.WriteCertificatesAsync(SecuredFolder.AuthoritiesFile, trusted);
-            await folder.DeleteAsync(PreviousFile);
+            return $"Nothing was dropped, because no change of the CA is under way. {StepOption} trust begins one.";
         }
+
+        var trusted = folder.ReadCertificates(SecuredFolder.AuthoritiesFile)
+            .Except(folder.ReadCertificates(PreviousFile))
+            .ToList();
+        RequireTrustedNodes(folder, trusted);
+        await folder.WriteCertificatesAsync(SecuredFolder.AuthoritiesFile, trusted);
+        await folder.DeleteAsync(PreviousFile);
 
         var subjects = string.Join("; ", trusted.Select(authority => authority.Subject));
         return $"""

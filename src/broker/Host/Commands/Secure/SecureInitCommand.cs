@@ -62,7 +62,7 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
             Clients authenticate as {admin}: client.properties is for Java's clients and for milena, librdkafka.properties for kcat and
             Confluent's clients for .NET, Python and Go.
 
-              milena topic list --command-config {Path.Combine(folder, "client.properties")}
+              milena topic list --config {Path.Combine(folder, "client.properties")}
             """);
         return ExitCodes.Success;
     }
