@@ -13,7 +13,6 @@ namespace Milena.Connect.Modules;
 public sealed class ConnectModule(params string[] connectors) : NodeModule
 {
     private const string PluginPathKey = "milena.connect.plugin-path";
-    private const string StrictAclsKey = "milena.connect.acls.strict";
 
     private static readonly SettingSection WorkerSection = new("connect");
 
@@ -25,7 +24,7 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
     public override IReadOnlyList<string> Keys =>
-        [PluginPathKey, AllowedFolders.FoldersKey, AllowedFolders.StrictKey, StrictAclsKey, .. HubSettings.Keys];
+        [PluginPathKey, AllowedFolders.FoldersKey, AllowedFolders.StrictKey, .. HubSettings.Keys];
 
     public override IEnumerable<(string Alias, string Key)> Aliases => [("plugin.path", PluginPathKey)];
 
@@ -55,7 +54,6 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
         {
             FileFolders = SettingValues.Paths(given.Own.GetValueOrDefault(AllowedFolders.FoldersKey, "")),
             HasStrictFolders = given.Own.Flag(AllowedFolders.StrictKey, false),
-            HasStrictAcls = given.Own.Flag(StrictAclsKey, false),
         };
     }
 
@@ -75,16 +73,6 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
             return;
         }
 
-        if (!settings.HasStrictFolders)
-        {
-            node.Add(new LenientSetting(AllowedFolders.StrictKey));
-        }
-
-        if (!settings.HasStrictAcls)
-        {
-            node.Add(new LenientSetting(StrictAclsKey));
-        }
-
         var hasOwnNames = settings.Worker.Keys.Any(key => key.EndsWith(".storage.topic", StringComparison.Ordinal));
         if (node.Broker is null || hasOwnNames)
         {
@@ -102,8 +90,6 @@ public sealed record ConnectSettings(
 
     internal bool HasStrictFolders { get; init; }
 
-    internal bool HasStrictAcls { get; init; }
-
     /// <summary>
     /// The config, offset and status topics, in that order. Without worker settings only constants are read, which
     /// avoids loading the Connect runtime assembly.
@@ -113,8 +99,13 @@ public sealed record ConnectSettings(
         : ReadStateTopics();
 
     /// <returns>Null if file access is unrestricted: the node has neither authentication nor folder settings.</returns>
-    internal AllowedFolders? CreateAllowedFolders(bool hasLogins)
+    internal AllowedFolders? CreateAllowedFolders(bool hasLogins, bool isStrictNode)
     {
+        if (isStrictNode)
+        {
+            return new AllowedFolders(FileFolders, isStrict: true) { ConfinesLinks = true };
+        }
+
         var isConfined = hasLogins || HasStrictFolders || FileFolders.Count > 0;
         return isConfined ? new AllowedFolders(FileFolders, HasStrictFolders) : null;
     }

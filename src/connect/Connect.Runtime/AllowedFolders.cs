@@ -1,5 +1,6 @@
 using Milena.Connect.Api;
 using Milena.Platform;
+using Milena.Security;
 
 namespace Milena.Connect.Runtime;
 
@@ -17,9 +18,11 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
     public const string FoldersKey = "milena.connect.files.folders";
     public const string StrictKey = "milena.connect.files.strict";
 
-    private const string LenientNote = $"The connector runs only while {StrictKey} is false.";
-
-    internal bool IsStrict => isStrict;
+    /// <summary>
+    /// Whether a running connector is refused a link that leads out of these folders, and a config provider one that
+    /// leads out of its <c>allowed.paths</c>. If false, both follow such links.
+    /// </summary>
+    public bool ConfinesLinks { get; init; }
 
     /// <summary>Checks settings that a user sends.</summary>
     /// <param name="stored">The settings of the stored connector of this name and class; null for none.</param>
@@ -59,7 +62,7 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
             throw new ConfigException(DescribeForbiddenFile(file));
         }
 
-        return $"{DescribeForbiddenFile(file)} {LenientNote}";
+        return $"{DescribeForbiddenFile(file)} The connector runs only while {StrictKey} is false.";
     }
 
     /// <summary>Checks a path that a running plug-in is about to use.</summary>
@@ -73,12 +76,12 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
 
         // The text omits the path, so that it stays the same from file to file, and names no target of a link.
         var problem = DescribeForbiddenFile(new ConfigFile("A file, or the target of a link,", path));
-        if (isStrict)
+        if (ConfinesLinks)
         {
             throw new UnauthorizedAccessException(problem);
         }
 
-        plugin.ReportStatus("allowed folders", $"{problem} {LenientNote}");
+        plugin.ReportStatus("allowed folders", $"{problem} {SecurityGaps.StrictSetting} would refuse it.");
     }
 
     private IEnumerable<ConfigFile> FindForbiddenFiles(

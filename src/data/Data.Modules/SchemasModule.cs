@@ -8,13 +8,11 @@ namespace Milena.Data.Modules;
 public sealed class SchemasModule : NodeModule
 {
     private const string SearchContexts = "milena.registry.search-contexts";
-    private const string StrictEncryption = "milena.registry.encryption.strict";
 
-    public override IReadOnlyList<string> Keys => [SearchContexts, StrictEncryption];
+    public override IReadOnlyList<string> Keys => [SearchContexts];
 
     public override object ReadSettings(GivenSettings given) =>
-        new SchemasSettings(
-            given.Own.Flag(SearchContexts, @default: false), given.Own.Flag(StrictEncryption, @default: false));
+        new SchemasSettings(given.Own.Flag(SearchContexts, @default: false));
 
     public override IEnumerable<string> StateTopics(NodeConfiguration configuration) =>
         [RegistryOptions.DefaultTopic, $"{RegistryOptions.DefaultTopic}_keys"];
@@ -22,15 +20,9 @@ public sealed class SchemasModule : NodeModule
     public override void AddTo(NodeContext node)
     {
         var schemas = node.Add(new SchemasService(node));
-        var hasStrictEncryption = node.Configuration.SettingsOf<SchemasSettings>().HasStrictEncryption;
-        node.Add(new RecordSchemas(schemas, hasStrictEncryption));
-        if (!hasStrictEncryption)
-        {
-            node.Add(new LenientSetting(StrictEncryption));
-        }
+        node.Add(new RecordSchemas(schemas, requiresEncryption: node.Configuration.IsStrict));
     }
 }
 
 /// <param name="SearchesContexts">See <see cref="RegistryOptions.SearchesContexts"/>.</param>
-/// <param name="HasStrictEncryption">Whether schemas and records that miss their encryption are refused.</param>
-internal sealed record SchemasSettings(bool SearchesContexts, bool HasStrictEncryption);
+internal sealed record SchemasSettings(bool SearchesContexts);

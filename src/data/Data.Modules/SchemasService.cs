@@ -92,11 +92,10 @@ public sealed class SchemasService(NodeContext node) : INodeService
             if (_registry is null)
             {
                 _isUsed = true;
-                var settings = node.Configuration.SettingsOf<SchemasSettings>();
                 var options = new RegistryOptions
                 {
-                    SearchesContexts = settings.SearchesContexts,
-                    RequiresUsedTags = settings.HasStrictEncryption,
+                    SearchesContexts = node.Configuration.SettingsOf<SchemasSettings>().SearchesContexts,
+                    RequiresUsedTags = node.Configuration.IsStrict,
                     IdentitySlot = () => node.IdentitySlot,
                 };
                 if (node.Find<Lazy<IRegistryMirrors>>()?.Value is { } mirrors)

@@ -13,8 +13,6 @@ namespace Milena.Sql.Modules;
 /// </summary>
 public sealed class SqlModule : NodeModule
 {
-    private const string StrictAclsKey = "milena.sql.acls.strict";
-
     private static readonly SettingSection Server = new("ksql", KeepsPrefix: true);
 
     public static ServicePort Port { get; } = new("sql", "SQL", 8088, "SQL is served over HTTP")
@@ -25,8 +23,6 @@ public sealed class SqlModule : NodeModule
 
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
-    public override IReadOnlyList<string> Keys => [StrictAclsKey];
-
     public override IReadOnlyList<SettingSection> Sections => [Server];
 
     public override IReadOnlyList<string> Meters => [StreamsMetrics.Name, SqlMetrics.Name];
@@ -35,7 +31,7 @@ public sealed class SqlModule : NodeModule
     {
         // Keep the lambda: a method group would load the server's assembly even if there is no key to check.
         given.CheckKeys(Server, key => SqlOptions.CheckKey(key));
-        return new SqlSettings(given.Section(Server)) { HasStrictAcls = given.Own.Flag(StrictAclsKey, false) };
+        return new SqlSettings(given.Section(Server));
     }
 
     public override IEnumerable<string> StateTopics(NodeConfiguration configuration)
@@ -50,11 +46,6 @@ public sealed class SqlModule : NodeModule
         var settings = node.Configuration.SettingsOf<SqlSettings>();
         var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>()));
         node.Add(new LossyLog("processing log", service.CountLostLogEntries));
-        if (node.Configuration.AddressOf(Port) is not null && !settings.HasStrictAcls)
-        {
-            node.Add(new LenientSetting(StrictAclsKey));
-        }
-
         var usesTopic = node.Configuration.AddressOf(Port) is not null
             && !settings.Values.ContainsKey("ksql.queries.file");
         if (usesTopic && (node.Broker is null || settings.Values.ContainsKey("ksql.service.id")))
@@ -70,8 +61,6 @@ public sealed class SqlModule : NodeModule
 /// <param name="Values">The settings, keyed by their names in ksqlDB.</param>
 public sealed record SqlSettings(IReadOnlyDictionary<string, string> Values)
 {
-    internal bool HasStrictAcls { get; init; }
-
     /// <summary>The default is a constant, so reading it does not load the server's assembly.</summary>
     internal string CommandTopic =>
         Values.TryGetValue("ksql.service.id", out var id) ? GetCommandTopic(id) : SqlOptions.DefaultCommandTopic;

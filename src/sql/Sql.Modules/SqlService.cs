@@ -114,7 +114,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     private SqlOptions WithNodeSettings(SqlOptions options) => WithConnectWorker(options) with
     {
         NodesHandler = Node.Http.PeerHandler,
-        GetUserPermissions = settings.HasStrictAcls ? Node.Http.CallerOf : null,
+        GetUserPermissions = Node.Configuration.IsStrict ? Node.Http.CallerOf : null,
         IdentitySlot = () => Node.IdentitySlot,
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
         ObserveTopicSettings = ObserveTopicSettings,

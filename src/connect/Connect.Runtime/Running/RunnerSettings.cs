@@ -221,7 +221,11 @@ internal static class RunnerSettings
             .ToDictionary();
         return new SettingCheck(name, () =>
         {
-            RegistrySettings.CheckInheritedCredentials(name, converterSettings, dependencies.WorkerSettings);
+            if (dependencies.GuardsCredentials)
+            {
+                RegistrySettings.CheckInheritedCredentials(name, converterSettings, dependencies.WorkerSettings);
+            }
+
             using var _ = new RecordConverters(
                 dependencies.Plugins, dependencies.Schemas, converterSettings, dependencies.WorkerSettings);
         });

@@ -68,7 +68,7 @@ internal sealed partial class Worker : IAsyncDisposable
         var providers = new ConfigProviders(
             options.Settings,
             sentence => SecretIsInvalid(_logger, sentence),
-            confinesLinks: options.Folders is { IsStrict: true });
+            confinesLinks: options.Folders is { ConfinesLinks: true });
         Store = new ConnectStore(client, options, _logger);
         _publisher = new StatusPublisher(Store, address, time, _logger);
         _drops = new JobDrops(_publisher, Store, time);
@@ -92,6 +92,7 @@ internal sealed partial class Worker : IAsyncDisposable
             Rates = _rates,
             Folders = options.Folders,
             GetOwner = GetOwner,
+            GuardsCredentials = options.GetUserPermissions is not null,
             FindStored = name => Store.Connectors.GetValueOrDefault(name),
             Secrets = _publisher.Secrets,
             Committed = Store.NotifyCommitted,

@@ -28,10 +28,8 @@ internal sealed class AlertMetrics(IClusterAccess cluster, AlertsService alerts)
         // The texts go in a separate metric, because they may change while an alert is active, and Prometheus treats
         // changed labels as a new alert.
         text.Gauge("milena_alert_info", "What is wrong and what to do, for each alert.");
-        foreach (var alert in present)
-        {
-            var finding = alerts.GetPublicFinding(alert);
-            text.Add(1, ("id", alert.Id), ("problem", finding.Problem), ("remedy", finding.Remedy));
-        }
+        present.ForEach(
+            alert =>
+                text.Add(1, ("id", alert.Id), ("problem", alert.Finding.Problem), ("remedy", alert.Finding.Remedy)));
     }
 }

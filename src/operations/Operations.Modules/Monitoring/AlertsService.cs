@@ -75,7 +75,7 @@ public sealed class AlertsService(
     public async Task<IReadOnlyList<string>> FindWarningsAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         var (alerts, isCurrent, _) = await GetHealthAsync(timeout, cancellation);
-        List<string> warnings = [.. alerts.Take(MaxWarnings).Select(alert => $"{GetPublicFinding(alert)}")];
+        List<string> warnings = [.. alerts.Take(MaxWarnings).Select(alert => $"{alert.Finding}")];
         if (alerts.Count > MaxWarnings)
         {
             warnings.Add($"And {alerts.Count - MaxWarnings} more: milena doctor");
@@ -88,10 +88,6 @@ public sealed class AlertsService(
 
         return warnings;
     }
-
-    /// <summary>Returns what the metrics port, which needs no login, shows of an alert.</summary>
-    internal Finding GetPublicFinding(Alert alert) =>
-        node.Configuration.IsStrict ? alert.Finding.WithoutRecords(alert.Id) : alert.Finding;
 
     public Task StartAsync(CancellationToken stopping)
     {

@@ -35,7 +35,7 @@ public sealed class MonitoringModule : NodeModule
         node.Add(new NodeReporter(
             broker.ReadCredentialStatus, broker.Replicas, () => broker.Quorum, membership, work,
             new NodeEndpoints(node), settings.Limits, usage, broker.DeadLetterFailures, node.Find<SchedulerService>(),
-            new ServiceReporter(node))
+            new RecentLosses(node.All<LossyLog>, node.Time))
         {
             FindSecurityGaps = broker.FindSecurityGaps,
         });

@@ -25,7 +25,7 @@ internal sealed class NodeReporter(
     UsageRecorder usage,
     DeadLetterFailures deadLetters,
     SchedulerService? scheduler,
-    ServiceReporter services) : INodeReports
+    RecentLosses losses) : INodeReports
 {
     /// <summary>A dying disk may have thousands of damaged ranges. The node's log names them all.</summary>
     private const int MaxDamageReported = 100;
@@ -39,7 +39,7 @@ internal sealed class NodeReporter(
         NodeReports.Services => NodeReport.Write(endpoints.List()),
         NodeReports.Usage => NodeReport.Write(usage.ReadHistory()),
         NodeReports.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(ToScheduleFacts)),
-        _ => NodeReport.Write(services.AddTo(CreateNodeReport())),
+        _ => NodeReport.Write(CreateNodeReport()),
     };
 
     private async Task<string> WriteConnectorsAsync()
@@ -107,6 +107,7 @@ internal sealed class NodeReporter(
             Limits = limits,
             Process = usage.ReadProcess(),
             SecurityGaps = FindSecurityGaps(),
+            LostLogEntries = losses.Find(),
         };
     }
 

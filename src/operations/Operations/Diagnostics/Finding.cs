@@ -139,7 +139,6 @@ public static class Checks
         new MissingReports(),
         new AbandonedGroups(),
         new AutomaticTopics(),
-        new LenientServices(),
         new HugePages(),
     ];
 

@@ -79,9 +79,6 @@ public sealed record NodeReport
     /// <summary>For each log that has lately lost entries, such as the audit log, its total of losses.</summary>
     public IReadOnlyDictionary<string, long> LostLogEntries { get; init; } = new Dictionary<string, long>();
 
-    /// <summary>The flags that the services of a node with authentication and ACLs should have, and lack.</summary>
-    public IReadOnlyList<string> LenientSettings { get; init; } = [];
-
     /// <summary>
     /// The schedule partitions that the node leads, and whose deliveries are held up without being paused.
     /// </summary>

@@ -19,7 +19,7 @@ internal sealed class SecuritySetup : ICheck
             yield return (
                 Danger.Warning,
                 "The strict rules are off: a token can name a super user, an ACL for all topics gives the services' rights, "
-                    + "and draining needs no login.",
+                    + "connectors and queries ignore their users' ACLs, and draining needs no login.",
                 "Check what they refuse (docs/operate/security-policy.md), and restart one node after the other with them: "
                     + $"milena start --config FILE --set {SecurityGaps.StrictSetting}=true");
         }

@@ -27,10 +27,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
 
         public async Task InitializeAsync()
         {
-            Cluster = await InProcessCluster.StartedAsync(
-                NodeModules.All,
-                1,
-                "--registry-listen", "127.0.0.1:0", "--set", "milena.registry.encryption.strict=true");
+            Cluster = await InProcessCluster.StartedAsync(NodeModules.All, 1, "--registry-listen", "127.0.0.1:0");
             Client = Cluster[1].CreateClient();
         }
 
@@ -46,19 +43,6 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         {
             return await RegisteredSchemas.AddAsync(
                 _http, Cluster, $"/subjects/{subject}/versions", new { schema, schemaType });
-        }
-
-        /// <summary>Registers a record whose field has the tag PII, with a rule that encrypts a tag.</summary>
-        public async Task<JsonElement> RegisterEncryptedAsync(string subject, string tag)
-        {
-            const string Schema = """
-                {"type":"record","name":"User","fields":[{"name":"mail","type":"string","confluent:tags":["PII"]}]}
-                """;
-            var rule = new { name = "hide", kind = "TRANSFORM", type = "ENCRYPT", tags = new[] { tag } };
-            using var response = await _http.PostAsJsonAsync(
-                new Uri(Cluster[1].AddressOf(RegistryModule.Port)!, $"/subjects/{subject}/versions"),
-                new { schema = Schema, ruleSet = new { domainRules = new[] { rule } } });
-            return await response.Content.ReadFromJsonAsync<JsonElement>();
         }
 
         public async Task DisposeAsync()
@@ -85,23 +69,6 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         Assert.Contains("The value names no schema", await AssertRejectedAsync(topic, null, "plain text"u8.ToArray()));
         // Tombstones are not validated, and key validation is off.
         Assert.Equal(1, (await SendAsync(topic, "any key"u8.ToArray(), null)).Offset);
-    }
-
-    [Fact]
-    public async Task Neither_an_old_schema_nor_a_misspelled_tag_gets_past_encryption()
-    {
-        var topic = await node.CreateTopicAsync(("confluent.value.schema.validation", "true"));
-        var subject = $"{topic}-value";
-        var oldId = await node.RegisterAsync(
-            subject, """{"type":"record","name":"User","fields":[{"name":"mail","type":"string"}]}""");
-        await SendAsync(topic, null, FrameWithSchemaId(oldId));
-
-        var misspelled = await node.RegisterEncryptedAsync(subject, "PIII");
-        Assert.Contains("no field has the tag PIII", misspelled.GetProperty("message").GetString());
-        var newId = (await node.RegisterEncryptedAsync(subject, "PII")).GetProperty("id").GetInt32();
-
-        Assert.Equal(1, (await SendAsync(topic, null, FrameWithSchemaId(newId))).Offset);
-        Assert.Contains("has no rule that encrypts", await AssertRejectedAsync(topic, null, FrameWithSchemaId(oldId)));
     }
 
     [Fact]

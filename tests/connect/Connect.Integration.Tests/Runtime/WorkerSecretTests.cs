@@ -34,9 +34,14 @@ public sealed class WorkerSecretTests : IDisposable
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows permits links only to administrators.");
         var allowed = _folder.CreateSubdirectory("allowed").FullName;
-        File.WriteAllText(Path.Combine(allowed, "secret"), "key=1");
         File.WriteAllText(Path.Combine(_folder.FullName, "secret"), "key=1");
-        File.CreateSymbolicLink(Path.Combine(allowed, "in"), "secret");
+
+        // Kubernetes mounts a secret this way.
+        var version = Directory.CreateDirectory(Path.Combine(allowed, "..2026_01_01"));
+        File.WriteAllText(Path.Combine(version.FullName, "in"), "key=1");
+        Directory.CreateSymbolicLink(Path.Combine(allowed, "..data"), version.Name);
+        File.CreateSymbolicLink(Path.Combine(allowed, "in"), "..data/in");
+
         File.CreateSymbolicLink(Path.Combine(allowed, "out"), "../secret");
         var worker = new Dictionary<string, string?>
         {

@@ -26,17 +26,6 @@ public sealed class SecuritySetupTests
             finding => Assert.EndsWith("chmod o-rwx '/var/lib/my data'", finding.Remedy, StringComparison.Ordinal));
     }
 
-    [Theory]
-    [InlineData(SubjectKind.Connector, false)]
-    [InlineData(SubjectKind.Query, false)]
-    [InlineData(SubjectKind.Broker, true)]
-    public void A_public_finding_has_no_text_that_may_quote_a_record(SubjectKind kind, bool keepsText)
-    {
-        var finding = new Finding(Danger.Serious, "It fails at 4711.", "Skip 4711.") { Subject = new(kind, "a") };
-
-        Assert.Equal(keepsText, $"{finding.WithoutRecords("Failed a")}".Contains("4711", StringComparison.Ordinal));
-    }
-
     private static BrokerFacts CreateBroker(int id, SecurityGaps? gaps) =>
         new(id) { Report = new NodeReport { SecurityGaps = gaps } };
 }

@@ -16,34 +16,18 @@ public sealed class ServiceReportTests
     public void A_loss_is_reported_for_a_while_after_it_is_first_seen()
     {
         var time = new FakeTimeProvider();
-        var losses = new RecentLosses(time);
         var count = 0L;
-        LossyLog[] logs = [new("audit log", () => count)];
-        Assert.Empty(losses.Find(logs));
+        var losses = new RecentLosses(() => [new LossyLog("audit log", () => count)], time);
+        Assert.Empty(losses.Find());
 
         count = 3;
         time.Advance(TimeSpan.FromDays(1));
-        Assert.Equal(3, losses.Find(logs)["audit log"]);
+        Assert.Equal(3, losses.Find()["audit log"]);
         time.Advance(DropReport.Window);
-        Assert.Empty(losses.Find(logs));
+        Assert.Empty(losses.Find());
 
         count = 4;
-        Assert.Equal(4, losses.Find(logs)["audit log"]);
-    }
-
-    [Fact]
-    public void Brokers_that_lack_the_same_strict_settings_share_a_finding()
-    {
-        var lenient = new NodeReport { LenientSettings = ["a", "b"] };
-        var facts = new Facts
-        {
-            Brokers = [new(1) { Report = lenient }, new(2) { Report = new() }, new(3) { Report = lenient }, new(4)],
-        };
-
-        var finding = Assert.Single(new LenientServices().Check(facts));
-
-        Assert.EndsWith(": 1, 3.", finding.Problem, StringComparison.Ordinal);
-        Assert.EndsWith(": --set a=true --set b=true", finding.Remedy, StringComparison.Ordinal);
+        Assert.Equal(4, losses.Find()["audit log"]);
     }
 
     [SkippableFact]
