@@ -27,13 +27,6 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
         # Connectors may use files only within the folders that milena.connect.files.folders lists.
         milena.connect.files.strict=true
 
-        # Connectors and queries may use only the topics that their users may use.
-        milena.connect.acls.strict=true
-        milena.sql.acls.strict=true
-
-        # Schemas and validated records that miss their encryption are refused.
-        milena.registry.encryption.strict=true
-
         """;
 
     private readonly string _adminPassword = GeneratePassword();
