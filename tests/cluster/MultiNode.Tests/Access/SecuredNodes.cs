@@ -50,6 +50,9 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
     /// <summary>The client of the administrator.</summary>
     public MilenaClient Client { get; private set; } = null!;
 
+    /// <summary>The GUID of the schema of <see cref="Secret"/>.</summary>
+    public string SchemaGuid { get; private set; } = "";
+
     public Uri MetricsAddress => new($"http://127.0.0.1:{_metricsPort}");
 
     private string ClientFile => Path.Combine(_folder, "client.properties");
@@ -180,6 +183,8 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
         await Client.SendAsync(Secret, "key", """{"item":"tea"}""");
         await UntilServedAsync(
             "POST", new Uri(AddressOf("registry"), $"subjects/{Secret}-key/versions"), """{"schema":"\"string\""}""");
+        var (_, schema) = await RequestAsync(Operator, "GET", new Uri(AddressOf("registry"), "schemas/ids/1"));
+        SchemaGuid = JsonElement.Parse(schema).GetProperty("guid").GetString()!;
         var connector = new Dictionary<string, string>
         {
             ["connector.class"] = "FileStreamSource",

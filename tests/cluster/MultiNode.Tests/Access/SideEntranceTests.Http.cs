@@ -32,8 +32,11 @@ public sealed partial class SideEntranceTests
         @"^rest GET /(brokers|v3/clusters(/\{cluster_id\}(/brokers(/\{broker_id\})?)?)?)$",
 
         // Lists, which leave out what the user may not describe.
-        "^registry GET /(subjects|schemas|contexts|dek-registry/v1/keks|associations/.*)$",
+        "^registry GET /(subjects|schemas|schemas/guids/.*/ids|contexts|dek-registry/v1/keks|associations/.*)$",
         "^rest GET .*/(topics|topics/-/configs|consumer-groups|partition-replicas)$",
+
+        // Every serializer needs the address of a key in its KMS. The list of data keys is filtered like those above.
+        @"^registry GET /dek-registry/v1/keks/\{name\}(/deks)?$",
 
         // A consumer instance is a Kafka client with the rights of its user, which the brokers check.
         @"^rest \w+ /consumers/",
@@ -148,8 +151,8 @@ public sealed partial class SideEntranceTests
     [GeneratedRegex(@"\{\**(\w+)[^}]*\}")]
     private static partial Regex RouteParameter();
 
-    /// <summary>A service may also hide from a user that something exists.</summary>
-    private static bool IsRejection(HttpStatusCode status, string body) => HasError(status, body, "401|403|404");
+    /// <summary>Status 404 is no rejection: the route might have served an address that exists.</summary>
+    private static bool IsRejection(HttpStatusCode status, string body) => HasError(status, body, "401|403");
 
     /// <summary>Routes for several records report errors in the body of a successful response.</summary>
     /// <param name="statuses">A pattern.</param>
@@ -221,6 +224,8 @@ public sealed partial class SideEntranceTests
     {
         "cluster_id" => nodes.NodeWithoutBroker.ClusterId,
         "subject" => $"{SecuredNodes.Secret}-key",
+        "guid" => nodes.SchemaGuid,
+        "context" => ":.:",
         "partition" or "partition_id" => "0",
         "id" or "version" or "broker_id" or "task" => "1",
         _ => SecuredNodes.Secret,
