@@ -140,7 +140,6 @@ public static class Checks
         new MissingReports(),
         new AbandonedGroups(),
         new AutomaticTopics(),
-        new LenientServices(),
         new HugePages(),
     ];
 
