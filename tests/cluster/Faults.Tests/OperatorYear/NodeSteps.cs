@@ -59,7 +59,8 @@ internal sealed class NodeSteps(SecuredSite site, SiteHealth health, SteadyLoad 
         node.Kill();
         node.EraseDisk();
         health.ExpectDeadVoter(node);
-        site.RunAndRespond($"cluster replace {node.Id} --yes", $"Waiting for node {node.Id} to start.", node.Start);
+        site.RunAndRespond(
+            $"cluster replace {node.Id} --yes", $"Waiting for node {node.Id} to start.", () => StartNodes([node]));
     }
 
     public void GrowToFive()
@@ -78,7 +79,7 @@ internal sealed class NodeSteps(SecuredSite site, SiteHealth health, SteadyLoad 
         site.RunAndRespond(
             $"cluster replace {dead.Id} {successor.Id} --yes",
             $"Waiting for node {successor.Id} to start.",
-            successor.Start);
+            () => StartNodes([successor]));
         site.Retire(dead);
     }
 

@@ -32,6 +32,9 @@ internal sealed class SecuredSite(NodeNetwork network, Journal journal) : IDispo
         ExternalProgram.Run(program, "secure", "init", PathOf(""), "--nodes", node.Host).EnsureSuccess();
         EditSetting(node.SettingsFile, "offsets.topic.num.partitions", "3");
         EditSetting(node.SettingsFile, "milena.disk.reserve.bytes", "0");
+
+        // On a busy machine, a new node's first TLS handshakes take longer than the default second.
+        EditSetting(node.SettingsFile, "controller.quorum.request.timeout.ms", "5000");
         CopyFiles(node);
         return node;
     }
@@ -57,11 +60,13 @@ internal sealed class SecuredSite(NodeNetwork network, Journal journal) : IDispo
         CopyFiles(node);
     }
 
-    /// <summary>Takes a node that has left the cluster out of the lists of addresses.</summary>
+    /// <summary>Takes a node that has left the cluster out of the folder and the lists of addresses.</summary>
     public void Retire(SecuredNode node)
     {
         _nodes.Remove(node);
         node.Dispose();
+        File.Delete(PathOf(node.SettingsFile));
+        File.Delete(PathOf(node.CertificateFile));
         UpdateJoinLists();
         UpdateBootstrapServers();
     }

@@ -12,7 +12,7 @@ internal sealed class SteadyLoad(string settingsFile, Journal journal) : IDispos
     public const string Topic = "orders";
     public const int Partitions = 5;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<long, TopicPartitionOffset> _acknowledged = [];
     private readonly ConcurrentQueue<string> _failures = [];
