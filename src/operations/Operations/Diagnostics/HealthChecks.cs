@@ -177,7 +177,8 @@ internal sealed class QuorumWithoutLeader : ICheck
         var finding = new Finding(
             Danger.Serious,
             "The metadata quorum has no leader: nothing can be created or changed, and no partition gets a new leader.",
-            "Start nodes until a majority of the voters runs.")
+            "Start nodes until a majority of the voters runs. If half or more of their disks are lost, see "
+                + "docs/operate/recovery.md: milena cluster recover")
         {
             Symptoms = [.. facts.Brokers.Select(broker => new Symptom(SymptomKind.NoQuorum, broker.Id))],
         };
