@@ -40,6 +40,37 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_peer_is_reached_although_every_handshake_outlasts_its_request()
+    {
+        _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(1, true)));
+        CancellationTokenSource? request = null;
+        var requestEnded = Task.CompletedTask;
+        using var connections = new PeerConnections(Server.Host, Server.Port, SecureLateAsync, TimeProvider.System);
+
+        Assert.Null(await SendAsync());
+        await Wait.UntilAsync(async () => await SendAsync() is VoteResponse);
+
+        async Task<IResponseMessage?> SendAsync()
+        {
+            var ended = new TaskCompletionSource();
+            using var timeout = new CancellationTokenSource();
+            request = timeout;
+            requestEnded = ended.Task;
+            var response = await connections.SendAsync(MachineFixture.Vote(2, 1), () => { }, timeout.Token);
+            ended.SetResult();
+            return response;
+        }
+
+        async ValueTask<Stream> SecureLateAsync(Stream plain, bool isServer, string host, CancellationToken cancel)
+        {
+            var ended = requestEnded;
+            await request!.CancelAsync();
+            await ended.WaitAsync(cancel);
+            return plain;
+        }
+    }
+
+    [Fact]
     public async Task A_waiting_fetch_does_not_block_a_vote_request()
     {
         var parked = new TaskCompletionSource<IResponseMessage?>();

@@ -18,6 +18,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
 
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentBag<Stream> _idle = [];
     private readonly Lock _lock = new();
@@ -58,8 +59,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
             rejected();
             return null;
         }
-        catch (Exception e)
-            when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e) when (IsConnectionFailure(e))
         {
             // The quorum expects lost requests. The idle connections to this peer are probably broken too.
             CloseIdleConnections();
@@ -77,6 +77,10 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
         CloseIdleConnections();
     }
 
+    private static bool IsConnectionFailure(Exception error) =>
+        error is IOException or SocketException or OperationCanceledException or ObjectDisposedException;
+
+    /// <returns>Null during a backoff, or if the request's time ends before the handshake.</returns>
     private async Task<Stream?> ConnectAsync(CancellationToken cancel)
     {
         lock (_lock)
@@ -91,7 +95,15 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
         try
         {
             await socket.ConnectAsync(host, port, cancel);
-            var stream = await secure(new NetworkStream(socket, ownsSocket: true), isServer: false, host, cancel);
+            var handshake = RunHandshakeAsync(new NetworkStream(socket, ownsSocket: true));
+            await ((Task)handshake).WaitAsync(cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!handshake.IsCompleted)
+            {
+                _ = PoolAfterHandshakeAsync(handshake, socket);
+                return null;
+            }
+
+            var stream = await handshake;
             lock (_lock)
             {
                 _reconnectBackoff = MinBackoff;
@@ -110,6 +122,29 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
             }
 
             throw;
+        }
+    }
+
+    private async Task<Stream> RunHandshakeAsync(Stream plain)
+    {
+        using var timeout = new CancellationTokenSource(HandshakeTimeout, time);
+        return await secure(plain, isServer: false, host, timeout.Token);
+    }
+
+    /// <summary>
+    /// Keeps a connection for a later request. On a busy machine, every TLS handshake may take longer than a request
+    /// waits, so starting again would never connect.
+    /// </summary>
+    private async Task PoolAfterHandshakeAsync(Task<Stream> handshake, Socket socket)
+    {
+        try
+        {
+            ReturnToPool(await handshake);
+        }
+        catch (Exception e) when (IsConnectionFailure(e))
+        {
+            // The request has failed already, and the next one connects again.
+            socket.Dispose();
         }
     }
 
