@@ -27,6 +27,13 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         // Discard the warning, which the connector already shows.
         _ = setup.Parts.Folders?.CheckStart(connector, Settings);
         setup.Owner.CheckSettings(Settings, isSink: connector is SinkConnector);
+        if (setup.Parts.GuardsCredentials)
+        {
+            var workerSettings = setup.Parts.WorkerSettings;
+            RegistrySettings.CheckInheritedCredentials(ConnectorSettings.KeyConverter, Settings, workerSettings);
+            RegistrySettings.CheckInheritedCredentials(ConnectorSettings.ValueConverter, Settings, workerSettings);
+        }
+
         var job = new JobId(setup.Connector, setup.Index);
         Logger = setup.Parts.Secrets.CreateRedactingLogger(job, setup.Parts.Logs.CreateLogger($"Milena.Connect.{job}"));
         _shutdownTimeout = WorkerTimes.ReadShutdownTimeout(setup.Parts.WorkerSettings);
