@@ -42,8 +42,26 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
         }
 
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
-        var url = worker == AutomaticUrl ? null : worker;
+        var url = worker == AutomaticUrl ? FindWorker(settings, terminal) : worker;
         return new ClusterPackages(new ServiceClient(Service.Connect, url, terminal, settings, Timeout), terminal);
+    }
+
+    /// <summary>Never falls back to this machine's worker, which may be that of another cluster.</summary>
+    private static string FindWorker(ClientSettings settings, Terminal terminal)
+    {
+        if (ServiceUrls.FindInSettings(Service.Connect, settings) is { } configured)
+        {
+            return configured;
+        }
+
+        if (settings.Servers is not { } servers)
+        {
+            throw new CommandException(
+                $"{Option} {AutomaticUrl} needs --config with bootstrap.servers or connect.url.");
+        }
+
+        var (url, problem) = ServiceUrls.AskBrokers(Service.Connect, settings, servers, terminal);
+        return url ?? throw new CommandException($"No worker is found. {problem}", ExitCodes.Unreachable);
     }
 
     public async Task<int> InstallAsync(string id, string? version)
