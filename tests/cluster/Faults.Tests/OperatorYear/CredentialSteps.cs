@@ -7,12 +7,6 @@ internal sealed class CredentialSteps(SecuredSite site, SiteHealth health, Stead
 {
     private static readonly int[] TlsPorts = [SecuredNode.ClientPort, SecuredNode.AkkaPort, SecuredNode.QuorumPort];
 
-    private static readonly string[] StrictSettings =
-    [
-        "milena.security.strict", "milena.connect.acls.strict", "milena.sql.acls.strict",
-        "milena.registry.encryption.strict",
-    ];
-
     public void RenewCertificates()
     {
         site.RunSecure("renew");
@@ -24,7 +18,7 @@ internal sealed class CredentialSteps(SecuredSite site, SiteHealth health, Stead
     {
         RenewCertificates();
         site.ConfigureNodes("milena.cluster-tls-name", "node.milena.internal");
-        Array.ForEach(StrictSettings, key => site.ConfigureNodes(key, "true"));
+        site.ConfigureNodes("milena.security.strict", "true");
         foreach (var node in site.Nodes)
         {
             node.Restart();
