@@ -83,8 +83,11 @@ internal sealed class PartitionRecovery(IReadOnlyList<Survivor> survivors, bool 
         }
 
         // A later epoch in a log shows that the ISR of the metadata is outdated.
-        var isIsrCurrent = candidates[0].Log.End.Epoch <= previous.LeaderEpoch;
-        var wasInSync = candidates.Exists(candidate => previous.Holders.Contains(candidate.NodeId));
+        var isIsrCurrent = candidates.TrueForAll(candidate => candidate.Log.End.Epoch <= previous.LeaderEpoch);
+
+        // A log without batches has won by its offsets alone, so it may be from before an unclean election.
+        var witnesses = candidates[0].Log.End.Epoch < 0 ? candidates.Take(1) : candidates;
+        var wasInSync = witnesses.Any(candidate => previous.Holders.Contains(candidate.NodeId));
         return isIsrCurrent && wasInSync ? PartitionOutcome.InSync : PartitionOutcome.OutOfSync;
     }
 

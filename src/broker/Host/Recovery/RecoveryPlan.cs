@@ -54,6 +54,7 @@ internal sealed class RecoveryPlan
             .. Partitions.Select(partition => partition.Record),
             .. SourceImage.Brokers.Values.SelectMany(CreateBrokerRecords),
             .. Survivors.Select(survivor => AwaitedSurvivors.CreateAwaitRecord(survivor.NodeId)),
+            .. LostNodeIds.SelectMany(id => AwaitedSurvivors.EndWait(image, id)),
             .. UpdateLedger(previousVoters).CreateRecords(image),
             SkipProducerIds(),
         ]);
@@ -87,7 +88,7 @@ internal sealed class RecoveryPlan
         survivor => RecoveryEpochs.AreSeparated(survivor.Metadata.End.Epoch, Source.Metadata.End.Epoch)
             && !AwaitedSurvivors.IsAwaited(SourceImage, survivor.NodeId));
 
-    /// <summary>The lost nodes without a vote, once for each directory that may hold their metadata.</summary>
+    /// <summary>The lost nodes without a vote. The metadata does not name their directories, so any matches.</summary>
     public IEnumerable<Voter> LostObservers => SourceImage.Brokers.Values
         .IntersectBy(LostNodeIds.Except(LostVoters.Select(voter => voter.Key.Id)), broker => broker.Id)
         .SelectMany(ListPossibleReplicas);
@@ -107,7 +108,7 @@ internal sealed class RecoveryPlan
 
         // By convention the quorum listens one port above the cluster.
         var quorum = new QuorumEndpoint(VoterList.EndpointName, cluster.Host, (ushort)(cluster.Port + 1));
-        return broker.LogDirectories.Select(directory => new Voter(new ReplicaKey(broker.Id, directory), [quorum]));
+        return [new Voter(new ReplicaKey(broker.Id, Guid.Empty), [quorum])];
     }
 
     private List<RecoveredPartition> RecoverPartitions(MetadataImage image)

@@ -16,7 +16,7 @@ public static class AwaitedSurvivors
     public static IMessage CreateAwaitRecord(int brokerId) => CreateRecord(brokerId, "true");
 
     /// <returns>No record if the broker is not awaited.</returns>
-    internal static IEnumerable<IMessage> EndWait(MetadataImage image, int brokerId) =>
+    public static IEnumerable<IMessage> EndWait(MetadataImage image, int brokerId) =>
         IsAwaited(image, brokerId) ? [CreateRecord(brokerId, value: null)] : [];
 
     /// <summary>Whether an awaited survivor has the partition's most complete log.</summary>

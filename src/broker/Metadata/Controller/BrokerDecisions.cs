@@ -394,7 +394,9 @@ public static class UnregisterBrokerDecision
             });
         }
 
-        var records = context.CreatePartitionChanges(image, id => id != broker.Id)
+        // No partition may go on waiting for this broker.
+        var withoutWait = image.With([.. AwaitedSurvivors.EndWait(image, broker.Id)]);
+        var records = context.CreatePartitionChanges(withoutWait, id => id != broker.Id)
             .BrokerLostRecords(broker.Id)
             .ToList();
         records.AddRange(CreateRemovalRecords(image, broker));
