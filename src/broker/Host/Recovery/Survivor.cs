@@ -39,9 +39,15 @@ internal sealed record SurvivingMetadata(
     public VoterSet DecodeVoters() =>
         VoterList.TryDecode(Voters) ?? throw new InvalidDataException("The voters of an export cannot be read.");
 
-    private static IMessage DecodeRecord(byte[] bytes) => MetadataRecords.TryDecode(bytes, out var record)
-        ? record
-        : throw new InvalidDataException("An export has metadata that this version cannot read.");
+    private static IMessage DecodeRecord(byte[] bytes)
+    {
+        if (!MetadataRecords.TryDecode(bytes, out var record))
+        {
+            throw new InvalidDataException("An export has metadata that this version cannot read.");
+        }
+
+        return record;
+    }
 }
 
 /// <summary>The log of one partition.</summary>

@@ -86,6 +86,13 @@ internal static class NodeCommands
     private static Option<bool> CreateNoWaitOption() =>
         new("--no-wait") { Description = "end when the old node may be stopped; run the command again after that" };
 
-    private static int CheckId(int id) =>
-        id >= 0 ? id : throw new CommandException($"A node's id is 0 or higher, not {id}.");
+    private static int CheckId(int id)
+    {
+        if (id < 0)
+        {
+            throw new CommandException($"A node's id is 0 or higher, not {id}.");
+        }
+
+        return id;
+    }
 }

@@ -84,7 +84,9 @@ internal sealed partial class NewNodeSettings
         // The metrics port has no login, so it stays on loopback even if the template's node is there too.
         var staysOnLoopback = key == NodeKeys.MetricsListen && address.Host == "127.0.0.1";
         var namesOwnHost = address.Host == _clusterAddresses[0].Host && !staysOnLoopback;
-        var moved = new HostPort(namesOwnHost ? host : address.Host, address.Port == 0 ? 0 : address.Port + portOffset);
+        var newHost = namesOwnHost ? host : address.Host;
+        var newPort = address.Port == 0 ? 0 : address.Port + portOffset;
+        var moved = new HostPort(newHost, newPort);
         return $"{entry[..^addressText.Length]}{moved}";
     }
 
