@@ -13,8 +13,10 @@ namespace Milena.Node;
 /// <summary>What the program <c>milena</c> has above its broker.</summary>
 public static class NodeModules
 {
-    /// <summary>Their services start in this order, and stop in reverse.</summary>
-    public static IReadOnlyList<NodeModule> All { get; } =
+    /// <summary>Their services start in this order, and stop in reverse. SQL keeps all state in memory.</summary>
+    public static IReadOnlyList<NodeModule> All { get; } = ListModules(new SqlModule());
+
+    internal static IReadOnlyList<NodeModule> ListModules(SqlModule sql) =>
     [
         new SchemasModule(),
         new RegistryModule(),
@@ -23,7 +25,7 @@ public static class NodeModules
         new ConnectModule(
             "ClickHouse", "Elasticsearch", "Files", "Http", "Jdbc", "Mqtt", "MySql", "Postgres", "S3", "Salesforce",
             "SqlServer", "Syslog"),
-        new SqlModule(),
+        sql,
         new PostgresModule(),
         new MirrorsModule(),
         new MonitoringModule(),

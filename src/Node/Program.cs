@@ -5,6 +5,7 @@ using Milena.Commands;
 using Milena.Host.Commands;
 using Milena.Node;
 using Milena.Operations.Modules;
+using Milena.Sql.Modules;
 
 // SQL Server's driver needs ICU, which would slow every start. .NET loads it when this variable says so, but the driver
 // asks the switch alone.
@@ -16,9 +17,10 @@ if (Environment.GetEnvironmentVariable("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT")?
 // With ICU, the machine's language would decide how numbers and times are written.
 CultureInfo.DefaultThreadCurrentCulture = CultureInfo.DefaultThreadCurrentUICulture = CultureInfo.InvariantCulture;
 
+var modules = NodeModules.ListModules(new SqlModule { OpenDisk = SqlDisk.Open });
 if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
 {
-    return WindowsService.Run(NodeModules.All, args);
+    return WindowsService.Run(modules, args);
 }
 
 if (OperatingSystem.IsWindows())
@@ -37,7 +39,7 @@ var terminal = new Terminal(Console.Out, Console.Error)
     HasScreen = !Console.IsErrorRedirected,
     OpenBytes = Console.IsOutputRedirected ? Console.OpenStandardOutput : null,
 };
-return await new CommandList(NodeModules.All, version).RunAsync(args, terminal);
+return await new CommandList(modules, version).RunAsync(args, terminal);
 
 /// <summary>
 /// ASP.NET's generator would make this class public, and it would clash with the Program of an application under test.

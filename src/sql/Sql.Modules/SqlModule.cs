@@ -21,6 +21,9 @@ public sealed class SqlModule : NodeModule
         Rights = PortRights.Service,
     };
 
+    /// <inheritdoc cref="SqlOptions.OpenDisk"/>
+    public Func<string, IStateDisk>? OpenDisk { get; init; }
+
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
     public override IReadOnlyList<SettingSection> Sections => [Server];
@@ -44,7 +47,7 @@ public sealed class SqlModule : NodeModule
     public override void AddTo(NodeContext node)
     {
         var settings = node.Configuration.SettingsOf<SqlSettings>();
-        var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>()));
+        var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>(), OpenDisk));
         node.Add(new LossyLog("processing log", service.CountLostLogEntries));
         var usesTopic = node.Configuration.AddressOf(Port) is not null
             && !settings.Values.ContainsKey("ksql.queries.file");

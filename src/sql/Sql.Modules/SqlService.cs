@@ -5,12 +5,14 @@ using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Host.Remote;
 using Milena.Sql.Server;
+using Milena.Streams;
 using ResourceType = Milena.Metadata.Image.ConfigResourceType;
 
 namespace Milena.Sql.Modules;
 
 /// <summary>Runs SQL over the cluster's topics, and exposes it through ksqlDB's HTTP API.</summary>
-internal sealed class SqlService(NodeContext node, SqlSettings settings, SchemasService schemas)
+internal sealed class SqlService(
+    NodeContext node, SqlSettings settings, SchemasService schemas, Func<string, IStateDisk>? openDisk)
     : OnDemandService(node, SqlModule.Port)
 {
     private MilenaClient? _client;
@@ -121,6 +123,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         RequireRelease = (level, use) => Node.Broker?.Releases.Require(level, use),
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
+        OpenDisk = openDisk,
     };
 
     /// <param name="changed">

@@ -4,6 +4,7 @@ using Milena.Platform;
 using Milena.Security;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Running;
+using Milena.Streams;
 
 namespace Milena.Sql.Server;
 
@@ -110,6 +111,21 @@ public sealed record SqlOptions
     /// </summary>
     public string? StateDirectory { get; init; }
 
+    /// <summary>
+    /// Opens a disk in the given folder, which is in <see cref="StateDirectory"/>, for the state that exceeds
+    /// <see cref="MaxStateBytes"/>. If either this or that directory is null, all state must fit in memory.
+    /// </summary>
+    public Func<string, IStateDisk>? OpenDisk { get; init; }
+
+    /// <summary>
+    /// The memory for the state of all queries, views and copies of tables (<c>ksql.state.memory.bytes</c>, a Milena
+    /// extension). Null means a quarter of the services' memory budget.
+    /// </summary>
+    public long? MaxStateBytes { get; init; }
+
+    /// <summary>The memory and the disk that all state of this node shares; null without a disk.</summary>
+    internal StateMemory? SharedState { get; init; }
+
     /// <summary>The budget from which statements and queries reserve their memory.</summary>
     internal ServiceMemory Memory { get; init; } = ServiceMemory.OfProcess;
 
@@ -167,6 +183,18 @@ public sealed record SqlOptions
     {
         var log = ProcessingLogOptions.Of(Settings, ServiceId);
         return log is null ? null : log with { HasCauses = log.HasRows || GetUserPermissions is null };
+    }
+
+    /// <returns>Null without a disk.</returns>
+    internal StateMemory? OpenSharedState()
+    {
+        if (OpenDisk is null || StateDirectory is null)
+        {
+            return null;
+        }
+
+        var disk = OpenDisk(Path.Combine(StateDirectory, "spilled"));
+        return new StateMemory(disk, MaxStateBytes ?? Memory.MaxBytes / 4);
     }
 
     /// <summary>The topic that stores all statements.</summary>

@@ -51,8 +51,8 @@ public sealed class SqlServer : IAsyncDisposable
             options = options with { NodeSecret = Convert.ToHexString(RandomNumberGenerator.GetBytes(32)) };
         }
 
-        var server = new SqlServer(
-            options with { HasTls = security?.Tls is not null }, logs ?? NullLoggerFactory.Instance, security);
+        options = options with { HasTls = security?.Tls is not null, SharedState = options.OpenSharedState() };
+        var server = new SqlServer(options, logs ?? NullLoggerFactory.Instance, security);
         var api = new HttpApi("SQL", [], routes => SqlRoutes.Map(routes, server.WaitForNodeAsync))
         {
             HasHttp2 = true,
