@@ -256,13 +256,19 @@ internal sealed class StreamTask
     public void Close(Action? saveStores = null)
     {
         var writtenBeforeClose = _changelogs.Sum(changelog => changelog.WrittenRecordCount);
-        _nodes.ForEach(node => node.Close());
-        if (!HasChanges && writtenBeforeClose == _changelogs.Sum(changelog => changelog.WrittenRecordCount))
+        try
         {
-            saveStores?.Invoke();
+            _nodes.ForEach(node => node.Close());
+            if (!HasChanges && writtenBeforeClose == _changelogs.Sum(changelog => changelog.WrittenRecordCount))
+            {
+                saveStores?.Invoke();
+            }
         }
-
-        CloseStores();
+        finally
+        {
+            // Their memory and files may belong to a budget that outlives the application.
+            CloseStores();
+        }
     }
 
     /// <summary>Ends a task that was never opened.</summary>

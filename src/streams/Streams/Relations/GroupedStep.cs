@@ -107,6 +107,13 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     /// <summary>Makes the big-endian bytes of signed numbers sort like the numbers. It is its own inverse.</summary>
     private static long FlipSignBit(long number) => number ^ long.MinValue;
 
+    private static byte[] CreateKeyPrefix(long closingSecond)
+    {
+        var prefix = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(prefix, FlipSignBit(closingSecond));
+        return prefix;
+    }
+
     private void RemoveClosedGroups(long watermarkMs)
     {
         var firstOpenSecond = watermarkMs / MsPerSecond;
@@ -121,9 +128,8 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
             return;
         }
 
-        var firstOpenKey = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64BigEndian(firstOpenKey, FlipSignBit(firstOpenSecond));
-        foreach (var closedKey in Store.ScanKeysUpTo(firstOpenKey))
+        var firstKey = CreateKeyPrefix(_closingSeconds.Min);
+        foreach (var closedKey in Store.ScanKeysUpTo(CreateKeyPrefix(firstOpenSecond), firstKey))
         {
             Store.Remove(closedKey);
         }

@@ -162,7 +162,9 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
 
     /// <summary>All keys up to the given one, in order.</summary>
     /// <param name="last">Null for all.</param>
-    public IEnumerable<byte[]> ScanKeysUpTo(byte[]? last) => _entries.Scan(null, last).Select(entry => entry.Key);
+    /// <param name="first">A lower bound for the keys, which saves passing over those that were removed.</param>
+    public IEnumerable<byte[]> ScanKeysUpTo(byte[]? last, byte[]? first = null) =>
+        _entries.Scan(first, last).Select(entry => entry.Key);
 
     private static int CountExtraChunks(int length) => Math.Max(0, length - 1) / ChunkBytes;
 

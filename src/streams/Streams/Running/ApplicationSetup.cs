@@ -49,7 +49,8 @@ internal sealed class ApplicationSetup(
 
     public ILogger Logger { get; } = options.Logs.CreateLogger("Milena.Streams");
 
-    public StateMemory Memory { get; } = new(options.Disk, options.StateMemoryBytes, options.ReserveMemory);
+    public StateMemory Memory { get; } = options.SharedState?.Share(options.ReserveMemory)
+        ?? new(options.Disk, options.StateMemoryBytes, options.ReserveMemory);
 
     public DroppedRecords Dropped { get; } = new(options.Logs.CreateLogger("Milena.Streams"), options.OnDropped);
 

@@ -5,7 +5,7 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// Runs a whole topology in memory for a single caller, which enumerates the results. It uses no consumer group and
+/// Runs a whole topology for a single caller, which enumerates the results. It uses no consumer group and
 /// creates no internal topics. Its state is discarded when the enumeration ends.
 /// </summary>
 /// <remarks>Records that are already in the topics are processed in timestamp order, across all partitions.</remarks>
@@ -180,7 +180,8 @@ internal sealed class SingleInstanceRun(
         var globalStores = new Dictionary<string, IStateStore>();
         return new TaskContext(application, new TaskId(0, 0), output, options.Time, globalStores, dropped)
         {
-            Memory = new StateMemory(disk: null, maxBytes: 0, options.ReserveMemory),
+            Memory = options.SharedState?.Share(options.ReserveMemory)
+                ?? new StateMemory(disk: null, maxBytes: 0, options.ReserveMemory),
             Watermarks = new Watermarks([.. upstreamTopics]),
         };
     }

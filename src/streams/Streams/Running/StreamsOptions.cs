@@ -232,6 +232,12 @@ public sealed record StreamsOptions
     internal Action<long>? ReserveMemory { get; init; }
 
     /// <summary>
+    /// The memory and the disk that this application shares with others in its process. If it is set, it replaces
+    /// <see cref="Disk"/> and <see cref="StateMemoryBytes"/>.
+    /// </summary>
+    internal StateMemory? SharedState { get; init; }
+
+    /// <summary>
     /// Whether a thread that fails at a record commits the work before it, as <see cref="Streams.Retries"/> describes.
     /// </summary>
     /// <remarks>

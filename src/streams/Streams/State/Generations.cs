@@ -26,7 +26,8 @@ internal readonly struct RawFormat : IDiskFormat<byte[]>
 /// younger one takes its place. An entry that is read moves into the younger generation. The disk is not used until
 /// memory is full, and is never written for a single entry.
 /// </remarks>
-internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
+/// <param name="ownerLock">The <see cref="Lock"/>, if the owner has one.</param>
+internal sealed class Generations<T, TFormat>(string name, StateMemory memory, Lock? ownerLock = null) : ISpillable
     where T : class
     where TFormat : IDiskFormat<T>
 {
@@ -38,17 +39,22 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// </summary>
     private const int MinBulkChanges = 50_000;
 
-    private readonly Lock _lock = new();
     private Generation<T, TFormat> _young = new();
     private Generation<T, TFormat> _old = new();
     private IDiskMap? _disk;
+    private bool _isHolder;
+
+    /// <summary>
+    /// An owner that modifies values must hold this lock meanwhile, because other threads may write them to the disk.
+    /// </summary>
+    public Lock Lock { get; } = ownerLock ?? new();
 
     /// <summary>An estimate once there are entries on the disk.</summary>
     public long Count
     {
         get
         {
-            lock (_lock)
+            lock (Lock)
             {
                 if (_disk is null)
                 {
@@ -63,9 +69,11 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// <summary>The bytes that it uses in memory.</summary>
     public long Bytes => _young.Bytes + _old.Bytes;
 
+    long ISpillable.SpillableBytes => Bytes;
+
     public T? Get(ReadOnlySpan<byte> key)
     {
-        lock (_lock)
+        lock (Lock)
         {
             if (_young.TryGet(key, out var entry))
             {
@@ -93,7 +101,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// <param name="value">Null removes the entry.</param>
     public void Put(ReadOnlySpan<byte> key, T? value)
     {
-        lock (_lock)
+        lock (Lock)
         {
             Put(key, value, isWritten: false);
         }
@@ -103,7 +111,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// <param name="apply">Computes the new value from the key's current value (or null) and its change.</param>
     public void Update<TChange>(IEnumerable<KeyValuePair<byte[], TChange>> changes, Func<T?, TChange, T> apply)
     {
-        lock (_lock)
+        lock (Lock)
         {
             _disk ??= memory.OpenDisk(name);
             var disk = _disk;
@@ -135,30 +143,35 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// <param name="isBack">Whether the last key comes first.</param>
     public IEnumerable<KeyValuePair<byte[], T>> Scan(byte[]? from, byte[]? to, bool isBack = false)
     {
-        SortedDictionary<byte[], T?> inMemory = new(isBack ? ByteOrder.Descending : ByteOrder.Instance);
+        List<KeyValuePair<byte[], T?>> inMemory;
         IEnumerable<KeyValuePair<byte[], byte[]>> onDisk = [];
-        lock (_lock)
+        lock (Lock)
         {
-            foreach (var (key, value) in _old.GetUnsortedRange(from, to).Concat(_young.GetUnsortedRange(from, to)))
-            {
-                inMemory[key] = value;
-            }
-
+            inMemory = [.. GetUnsortedRange(from, to)];
             if (_disk is not null)
             {
-                // Start the enumeration under the lock, because its first step takes the snapshot of the disk.
                 var scan = isBack ? _disk.ScanBack(from, to) : _disk.Scan(from, to);
-                onDisk = StartEagerly(scan.GetEnumerator());
+                onDisk = SortedScans.StartEagerly(scan, out _);
             }
         }
 
-        return MergeSorted(inMemory, onDisk);
+        var order = isBack ? ByteOrder.Descending : ByteOrder.Instance;
+        inMemory.Sort((left, right) => order.Compare(left.Key, right.Key));
+        return SortedScans.Merge<T, TFormat>(inMemory, onDisk, order);
     }
+
+    public void TrySpill() => Lock.RunIfIdle(() =>
+    {
+        while (memory.IsFull && Bytes > 0)
+        {
+            SpillOldGeneration();
+        }
+    });
 
     /// <summary>Moves all in-memory entries to the disk.</summary>
     public void SpillAll()
     {
-        lock (_lock)
+        lock (Lock)
         {
             WriteToDisk(_old, newer: _young);
             WriteToDisk(_young, newer: null);
@@ -169,7 +182,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// <summary>Writes restored changes straight to the disk.</summary>
     public void WriteRestored(Generation<T, TFormat> changes)
     {
-        lock (_lock)
+        lock (Lock)
         {
             // Older entries in memory would hide these changes.
             SpillAll();
@@ -183,7 +196,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// </summary>
     public void TakeRestored(Generation<T, TFormat> changes)
     {
-        lock (_lock)
+        lock (Lock)
         {
             if (ShouldSpillRestored(changes))
             {
@@ -192,6 +205,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
             else if (Bytes == 0)
             {
                 _young = changes;
+                BecomeHolder();
                 memory.Add(changes.Bytes);
                 return;
             }
@@ -210,7 +224,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// <summary>Saves its disk files, or the entries in memory if it has none.</summary>
     public void Save(StateWriter writer)
     {
-        lock (_lock)
+        lock (Lock)
         {
             var isWorthSpilling = memory.SavesToDisk && Bytes >= memory.MinSpillBytes;
             if (_disk is not null || isWorthSpilling)
@@ -222,8 +236,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
             writer.WriteMap(_disk);
             _disk?.Dispose();
             _disk = null;
-            var onlyInOld = _old.GetUnsortedRange(from: null, to: null).Where(entry => !_young.Contains(entry.Key));
-            foreach (var (key, value) in onlyInOld.Concat(_young.GetUnsortedRange(from: null, to: null)))
+            foreach (var (key, value) in GetUnsortedRange(from: null, to: null))
             {
                 writer.WriteBytes(key);
                 writer.WriteBytes(value is null ? null : TFormat.Write(value));
@@ -236,7 +249,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
 
     public void Load(StateReader reader)
     {
-        lock (_lock)
+        lock (Lock)
         {
             _disk = reader.ReadMap() is { } savedPath ? memory.OpenDisk(name, savedPath) : null;
             while (reader.ReadBytes() is { } key)
@@ -249,62 +262,26 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
 
     public void Close()
     {
-        lock (_lock)
+        lock (Lock)
         {
+            memory.Budget.RemoveHolder(this);
+            _isHolder = false;
             ClearMemory();
             _disk?.Dispose();
             _disk = null;
         }
     }
 
-    private static IEnumerable<KeyValuePair<byte[], byte[]>> StartEagerly(
-        IEnumerator<KeyValuePair<byte[], byte[]>> entries)
+    private IEnumerable<KeyValuePair<byte[], T?>> GetUnsortedRange(byte[]? from, byte[]? to) =>
+        _old.GetUnsortedRange(from, to).Where(entry => !_young.Contains(entry.Key))
+            .Concat(_young.GetUnsortedRange(from, to));
+
+    private void BecomeHolder()
     {
-        var hasNext = entries.MoveNext();
-        return EnumerateRemaining();
-
-        IEnumerable<KeyValuePair<byte[], byte[]>> EnumerateRemaining()
+        if (!_isHolder)
         {
-            using (entries)
-            {
-                for (; hasNext; hasNext = entries.MoveNext())
-                {
-                    yield return entries.Current;
-                }
-            }
-        }
-    }
-
-    /// <summary>Merges both in key order. If both have a key, the entry in memory wins.</summary>
-    private static IEnumerable<KeyValuePair<byte[], T>> MergeSorted(
-        SortedDictionary<byte[], T?> inMemory, IEnumerable<KeyValuePair<byte[], byte[]>> onDisk)
-    {
-        using var memoryEntries = inMemory.GetEnumerator();
-        var hasMemoryEntry = memoryEntries.MoveNext();
-        foreach (var entry in onDisk)
-        {
-            while (hasMemoryEntry && inMemory.Comparer.Compare(memoryEntries.Current.Key, entry.Key) < 0)
-            {
-                if (memoryEntries.Current.Value is { } value)
-                {
-                    yield return KeyValuePair.Create(memoryEntries.Current.Key, value);
-                }
-
-                hasMemoryEntry = memoryEntries.MoveNext();
-            }
-
-            if (!inMemory.ContainsKey(entry.Key))
-            {
-                yield return KeyValuePair.Create(entry.Key, TFormat.Read(entry.Value));
-            }
-        }
-
-        for (; hasMemoryEntry; hasMemoryEntry = memoryEntries.MoveNext())
-        {
-            if (memoryEntries.Current.Value is { } value)
-            {
-                yield return KeyValuePair.Create(memoryEntries.Current.Key, value);
-            }
+            memory.Budget.AddHolder(this);
+            _isHolder = true;
         }
     }
 
@@ -320,16 +297,40 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
 
     private void Put(ReadOnlySpan<byte> key, T? value, bool isWritten)
     {
+        BecomeHolder();
         var bytesBefore = _young.Bytes;
-        _young.Put(key, value, isWritten);
+        var hasNothingToHide = value is null && _disk is null && !_old.Contains(key);
+        if (hasNothingToHide)
+        {
+            _young.Remove(key);
+        }
+        else
+        {
+            _young.Put(key, value, isWritten);
+        }
+
         memory.Add(_young.Bytes - bytesBefore);
         if (memory.IsFull && _young.Bytes >= memory.MinSpillBytes)
         {
-            WriteToDisk(_old, newer: _young);
-            memory.Add(-_old.Bytes);
-            _old.Clear(willRefill: true);
-            (_old, _young) = (_young, _old);
+            MakeRoom();
         }
+    }
+
+    private void MakeRoom()
+    {
+        memory.Budget.SpillLargerHolder(Bytes);
+        if (memory.IsFull)
+        {
+            SpillOldGeneration();
+        }
+    }
+
+    private void SpillOldGeneration()
+    {
+        WriteToDisk(_old, newer: _young);
+        memory.Add(-_old.Bytes);
+        _old.Clear(willRefill: true);
+        (_old, _young) = (_young, _old);
     }
 
     private void WriteToDisk(

@@ -3,16 +3,13 @@ namespace Milena.Streams;
 /// <summary>Windows in memory that spill to the disk when the memory is full.</summary>
 /// <remarks>
 /// Time is divided into segments, each with its own entries and files. Expired windows are dropped with their segment,
-/// without a search. An entry, called a page, holds one key's windows within a segment. The time index stays in memory.
+/// without a search. An entry, called a page, holds one key's windows within a segment.
 /// New records of a join are first collected in a <see cref="JoinSlice"/>, which covers part of a segment's time range.
 /// </remarks>
 /// <param name="isOrderedByTime">As for <see cref="MemoryWindows"/>.</param>
 internal sealed class GrowingWindows(string name, StateMemory memory, long retentionMs, bool isOrderedByTime = false)
-    : WindowEntries(retentionMs)
+    : WindowEntries(retentionMs), ISpillable
 {
-    /// <summary>The approximate memory of an index entry, without its key.</summary>
-    private const int IndexOverhead = 100;
-
     /// <summary>Opening and closing shorter segments would cost more than they save.</summary>
     private const long MinSegmentMs = 60_000;
     private const long MinSliceMs = 100;
@@ -21,9 +18,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     private readonly long _sliceMs = Math.Max(MinSliceMs, retentionMs / 4);
     private readonly long _segmentMs = Math.Max(MinSegmentMs, retentionMs / 4);
     private readonly SortedList<long, Generations<WindowPage, WindowPage>> _segments = [];
-    private readonly SortedSet<(long StartMs, byte[]? Key)>? _timeIndex = isOrderedByTime
-        ? new(WindowOrder.Instance)
-        : null;
+    private readonly WindowTimeIndex? _timeIndex = isOrderedByTime ? new(memory.CreateSortedMap($"{name}-time")) : null;
 
     /// <summary>
     /// The slices in time order. If a key has records with equal timestamps in both a slice and a segment, the records
@@ -33,6 +28,11 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
     /// <summary>An upper bound for the start times of the windows in the segments.</summary>
     private long _lastInSegmentsMs = long.MinValue;
+
+    private bool _isHolder;
+
+    /// <summary>The memory of the slices. Segments are holders of their own.</summary>
+    public long SpillableBytes { get; private set; }
 
     public override string Shape => $"disk {RetentionMs} {_segmentMs} {_timeIndex is not null}";
 
@@ -72,7 +72,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             var isAddedOrRemoved = page.Put(startMs, value);
             if (isAddedOrRemoved)
             {
-                UpdateTimeIndex(key, startMs, isPresent: value is not null);
+                _timeIndex?.Update(key, startMs, isPresent: value is not null);
             }
 
             segment.Put(key, page.Windows.Count > 0 ? page : null);
@@ -104,10 +104,11 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
                 slice?.ExcludeKey(key);
             }
 
-            memory.Add((slice?.Bytes ?? 0) - sliceBytesBefore);
-            if (memory.IsFull)
+            AddSliceBytes((slice?.Bytes ?? 0) - sliceBytesBefore);
+            if (memory.IsFull && SpillableBytes > memory.MinSpillBytes)
             {
                 SpillIdleSegments(_segments.GetValueOrDefault(startMs / _segmentMs));
+                memory.Budget.SpillLargerHolder(SpillableBytes);
                 SpillSlices();
             }
         }
@@ -141,7 +142,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         }
     }
 
-    public override IReadOnlyList<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs)
+    public override IEnumerable<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs)
     {
         lock (Lock)
         {
@@ -154,8 +155,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             MergeSlices();
             if (_timeIndex is not null)
             {
-                var windows = _timeIndex.GetViewBetween((firstMs, []), (toMs, null)).ToList();
-                return [.. windows.Select(window => (window.Key!, window.StartMs, Get(window.Key, window.StartMs)!))];
+                return ReadValues(_timeIndex.Scan(firstMs, toMs));
             }
 
             var pages = _segments
@@ -177,6 +177,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         }
     }
 
+    public void TrySpill() => Lock.RunIfIdle(SpillSlices);
+
     public override void Close()
     {
         lock (Lock)
@@ -192,7 +194,9 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             }
 
             _segments.Clear();
-            TrimTimeIndex(long.MaxValue);
+            _timeIndex?.Close();
+            memory.Budget.RemoveHolder(this);
+            _isHolder = false;
             ResetTimes();
         }
     }
@@ -207,7 +211,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             segment.Save(writer);
         }
 
-        foreach (var (startMs, key) in _timeIndex ?? [])
+        foreach (var (startMs, key) in _timeIndex?.Scan(long.MinValue, long.MaxValue) ?? [])
         {
             writer.WriteBytes(key);
             writer.Write(startMs);
@@ -229,7 +233,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
         while (reader.ReadBytes() is { } key)
         {
-            UpdateTimeIndex(key, reader.ReadInt64(), isPresent: true);
+            var startMs = reader.ReadInt64();
+            _timeIndex?.Update(key, startMs, isPresent: true);
         }
     }
 
@@ -244,7 +249,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         {
             _segments.GetValueAtIndex(0).Close();
             _segments.RemoveAt(0);
-            TrimTimeIndex(FirstMs);
+            _timeIndex?.RemoveBefore(FirstMs);
         }
     }
 
@@ -278,7 +283,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     /// <summary>Moves the oldest slices to the disk, since only late records look for partners there.</summary>
     private void SpillSlices()
     {
-        while (memory.IsFull && _slices.Sum(slice => slice.Bytes) > memory.MinSpillBytes)
+        while (memory.IsFull && SpillableBytes > memory.MinSpillBytes)
         {
             GetOrCreateSegment(_slices[0].LastMs)
                 .Update(_slices[0].GetSortedEntries(), (page, records) => AppendToPage(page, records));
@@ -301,9 +306,21 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         }
     }
 
+    private void AddSliceBytes(long bytes)
+    {
+        if (!_isHolder)
+        {
+            memory.Budget.AddHolder(this);
+            _isHolder = true;
+        }
+
+        SpillableBytes += bytes;
+        memory.Add(bytes);
+    }
+
     private void DropOldestSlice()
     {
-        memory.Add(-_slices[0].Bytes);
+        AddSliceBytes(-_slices[0].Bytes);
         _slices[0].Clear();
         _slices.RemoveAt(0);
     }
@@ -323,7 +340,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         var number = startMs / _segmentMs;
         if (!_segments.TryGetValue(number, out var segment))
         {
-            segment = new Generations<WindowPage, WindowPage>($"{name}-{number}", memory);
+            segment = new Generations<WindowPage, WindowPage>($"{name}-{number}", memory, Lock);
             _segments[number] = segment;
         }
 
@@ -346,35 +363,16 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         }
     }
 
-    private void UpdateTimeIndex(ReadOnlySpan<byte> key, long startMs, bool isPresent)
+    /// <summary>Reads one value at a time, because the windows that close together may not fit into memory.</summary>
+    private IEnumerable<(byte[] Key, long StartMs, byte[] Value)> ReadValues(
+        IEnumerable<(long StartMs, byte[] Key)> windows)
     {
-        if (_timeIndex is null)
+        foreach (var (startMs, key) in windows)
         {
-            return;
-        }
-
-        var entry = (startMs, key.ToArray());
-        var entryBytes = key.Length + IndexOverhead;
-        if (isPresent)
-        {
-            if (_timeIndex.Add(entry))
+            if (Get(key, startMs) is { } value)
             {
-                memory.Add(entryBytes);
+                yield return (key, startMs, value);
             }
-        }
-        else if (_timeIndex.Remove(entry))
-        {
-            memory.Add(-entryBytes);
-        }
-    }
-
-    /// <summary>Removes the windows that start before the given time from the index.</summary>
-    private void TrimTimeIndex(long beforeMs)
-    {
-        while (_timeIndex?.Min is { Key: not null } earliest && earliest.StartMs < beforeMs)
-        {
-            _timeIndex.Remove(earliest);
-            memory.Add(-earliest.Key.Length - IndexOverhead);
         }
     }
 }

@@ -5,16 +5,17 @@ namespace Milena.Streams;
 /// for it.
 /// </summary>
 /// <param name="name">Identifies the store and its task in error messages.</param>
-internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
+/// <param name="freeSpace">Null to write until the disk is full.</param>
+internal sealed class GuardedDisk(string name, IDiskMap disk, FreeSpaceCheck? freeSpace = null) : IDiskMap
 {
     public long Count => disk.Count;
 
-    public static GuardedDisk Open(IStateDisk disk, string name, string? savedPath)
+    public static GuardedDisk Open(IStateDisk disk, string name, string? savedPath, FreeSpaceCheck? freeSpace = null)
     {
         try
         {
             var map = savedPath is null ? disk.Open(name) : disk.Reopen(name, savedPath);
-            return new GuardedDisk(name, map);
+            return new GuardedDisk(name, map, freeSpace);
         }
         catch (Exception e) when (e is not StreamsException)
         {
@@ -34,10 +35,10 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
         }
     }
 
-    public void Write(IEnumerable<KeyValuePair<byte[], byte[]?>> changes) => RunGuarded(() => disk.Write(changes));
+    public void Write(IEnumerable<KeyValuePair<byte[], byte[]?>> changes) => RunWrite(() => disk.Write(changes));
 
     public void WriteSorted(IReadOnlyCollection<KeyValuePair<byte[], byte[]?>> changes) =>
-        RunGuarded(() => disk.WriteSorted(changes));
+        RunWrite(() => disk.WriteSorted(changes));
 
     public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) =>
         ScanGuarded(() => disk.Scan(from, to));
@@ -71,6 +72,12 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
             throw CreateDiskError(name, e);
         }
     }
+
+    private void RunWrite(Action write) => RunGuarded(() =>
+    {
+        freeSpace?.ThrowIfShort();
+        write();
+    });
 
     private void RunGuarded(Action action)
     {

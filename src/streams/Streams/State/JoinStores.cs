@@ -41,7 +41,7 @@ internal static class JoinStores
         new StoreDefinition<UnmatchedStore<TKey>>(
             name,
             (store, context, changelog) =>
-                new UnmatchedStore<TKey>(store, keys, changelog, context.Memory.CreateSize()))
+                new(store, keys, changelog, context.Memory.CreateSortedMap($"{store}-{context.Id}")))
         {
             IsLogged = options?.IsLogged ?? true,
             TopicSettings = options?.TopicSettings ?? new Dictionary<string, string>(),
@@ -58,7 +58,7 @@ internal static class JoinStores
         string name, ISerde<ForeignKeySubscription<TKey>> subscriptions) =>
         new StoreDefinition<KeyValueStore<byte[], ForeignKeySubscription<TKey>>>(name, (store, context, changelog) =>
         {
-            var entries = new OrderedMap { Size = context.Memory.CreateSize() };
+            var entries = context.Memory.CreateSortedMap($"{store}-{context.Id}");
             return new(store, entries, Serdes.For<byte[]>(), subscriptions, context, changelog);
         });
 }

@@ -1,7 +1,17 @@
 namespace Milena.Streams;
 
-/// <summary>A map in memory, sorted by key bytes, for stores that scan from the first key or by prefix.</summary>
-internal sealed class OrderedMap : ByteMap
+/// <summary>A map that is kept sorted by key bytes, for stores that scan from the first key or by prefix.</summary>
+internal abstract class SortedMap : ByteMap
+{
+    /// <summary>
+    /// Enumerates the entries lazily, in order. Only the writer may call this, and it must not write during the
+    /// enumeration.
+    /// </summary>
+    public abstract IEnumerable<KeyValuePair<byte[], byte[]>> EnumerateUnlocked();
+}
+
+/// <summary>A sorted map in memory.</summary>
+internal sealed class OrderedMap : SortedMap
 {
     private readonly SortedSet<Entry> _entries =
         new(Comparer<Entry>.Create(static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key)));
@@ -69,11 +79,7 @@ internal sealed class OrderedMap : ByteMap
         }
     }
 
-    /// <summary>
-    /// Enumerates the entries lazily, in order. Only the writer may call this, and it must not write during the
-    /// enumeration.
-    /// </summary>
-    public IEnumerable<KeyValuePair<byte[], byte[]>> EnumerateUnlocked() => _entries.Select(ToPair);
+    public override IEnumerable<KeyValuePair<byte[], byte[]>> EnumerateUnlocked() => _entries.Select(ToPair);
 
     public override void Close()
     {

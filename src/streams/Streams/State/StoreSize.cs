@@ -4,7 +4,7 @@ namespace Milena.Streams;
 /// <param name="reserve">As <see cref="StreamsOptions.ReserveMemory"/>.</param>
 internal sealed class StoreSize(Action<long> reserve)
 {
-    private long _bytes;
+    public long Bytes { get; private set; }
 
     /// <param name="value">Null for an entry that does not exist.</param>
     public static long EstimateEntryBytes(ReadOnlySpan<byte> key, byte[]? value) =>
@@ -16,9 +16,9 @@ internal sealed class StoreSize(Action<long> reserve)
         if (bytes != 0)
         {
             reserve(bytes);
-            _bytes += bytes;
+            Bytes += bytes;
         }
     }
 
-    public void Set(long bytes) => Add(bytes - _bytes);
+    public void Set(long bytes) => Add(bytes - Bytes);
 }

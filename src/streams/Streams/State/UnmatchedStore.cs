@@ -18,8 +18,8 @@ namespace Milena.Streams;
 ///          bytes  the record's value
 /// </code>
 /// </remarks>
-internal sealed class UnmatchedStore<TKey>(
-    string name, ISerde<TKey> keys, Changelog? changelog, StoreSize? size = null) : IManagedStore
+internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Changelog? changelog, SortedMap entries)
+    : IManagedStore
 {
     private const int SideOffset = sizeof(long);
     private const int KeyOffset = SideOffset + sizeof(byte);
@@ -32,7 +32,6 @@ internal sealed class UnmatchedStore<TKey>(
     private static readonly byte[] EmptyList = [1, 0, 0, 0, 0];
 
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
-    private readonly OrderedMap _entries = new() { Size = size };
 
     public string Name => name;
 
@@ -46,14 +45,14 @@ internal sealed class UnmatchedStore<TKey>(
     public long NextSearchMs { get; private set; } = long.MaxValue;
 
     private IEnumerable<Waiting> WaitingRecords =>
-        _entries.EnumerateUnlocked().Select(pair => new Waiting(pair.Key, pair.Value));
+        entries.EnumerateUnlocked().Select(pair => new Waiting(pair.Key, pair.Value));
 
     public void Add(TKey key, long timestampMs, bool isThis, ReadOnlySpan<byte> value, long recordTimeMs)
     {
         NextSearchMs = Math.Min(NextSearchMs, timestampMs);
         var storeKey = CreateStoreKey(key, timestampMs, isThis);
-        var list = AppendElement(_entries.Get(storeKey) ?? EmptyList, storeKey[SideOffset], value);
-        _entries.Put(storeKey, list);
+        var list = AppendElement(entries.Get(storeKey) ?? EmptyList, storeKey[SideOffset], value);
+        entries.Put(storeKey, list);
         changelog?.Write(storeKey, list, recordTimeMs);
     }
 
@@ -61,7 +60,7 @@ internal sealed class UnmatchedStore<TKey>(
     public void Remove(TKey key, long timestampMs, bool isThis, long recordTimeMs)
     {
         var storeKey = CreateStoreKey(key, timestampMs, isThis);
-        if (_entries.Get(storeKey) is not null)
+        if (entries.Get(storeKey) is not null)
         {
             Remove(storeKey, recordTimeMs);
         }
@@ -69,36 +68,30 @@ internal sealed class UnmatchedStore<TKey>(
 
     public void Remove(byte[] storeKey, long recordTimeMs)
     {
-        _entries.Remove(storeKey);
+        entries.Remove(storeKey);
         changelog?.Write(storeKey, null, recordTimeMs);
     }
 
-    /// <summary>The records that can no longer get a partner.</summary>
+    /// <summary>The records that can no longer get a partner. The caller may remove each as it goes.</summary>
     /// <param name="thisMs">
     /// How long after a record's time a partner may come, for the side on which the join was called.
     /// </param>
     /// <param name="otherMs">As <paramref name="thisMs"/>, for the other side.</param>
-    public IReadOnlyList<Unmatched<TKey>> FindClosed(long nowMs, long thisMs, long otherMs)
+    public IEnumerable<Unmatched<TKey>> FindClosed(long nowMs, long thisMs, long otherMs)
     {
         var shorterWaitMs = Math.Min(thisMs, otherMs);
-        var closed = new List<Unmatched<TKey>>();
-        foreach (var entry in WaitingRecords)
+        if (nowMs <= shorterWaitMs)
         {
-            if (entry.TimestampMs + shorterWaitMs >= nowMs)
-            {
-                // Entries are sorted by time, so all later ones are open too, on either side.
-                break;
-            }
-
-            if (entry.IsClosed(nowMs, thisMs, otherMs))
-            {
-                var key = _keys.Read(entry.Key.AsSpan(KeyOffset));
-                closed.Add(
-                    new Unmatched<TKey>(entry.Key, key, entry.TimestampMs, entry.IsThis, ReadValues(entry.List)));
-            }
+            return [];
         }
 
-        return closed;
+        // Entries are sorted by time, and those of this time and later are open on either side.
+        var firstOpen = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(firstOpen, nowMs - shorterWaitMs);
+        return entries.Scan(from: null, firstOpen)
+            .Select(pair => new Waiting(pair.Key, pair.Value))
+            .Where(entry => entry.IsClosed(nowMs, thisMs, otherMs))
+            .Select(ReadUnmatched);
     }
 
     /// <summary>Sets <see cref="NextSearchMs"/>. The parameters are those of <see cref="FindClosed"/>.</summary>
@@ -109,16 +102,16 @@ internal sealed class UnmatchedStore<TKey>(
     {
         if (value is null)
         {
-            _entries.Remove(key);
+            entries.Remove(key);
         }
         else
         {
-            _entries.Put(key, value);
+            entries.Put(key, value);
             NextSearchMs = Math.Min(NextSearchMs, BinaryPrimitives.ReadInt64BigEndian(key));
         }
     }
 
-    public void Close() => _entries.Close();
+    public void Close() => entries.Close();
 
     /// <summary>
     /// Scans the records until it has seen an open record of each side, and returns the timestamp of the next record.
@@ -126,11 +119,11 @@ internal sealed class UnmatchedStore<TKey>(
     /// the same join results. This choice emits them at the same moment as Kafka Streams does, and examines each record
     /// only a few times.
     /// </summary>
-    private static long FindNextSearchMs(IEnumerable<Waiting> entries, Func<Waiting, bool> isClosed)
+    private static long FindNextSearchMs(IEnumerable<Waiting> waiting, Func<Waiting, bool> isClosed)
     {
         var openSides = new HashSet<bool>();
         var lastMs = long.MaxValue;
-        foreach (var record in entries.SelectMany(entry => Enumerable.Repeat(entry, entry.Count)))
+        foreach (var record in waiting.SelectMany(entry => Enumerable.Repeat(entry, entry.Count)))
         {
             if (openSides.Count == 2)
             {
@@ -174,6 +167,9 @@ internal sealed class UnmatchedStore<TKey>(
 
         return values;
     }
+
+    private Unmatched<TKey> ReadUnmatched(Waiting entry) => new(
+        entry.Key, _keys.Read(entry.Key.AsSpan(KeyOffset)), entry.TimestampMs, entry.IsThis, ReadValues(entry.List));
 
     private byte[] CreateStoreKey(TKey key, long timestampMs, bool isThis)
     {

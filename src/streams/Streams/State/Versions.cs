@@ -22,7 +22,7 @@ internal enum PutResult
 internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersions>? growing = null)
 {
     private readonly Dictionary<byte[], KeyVersions> _inMemory = new(ByteKeys.Instance);
-    private readonly Lock _lock = new();
+    private readonly Lock _lock = growing?.Lock ?? new();
     private long _latestMs = -1;
     private long _sweptMs = -1;
 

@@ -65,7 +65,7 @@ internal abstract class WindowEntries(long retentionMs)
     /// <summary>
     /// The windows of all keys that begin between two times, both included, ordered by time and then by key bytes.
     /// </summary>
-    public abstract IReadOnlyList<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs);
+    public abstract IEnumerable<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs);
 
     /// <inheritdoc cref="IPersistentStore.Save"/>
     public void Save(StateWriter writer)
@@ -223,7 +223,7 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
         }
     }
 
-    public override IReadOnlyList<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs)
+    public override IEnumerable<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs)
     {
         List<(byte[] Key, long StartMs, byte[] Value)> found;
         lock (Lock)

@@ -189,7 +189,7 @@ public sealed class DiskWindowTests : IDisposable
 
     private static List<string> FetchAllSorted(WindowEntries windows, long from, long to)
     {
-        var all = windows.FetchAll(from, to);
+        var all = windows.FetchAll(from, to).ToList();
         Assert.Equal(
             all.Select(entry => (entry.StartMs, Encoding.UTF8.GetString(entry.Key))).OrderBy(entry => entry.StartMs)
                 .ThenBy(entry => entry.Item2, StringComparer.Ordinal),
