@@ -41,6 +41,15 @@ public sealed class WriteThirdPartyNotice : Task
         _notice.Append("The numbered texts are at the end of this file.\n");
         var shipped = PackagesOf(Shipped);
         AddSection("Libraries that are included", shipped);
+        if (shipped.Exists(nuspec => Path.GetFileName(nuspec) == "rocksdb.nuspec"))
+        {
+            // The package's metadata covers only its .NET code.
+            AddEntry(
+                "RocksDB's native library, with LevelDB's code and libraries for compression", "Apache-2.0 AND BSD-2-Clause AND BSD-3-Clause",
+                "Meta Platforms, Inc. and affiliates; The LevelDB Authors; Yann Collet; Google Inc.", "https://github.com/facebook/rocksdb",
+                [StandardText("Apache-2.0"), StandardText("BSD-2-Clause"), StandardText("BSD-3-Clause")]);
+        }
+
         if (RuntimeFolder.Length > 0)
         {
             AddEntry(
