@@ -17,6 +17,12 @@ if (args is [SqlScans.Name, .. var size])
     return;
 }
 
+if (args is [SqlState.Name, .. var rows])
+{
+    Environment.ExitCode = await SqlState.RunAsync(rows);
+    return;
+}
+
 if (args is [EventStoreComparison.Name, .. var sizes])
 {
     Environment.ExitCode = await EventStoreComparison.RunAsync(sizes);
