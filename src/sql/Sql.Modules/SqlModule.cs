@@ -22,7 +22,7 @@ public sealed class SqlModule : NodeModule
     };
 
     /// <inheritdoc cref="SqlOptions.OpenDisk"/>
-    public Func<string, IStateDisk>? OpenDisk { get; init; }
+    public Func<string, IStateDisk?>? OpenDisk { get; init; }
 
     public override IReadOnlyList<ServicePort> Ports => [Port];
 

@@ -12,7 +12,7 @@ namespace Milena.Sql.Modules;
 
 /// <summary>Runs SQL over the cluster's topics, and exposes it through ksqlDB's HTTP API.</summary>
 internal sealed class SqlService(
-    NodeContext node, SqlSettings settings, SchemasService schemas, Func<string, IStateDisk>? openDisk)
+    NodeContext node, SqlSettings settings, SchemasService schemas, Func<string, IStateDisk?>? openDisk)
     : OnDemandService(node, SqlModule.Port)
 {
     private MilenaClient? _client;

@@ -113,13 +113,13 @@ public sealed record SqlOptions
 
     /// <summary>
     /// Opens a disk in the given folder, which is in <see cref="StateDirectory"/>, for the state that exceeds
-    /// <see cref="MaxStateBytes"/>. If either this or that directory is null, all state must fit in memory.
+    /// <see cref="MaxStateBytes"/>. If this, its result or that directory is null, all state must fit in memory.
     /// </summary>
-    public Func<string, IStateDisk>? OpenDisk { get; init; }
+    public Func<string, IStateDisk?>? OpenDisk { get; init; }
 
     /// <summary>
     /// The memory for the state of all queries, views and copies of tables (<c>ksql.state.memory.bytes</c>, a Milena
-    /// extension). Null means a quarter of the services' memory budget.
+    /// extension). Null means a third of the services' memory budget.
     /// </summary>
     public long? MaxStateBytes { get; init; }
 
@@ -193,8 +193,16 @@ public sealed record SqlOptions
             return null;
         }
 
-        var disk = OpenDisk(Path.Combine(StateDirectory, "spilled"));
-        return new StateMemory(disk, MaxStateBytes ?? Memory.MaxBytes / 4);
+        var folder = Path.Combine(StateDirectory, "spilled");
+        if (OpenDisk(folder) is not { } disk)
+        {
+            return null;
+        }
+
+        return new StateMemory(disk, MaxStateBytes ?? Memory.MaxBytes / 3)
+        {
+            FreeSpace = new FreeSpaceCheck(folder, TimeProvider.System),
+        };
     }
 
     /// <summary>The topic that stores all statements.</summary>
@@ -237,6 +245,7 @@ public sealed record SqlOptions
             InternalReplicas = (int?)ReadPositiveNumber("ksql.internal.topic.replicas"),
             MaxReaders = (int?)ReadPositiveNumber("ksql.max.push.queries") ?? defaults.MaxReaders,
             MaxColumnCacheBytes = isColumnCacheOff ? 0 : ReadPositiveNumber(KnownSettings.ColumnCache),
+            MaxStateBytes = ReadPositiveNumber(KnownSettings.StateMemory),
             ConnectUrl = ReadUrl("ksql.connect.url") ?? defaults.ConnectUrl,
             ConnectTimeout = ReadDuration("ksql.connect.request.timeout.ms", defaults.ConnectTimeout),
             AdvertisedAddress = ReadUrl("ksql.advertised.listener"),

@@ -14,7 +14,7 @@ namespace Milena.Sql.Server;
 /// Runs SQL against any Kafka-compatible cluster and exposes ksqlDB's HTTP API. Servers with the same service ID share
 /// the work.
 /// </summary>
-public sealed class SqlServer : IAsyncDisposable
+public sealed partial class SqlServer : IAsyncDisposable
 {
     private readonly TaskCompletionSource<SqlNode> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SqlOptions _options;
@@ -51,8 +51,14 @@ public sealed class SqlServer : IAsyncDisposable
             options = options with { NodeSecret = Convert.ToHexString(RandomNumberGenerator.GetBytes(32)) };
         }
 
+        logs ??= NullLoggerFactory.Instance;
         options = options with { HasTls = security?.Tls is not null, SharedState = options.OpenSharedState() };
-        var server = new SqlServer(options, logs ?? NullLoggerFactory.Instance, security);
+        if (options is { OpenDisk: not null, SharedState: null })
+        {
+            NoDisk(logs.CreateLogger("Milena.Sql"));
+        }
+
+        var server = new SqlServer(options, logs, security);
         var api = new HttpApi("SQL", [], routes => SqlRoutes.Map(routes, server.WaitForNodeAsync))
         {
             HasHttp2 = true,
@@ -136,4 +142,9 @@ public sealed class SqlServer : IAsyncDisposable
             throw new ApiException(ApiException.NotReady, "Server initializing");
         }
     }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "RocksDB's library does not load on this system, so the state of SQL queries must fit in memory")]
+    private static partial void NoDisk(ILogger log);
 }

@@ -7,6 +7,7 @@ internal static class KnownSettings
 {
     public const string DenyList = "ksql.properties.overrides.denylist";
     public const string ColumnCache = "ksql.query.pull.cache.max.bytes";
+    public const string StateMemory = "ksql.state.memory.bytes";
     public const string AcceptedFork = "ksql.queries.file.accepted.fork";
 
     private static readonly string[] Prefixes = ["ksql.", "consumer.", "producer.", "topic."];
@@ -100,6 +101,7 @@ internal static class KnownSettings
         "ksql.streams.state.dir",
         "ksql.udfs.enabled",
         ColumnCache,
+        StateMemory,
     ];
 
     /// <summary>Validates the names in a node's configuration.</summary>

@@ -56,7 +56,7 @@ internal sealed partial class PersistentQuery(
     private Task? _progressLoop;
     private volatile StreamsApplication? _application;
 
-    /// <summary>The memory that the last attempt had reserved when it ended.</summary>
+    /// <summary>An upper bound for the memory that the state of the last attempt took.</summary>
     private long _stateBytes;
 
     /// <summary>The name of the consumer group, and the prefix of the query's internal topics.</summary>
@@ -160,6 +160,7 @@ internal sealed partial class PersistentQuery(
             Retries = _retries,
             Upstream = upstream,
             ReserveMemory = budget.Add,
+            SharedState = options.SharedState,
             CommitsAtFailure = !baseOptions.ExactlyOnce,
             StateDirectory = options.StateDirectory,
             FirstOffsets = FindStartOffsetsAsync,
@@ -193,7 +194,7 @@ internal sealed partial class PersistentQuery(
         }
         finally
         {
-            _stateBytes = budget.Bytes;
+            _stateBytes = budget.Bytes + (options.SharedState?.Budget.Bytes ?? 0);
             await ending.CancelAsync();
             SqlMetrics.Remove(application);
             await interrupted;

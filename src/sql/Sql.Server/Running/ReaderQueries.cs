@@ -19,6 +19,9 @@ internal sealed class ReaderQueries(
 {
     private readonly ConcurrentDictionary<string, (Plan Plan, Principal? User, CancellationTokenSource Ending, DropCounter Dropped)> _running = [];
 
+    /// <inheritdoc cref="SqlOptions.SharedState"/>
+    public StateMemory? SharedState { get; init; }
+
     public IReadOnlyList<Plan> Running => [.. _running.Values.Select(query => query.Plan)];
 
     /// <summary>The user that started a query; null if there is no such query, or clients need not log in.</summary>
@@ -86,6 +89,7 @@ internal sealed class ReaderQueries(
         {
             Consumer = buffers.Options,
             ReserveMemory = budget.Add,
+            SharedState = SharedState,
             Upstream = upstream,
         };
         var drops = new QueryDrops(plan, processingLog, logs.CreateLogger("Milena.Sql")) { IsPush = true };

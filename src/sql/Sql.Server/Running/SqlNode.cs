@@ -96,7 +96,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _host = new ClusterHost(client, schemas, options, address, _processingLog, _catalog, logs);
         _results = new ResultStatus(_catalog, _host.Queries, options.ResponseTimeout);
         Engine = new Engine(_host, options.Settings, LoadFunctions(options, _logger), PostgresViews.Instance);
-        Readers = new ReaderQueries(client, _host.Writers, _processingLog, _catalog.Changes.Notify, logs);
+        Readers = new ReaderQueries(client, _host.Writers, _processingLog, _catalog.Changes.Notify, logs)
+        {
+            SharedState = options.SharedState,
+        };
         _reader = new PullQueryReader(client) { Memory = options.Memory, MaxCacheBytes = options.MaxColumnCacheBytes };
         // Evict cached columns whenever a topic's settings change. Checking at query time is not enough, because
         // compaction may be turned on and off again between two queries.

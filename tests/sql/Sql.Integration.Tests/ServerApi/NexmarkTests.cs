@@ -1,14 +1,25 @@
 using Milena.Benchmarks.Nexmark;
+using Milena.Streams.Disk;
 using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-public sealed class NexmarkTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
+public sealed class NexmarkTests(BrokerFixture broker) : IClassFixture<BrokerFixture>, IDisposable
 {
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-nexmark-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
     [Fact]
-    public async Task Each_continuous_query_matches_its_one_time_result()
+    public async Task Each_continuous_query_matches_its_one_time_result_with_most_state_on_the_disk()
     {
-        await using var sql = await SqlInTest.StartAsync(broker, "nexmark");
+        var options = SqlInTest.Defaults with
+        {
+            StateDirectory = _folder,
+            OpenDisk = folder => new RocksDisk(folder),
+            MaxStateBytes = 500_000,
+        };
+        await using var sql = await SqlInTest.StartAsync(broker, "nexmark", options);
         await using var server = AuctionSite.Connect(sql.ListenForPostgres());
         var site = new AuctionSite(server, sql.Client);
 
@@ -27,5 +38,7 @@ public sealed class NexmarkTests(BrokerFixture broker) : IClassFixture<BrokerFix
             Assert.True(expected.Rows > 0, $"{query.Name} has no rows.");
             Assert.Equal((query.Name, expected), (query.Name, await site.ReadAsync(query, query.Name)));
         }
+
+        Assert.NotEmpty(Directory.GetDirectories(Path.Combine(_folder, "spilled")));
     }
 }
