@@ -94,6 +94,11 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
             ending => _consumer.QueryOffsetsAsync(Partitions, OffsetQuery.End, !pastOpenTransactions, ending),
             cancellation);
 
+    /// <summary>The log start offsets that the partitions have now.</summary>
+    /// <inheritdoc cref="GetEndOffsetsAsync" path="/exception"/>
+    public Task<IReadOnlyDictionary<TopicPartition, long>> GetStartOffsetsAsync(CancellationToken cancellation) =>
+        RunUnlessEndedAsync(ending => _consumer.BeginningOffsetsAsync(Partitions, ending), cancellation);
+
     /// <summary>Completes when all records below these offsets are applied.</summary>
     /// <exception cref="TopicReplacedException">The topic is replaced.</exception>
     public async Task WaitAsync(IEnumerable<KeyValuePair<TopicPartition, long>> ends, CancellationToken cancellation)

@@ -2,68 +2,42 @@ using System.Diagnostics;
 using Milena.Client;
 using Milena.Model;
 using Milena.Platform;
-using Milena.Sql.Parsing;
 using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>
-/// The latest record for each key of a table's topic, held in memory and kept up to date. Thread-safe.
-/// </summary>
-/// <remarks>A lookup sees every record that was written before it started.</remarks>
+/// <summary>Keeps a <see cref="TableCopy"/> up to date with its topic. Thread-safe.</summary>
+/// <remarks>A lookup sees every record that was written before it started, and none that was deleted before.</remarks>
 internal sealed class FollowedTable : IAsyncDisposable
 {
-    private const int TimestampBytes = sizeof(long);
+    private static readonly TimeSpan MinAgeAtReload = TimeSpan.FromHours(6);
 
-    /// <summary>The estimated memory overhead of a record or header, in addition to its data.</summary>
-    private const int EntryOverheadBytes = 160;
-
-    private static readonly TimeSpan MaxWindowedAge = TimeSpan.FromHours(6);
-
-    private readonly MemoryAccount _memory;
-    private readonly int _windowLength;
+    private readonly TableCopy _copy;
+    private readonly Func<StoredRecord, StoredRecord?> _select;
     private readonly Task<TopicFollower<byte[]>> _opening;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _lock = new();
-
-    /// <summary>The records of a table without windows, by key.</summary>
-    private Dictionary<byte[], StoredRecord> _records = new(RecordKeyComparer.Instance);
-
-    /// <summary>The records of a windowed table: by key without its window, then in window order.</summary>
-    private Dictionary<byte[], SortedDictionary<byte[], StoredRecord>> _windows = new(RecordKeyComparer.Instance);
-    private Task<IReadOnlyDictionary<TopicPartition, long>>? _queuedEndOffsetsRequest;
+    private Task<LogBounds>? _queuedEndOffsetsRequest;
     private Task _runningEndOffsetsRequest = Task.CompletedTask;
     private readonly long _startedAt = Stopwatch.GetTimestamp();
     private long _lastLookupAt = Stopwatch.GetTimestamp();
     private int _waitingLookups;
-    private SqlException? _outOfMemoryError;
 
-    /// <param name="memory">
-    /// The memory budget. If the table exceeds it, the copy stops updating and lookups fail.
-    /// </param>
-    public FollowedTable(MilenaClient client, string topic, WindowClause? window, ServiceMemory memory)
+    /// <param name="copy">Empty. It is disposed with this object.</param>
+    /// <param name="select">Returns what to keep of a record, or null to skip it. By default, all is kept.</param>
+    public FollowedTable(
+        MilenaClient client, string topic, TableCopy copy, Func<StoredRecord, StoredRecord?>? select = null)
     {
-        _memory = new MemoryAccount(memory, $"To be queried, the table in the topic {topic}") { IsLongLived = true };
-        _windowLength = window switch
-        {
-            null => 0,
-            { Kind: "SESSION" } => 2 * TimestampBytes,
-            _ => TimestampBytes,
-        };
+        _copy = copy;
+        _select = select ?? (record => record);
         _opening = OpenFollowerAsync(client, topic);
     }
 
-    /// <summary>
-    /// Whether this copy must be reloaded, either because an error stopped it or because it is old enough to hold
-    /// expired windows. Age is used because a consumer is not notified when retention deletes records.
-    /// </summary>
-    public bool IsStale => HasFollowerEnded || MayHoldExpiredWindows;
+    /// <summary>Whether the copy must be reloaded, because an error stopped it or it holds dead records.</summary>
+    public bool IsStale => HasFollowerEnded || IsReloadDue;
 
-    /// <summary>
-    /// Describes the records that were skipped because their key is null or too short to contain a window; null if
-    /// there are none.
-    /// </summary>
-    public KeylessRecords? Keyless { get; private set; }
+    /// <inheritdoc cref="TableCopy.Keyless"/>
+    public KeylessRecords? Keyless => _copy.Keyless;
 
     /// <summary>The time since the last lookup.</summary>
     public TimeSpan IdleFor
@@ -77,56 +51,46 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     private bool HasFollowerEnded => _opening is { IsCompletedSuccessfully: true, Result.Ended.IsCompleted: true };
 
-    private bool MayHoldExpiredWindows => _windowLength > 0 && Stopwatch.GetElapsedTime(_startedAt) > MaxWindowedAge;
+    private bool IsReloadDue => Stopwatch.GetElapsedTime(_startedAt) > MinAgeAtReload && _copy.IsWorthReloading;
 
     /// <summary>Returns the record for a key or, in a windowed table, one record per window.</summary>
-    /// <exception cref="ClientException">The cluster does not respond, or the topic is gone.</exception>
-    /// <exception cref="TopicReplacedException">The topic was recreated, so this copy must be replaced.</exception>
+    /// <inheritdoc cref="OpenSnapshotAsync" path="/exception"/>
     public async Task<IReadOnlyList<StoredRecord>> FindAsync(byte[] key, CancellationToken cancellation)
     {
-        await CatchUpAsync(cancellation);
-        lock (_lock)
-        {
-            ThrowIfTooLarge();
-            if (_records.TryGetValue(key, out var record))
-            {
-                return [record];
-            }
-
-            return _windows.TryGetValue(key, out var windows) ? [.. windows.Values] : [];
-        }
+        using var snapshot = await OpenSnapshotAsync(key, reportHidden: null, cancellation);
+        return snapshot.InMemory ?? [.. snapshot.Rows];
     }
 
-    /// <summary>All records, in the order of their keys' bytes.</summary>
-    /// <exception cref="ClientException">The cluster does not respond, or the topic is gone.</exception>
-    /// <exception cref="TopicReplacedException">The topic was recreated, so this copy must be replaced.</exception>
-    public async Task<IReadOnlyList<StoredRecord>> ReadAllAsync(CancellationToken cancellation)
+    /// <summary>Returns what the partitions have of each key of a table without windows; null for nothing.</summary>
+    /// <inheritdoc cref="OpenSnapshotAsync" path="/exception"/>
+    public async Task<IReadOnlyList<LatestRecords?>> FindLatestAsync(
+        IReadOnlyList<byte[]> keys, CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
-        List<StoredRecord> all;
-        lock (_lock)
-        {
-            ThrowIfTooLarge();
-            var count = _records.Count + _windows.Values.Sum(windows => windows.Count);
-            all = new List<StoredRecord>(count);
-            all.AddRange(_records.Values);
-            all.AddRange(_windows.Values.SelectMany(key => key.Values));
-        }
-
-        all.Sort((left, right) => RecordKeyComparer.Instance.Compare(left.Key, right.Key));
-        return all;
+        return [.. keys.Select(_copy.FindLatest)];
     }
 
-    /// <summary>The number of records.</summary>
-    /// <inheritdoc cref="ReadAllAsync" path="/exception"/>
+    /// <inheritdoc cref="TableCopy.OpenSnapshot" path="/param"/>
+    /// <exception cref="ClientException">The cluster does not respond, or the topic is gone.</exception>
+    /// <exception cref="TopicReplacedException">The topic was recreated, so this copy must be replaced.</exception>
+    /// <exception cref="SqlException">The memory or the disk has failed.</exception>
+    public async Task<TableSnapshot> OpenSnapshotAsync(
+        byte[]? key, Action<StoredRecord>? reportHidden, CancellationToken cancellation)
+    {
+        await CatchUpAsync(cancellation);
+        return _copy.OpenSnapshot(key, reportHidden);
+    }
+
+    /// <summary>An estimate of the number of rows.</summary>
+    /// <inheritdoc cref="OpenSnapshotAsync" path="/exception"/>
     public async Task<long> CountAsync(CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
-        lock (_lock)
-        {
-            return _records.Count + _windows.Values.Sum(windows => (long)windows.Count);
-        }
+        return _copy.Count;
     }
+
+    /// <inheritdoc cref="TableCopy.SpillIfFull"/>
+    public void SpillIfFull() => _copy.SpillIfFull();
 
     public async ValueTask DisposeAsync()
     {
@@ -138,36 +102,7 @@ internal sealed class FollowedTable : IAsyncDisposable
             await follower.DisposeAsync();
         }
 
-        _memory.Dispose();
-    }
-
-    private static long EstimateSize(StoredRecord record)
-    {
-        if (record.Key is null)
-        {
-            return 0;
-        }
-
-        var headerBytes = record.Headers!.Sum(
-            header => EntryOverheadBytes + (2L * header.Key.Length) + (header.Value?.Length ?? 0));
-        return EntryOverheadBytes + record.Key.Length + record.Value!.Length + headerBytes;
-    }
-
-    /// <summary>Stores a record under a key, or removes the key if the record has no value.</summary>
-    /// <returns>The change in memory use, in bytes.</returns>
-    private static long PutOrRemove(
-        IDictionary<byte[], StoredRecord> entries, byte[] key, ConsumedRecord<byte[], byte[]> record)
-    {
-        entries.TryGetValue(key, out var before);
-        if (record.Value is null)
-        {
-            entries.Remove(key);
-            return -EstimateSize(before);
-        }
-
-        var stored = record.ToStoredRecord();
-        entries[key] = stored;
-        return EstimateSize(stored) - EstimateSize(before);
+        _copy.Dispose();
     }
 
     private async Task<TopicFollower<byte[]>> OpenFollowerAsync(MilenaClient client, string topic)
@@ -184,8 +119,9 @@ internal sealed class FollowedTable : IAsyncDisposable
         try
         {
             var follower = await _opening.WaitAsync(cancellation);
-            var endOffsets = await QueueEndOffsetsRequestAsync(follower).WaitAsync(cancellation);
-            await follower.WaitAsync(endOffsets, cancellation);
+            var bounds = await QueueEndOffsetsRequestAsync(follower).WaitAsync(cancellation);
+            await follower.WaitAsync(bounds.Ends, cancellation);
+            _copy.DropBelow(bounds.Starts);
         }
         finally
         {
@@ -198,7 +134,7 @@ internal sealed class FollowedTable : IAsyncDisposable
     /// Fetches the end offsets. Concurrent lookups share the next request, but never one that has already started,
     /// because its result could miss records written before the lookup.
     /// </summary>
-    private Task<IReadOnlyDictionary<TopicPartition, long>> QueueEndOffsetsRequestAsync(TopicFollower<byte[]> follower)
+    private Task<LogBounds> QueueEndOffsetsRequestAsync(TopicFollower<byte[]> follower)
     {
         lock (_lock)
         {
@@ -207,8 +143,7 @@ internal sealed class FollowedTable : IAsyncDisposable
         }
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> FetchEndOffsetsAsync(
-        TopicFollower<byte[]> follower, Task previousRequest)
+    private async Task<LogBounds> FetchEndOffsetsAsync(TopicFollower<byte[]> follower, Task previousRequest)
     {
         await previousRequest.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
@@ -217,64 +152,35 @@ internal sealed class FollowedTable : IAsyncDisposable
             _queuedEndOffsetsRequest = null;
         }
 
-        await follower.VerifyTopicIdAsync(_stopping.Token);
-        return await follower.GetEndOffsetsAsync(pastOpenTransactions: false, _stopping.Token);
+        // The start offsets come first: a row below them must not vanish before its replacement is read.
+        var starts = follower.GetStartOffsetsAsync(_stopping.Token);
+        await Task.WhenAll(VerifyOrEndAsync(follower), starts);
+        var ends = await follower.GetEndOffsetsAsync(pastOpenTransactions: false, _stopping.Token);
+        return new LogBounds(await starts, ends);
+    }
+
+    /// <summary>Ending the follower also ends its requests, which would wait for a deleted topic.</summary>
+    private async Task VerifyOrEndAsync(TopicFollower<byte[]> follower)
+    {
+        try
+        {
+            await follower.VerifyTopicIdAsync(_stopping.Token);
+        }
+        catch (ClientException e)
+        {
+            follower.End(e);
+            throw;
+        }
     }
 
     private void ApplyRecord(ConsumedRecord<byte[], byte[]> record)
     {
-        lock (_lock)
+        if (_select(record.ToStoredRecord()) is { } selected)
         {
-            try
-            {
-                _memory.Add(StoreRecord(record));
-            }
-            catch (SqlException e)
-            {
-                _outOfMemoryError = e;
-                _records = new(RecordKeyComparer.Instance);
-                _windows = new(RecordKeyComparer.Instance);
-                _memory.Dispose();
-                throw;
-            }
+            _copy.Apply(selected);
         }
     }
 
-    private void ThrowIfTooLarge()
-    {
-        if (_outOfMemoryError is { } error)
-        {
-            throw new SqlException(error.Message, error) { State = error.State };
-        }
-    }
-
-    /// <returns>The change in memory use, in bytes.</returns>
-    private long StoreRecord(ConsumedRecord<byte[], byte[]> record)
-    {
-        if (record.Key is null || record.Key.Length < _windowLength)
-        {
-            Keyless = new KeylessRecords((Keyless?.Count ?? 0) + 1, record.Partition, record.Offset);
-            return 0;
-        }
-
-        if (_windowLength == 0)
-        {
-            return PutOrRemove(_records, record.Key, record);
-        }
-
-        var key = record.Key[..^_windowLength];
-        if (!_windows.TryGetValue(key, out var windows))
-        {
-            windows = new SortedDictionary<byte[], StoredRecord>(RecordKeyComparer.Instance);
-            _windows[key] = windows;
-        }
-
-        var addedBytes = PutOrRemove(windows, record.Key[^_windowLength..], record);
-        if (windows.Count == 0)
-        {
-            _windows.Remove(key);
-        }
-
-        return addedBytes;
-    }
+    private sealed record LogBounds(
+        IReadOnlyDictionary<TopicPartition, long> Starts, IReadOnlyDictionary<TopicPartition, long> Ends);
 }

@@ -5,11 +5,12 @@ using Milena.Model;
 using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;
+using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// Reads topics for pull queries. Streams are read from the cluster. A table is loaded into memory by its first query
+/// Reads topics for pull queries. Streams are read from the cluster. A table is copied by its first query
 /// and then kept up to date. Key lookups in streams and tables use the topic's key index, if it has one.
 /// </summary>
 internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogReader, IAsyncDisposable
@@ -23,6 +24,14 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
     public ServiceMemory Memory { get; init; } = ServiceMemory.OfProcess;
 
+    /// <inheritdoc cref="SqlOptions.SharedState"/>
+    public StateMemory? SharedState { get; init; }
+
+    /// <summary>Whether the owner calls <see cref="CompactionWatch.PollAsync"/> in a loop.</summary>
+    public bool PollsCompaction { get; init; }
+
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>The limit of <see cref="Cache"/>; null for an eighth of <see cref="Memory"/>.</summary>
     public long? MaxCacheBytes { get; init; }
 
@@ -30,9 +39,12 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         LazyInitializer.EnsureInitialized(
             ref field, () => new ColumnCache(Memory, MaxCacheBytes ?? Memory.MaxBytes / 8));
 
+    public CompactionWatch Compaction =>
+        LazyInitializer.EnsureInitialized(ref field, () => new CompactionWatch(client, Cache, PollsCompaction, Time));
+
     public ILogReader Logs => this;
 
-    /// <summary>How long in-memory tables and cached columns are kept after their last query.</summary>
+    /// <summary>How long copies of tables and cached columns are kept after their last query.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>The maximum number of parallel readers for one source.</summary>
@@ -59,34 +71,54 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         Source source, IReadOnlyList<byte[]> keys, RecordRange range, CancellationToken cancellation) =>
         Index.LookUpAsync(source, keys, range, cancellation);
 
+    /// <summary>
+    /// Finds the partitions that hold each key of a table without windows, with their offsets and timestamps.
+    /// </summary>
+    /// <returns>One result for each key, in their order; null for a key without records.</returns>
+    public Task<IReadOnlyList<LatestRecords?>> FindLatestAsync(
+        Source table, IReadOnlyList<byte[]> keys, CancellationToken cancellation) =>
+        QueryTableAsync(table, copy => copy.FindLatestAsync(keys, cancellation), cancellation);
+
+    /// <summary>
+    /// As <see cref="FindLatestAsync"/>, for the records outside the partition that murmur2 chooses, and with empty
+    /// values. Only these are copied, so a topic without any takes no memory.
+    /// </summary>
+    public Task<IReadOnlyList<LatestRecords?>> FindMisplacedAsync(
+        string topic, int partitions, IReadOnlyList<byte[]> keys, CancellationToken cancellation)
+    {
+        return QueryCopyAsync(
+            $"{topic} misplaced among {partitions}",
+            () => new FollowedTable(
+                client, topic, new TableCopy(topic, windowLength: 0, Memory, SharedState), SelectMisplaced),
+            copy => copy.FindLatestAsync(keys, cancellation),
+            cancellation);
+
+        StoredRecord? SelectMisplaced(StoredRecord record)
+        {
+            if (record.Key is null || Murmur2Hash.PartitionOf(record.Key, partitions) == record.Partition)
+            {
+                return null;
+            }
+
+            return record with { Value = record.Value is null ? null : [], Headers = null };
+        }
+    }
+
     public async IAsyncEnumerable<StoredRecord> ReadAsync(
         Source source, byte[]? key, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        if (!source.IsTable)
+        IAsyncEnumerable<StoredRecord> records;
+        if (source.IsTable)
         {
-            var spans = await FindOffsetSpansAsync(source.Topic, RecordRange.All, cancellation);
-            await foreach (var record in ReadSpansAsync(source.Topic, spans, cancellation))
-            {
-                yield return record;
-            }
-
-            yield break;
-        }
-
-        IReadOnlyList<StoredRecord> records;
-        var listBytes = 0L;
-        if (key is null)
-        {
-            records = await QueryTableAsync(source, table => table.ReadAllAsync(cancellation), cancellation);
-            listBytes = (long)Sizes.Entry * records.Count;
+            records = ReadTableAsync(source, key, reportHidden: null, cancellation);
         }
         else
         {
-            records = await QueryTableAsync(source, table => table.FindAsync(key, cancellation), cancellation);
+            var spans = await FindOffsetSpansAsync(source.Topic, RecordRange.All, cancellation);
+            records = ReadSpansAsync(source.Topic, spans, cancellation);
         }
 
-        using var reserved = ReserveMemory(listBytes);
-        foreach (var record in records)
+        await foreach (var record in records)
         {
             yield return record;
         }
@@ -97,8 +129,14 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     {
         if (source.IsTable)
         {
+            using var snapshot = await OpenSnapshotAsync(source, key: null, range.ReportHidden, cancellation);
+            if (snapshot.InMemory is not { } records)
+            {
+                // The part opens a snapshot of its own. If it were never read, nobody would close this one.
+                return [ReadTableAsync(source, key: null, range.ReportHidden, cancellation)];
+            }
+
             // A table's rows are sorted by key across partitions, so treat the whole table as a single partition.
-            var records = await QueryTableAsync(source, table => table.ReadAllAsync(cancellation), cancellation);
             var parts = DivideAmongReaders([new OffsetSpan(0, 0, records.Count)], keepsPartitions);
             return [.. parts.Select(part => ReadSlice(records, part[0]).ToAsyncEnumerable())];
         }
@@ -139,7 +177,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         var versions = new Dictionary<int, ScanVersion>();
         var spans = await FindOffsetSpansAsync(source.Topic, range, cancellation, versions);
         var isWorthCaching = Cache.IsEnabled && spans.Exists(span => span.Length >= chunkLength);
-        var isCached = isWorthCaching && await IsUncompactedAsync(source.Topic, cancellation);
+        var isCached = isWorthCaching && await Compaction.CheckUncompactedAsync(source.Topic, cancellation);
         return new ScanPlan(DivideAmongReaders(spans, keepsPartitions), chunkLength, isCached ? versions : []);
     }
 
@@ -156,6 +194,10 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         await Task.Delay(IdleTimeout / 10, stopping);
         Cache.DropIdle(IdleTimeout);
         await DropIdleTablesAsync();
+        foreach (var table in _tables.Values.Select(table => table.Value).Concat(_replaced.Keys))
+        {
+            table.SpillIfFull();
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -181,16 +223,48 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         return OffsetSpan.Divide(spans, readerCount, keepsPartitions);
     }
 
-    private async Task<T> QueryTableAsync<T>(
-        Source source, Func<FollowedTable, Task<T>> query, CancellationToken cancellation)
+    private async IAsyncEnumerable<StoredRecord> ReadTableAsync(
+        Source source,
+        byte[]? key,
+        Action<StoredRecord>? reportHidden,
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var snapshot = await OpenSnapshotAsync(source, key, reportHidden, cancellation);
+        var listedCount = key is null ? snapshot.InMemory?.Count : null;
+        using var reserved = ReserveMemory((long)Sizes.Entry * (listedCount ?? 0));
+        foreach (var record in snapshot.Rows)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            yield return record;
+        }
+    }
+
+    private Task<TableSnapshot> OpenSnapshotAsync(
+        Source source, byte[]? key, Action<StoredRecord>? reportHidden, CancellationToken cancellation) =>
+        QueryTableAsync(source, table => table.OpenSnapshotAsync(key, reportHidden, cancellation), cancellation);
+
+    private FollowedTable FollowTable(Source source)
+    {
+        var windowLength = source.Window is { } window ? KeyWindow.LengthOf(window) : 0;
+        var copy = new TableCopy(source.Topic, windowLength, Memory, SharedState)
+        {
+            // Only the view writes to its topic, and it may delete as many keys as it writes.
+            KeepsTombstones = !source.IsMaintained,
+        };
+        return new FollowedTable(client, source.Topic, copy);
+    }
+
+    private Task<T> QueryTableAsync<T>(
+        Source source, Func<FollowedTable, Task<T>> query, CancellationToken cancellation) =>
+        QueryCopyAsync(GetTableKey(source), () => FollowTable(source), query, cancellation);
+
+    private async Task<T> QueryCopyAsync<T>(
+        string name, Func<FollowedTable> follow, Func<FollowedTable, Task<T>> query, CancellationToken cancellation)
     {
         await DropIdleTablesAsync();
-        var name = GetTableKey(source);
         while (true)
         {
-            var table = _tables.GetOrAdd(
-                name,
-                _ => new Lazy<FollowedTable>(() => new FollowedTable(client, source.Topic, source.Window, Memory)));
+            var table = _tables.GetOrAdd(name, _ => new Lazy<FollowedTable>(follow));
             try
             {
                 return await query(table.Value);
@@ -237,31 +311,6 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
                 await idle.DisposeAsync();
             }
         }
-    }
-
-    /// <summary>
-    /// Returns true if the topic is known to be uncompacted. Otherwise, evicts the topic's cached columns, because the
-    /// cache cannot detect that the log cleaner has removed records.
-    /// </summary>
-    private async Task<bool> IsUncompactedAsync(string topic, CancellationToken cancellation)
-    {
-        try
-        {
-            var configs =
-                await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation: cancellation);
-            if (configs.GetValueOrDefault("cleanup.policy")?.Value is { } policy
-                && !policy.Contains("compact", StringComparison.OrdinalIgnoreCase))
-            {
-                return true;
-            }
-        }
-        catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
-        {
-            // On an external cluster, the node may be allowed to read a topic but not to describe its configuration.
-        }
-
-        Cache.Forget(topic);
-        return false;
     }
 
     /// <summary>The spans of a topic's current offsets that may contain records of the range.</summary>

@@ -64,6 +64,15 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
         }
     }
 
+    /// <summary>The topics that have cached chunks, or that a read may add chunks for.</summary>
+    public List<string> ListTopics()
+    {
+        lock (_gate)
+        {
+            return [.. _logs.Values.Select(log => log.Topic).Distinct()];
+        }
+    }
+
     public Chunk? Find(Log log, long fromOffset)
     {
         lock (_gate)

@@ -15,8 +15,8 @@ internal interface ITopicReader
 
     /// <summary>Reads the records that a source's topic holds when the reading begins.</summary>
     /// <remarks>
-    /// For a stream, these are all records, in order within each partition. For a table, they are the latest record of
-    /// each key that was not deleted, ordered by key bytes; <see cref="TableRecords"/> computes them.
+    /// For a stream, these are all records, in order within each partition. For a table, they are the row of each key
+    /// that was not deleted, ordered by key bytes. <see cref="TableRecords"/> computes them for one partition.
     /// </remarks>
     /// <param name="key">
     /// If given, the query needs only records with these key bytes, followed by a window if the source is windowed.
@@ -73,6 +73,9 @@ internal sealed record RecordRange(Func<int, bool> HasPartition, long FromOffset
     /// The min/max index for skipping blocks of offsets; null if no condition of the query can use it.
     /// </summary>
     public BlockSummaries? Summaries { get; init; }
+
+    /// <summary>Gets each row of a table that a tombstone in another partition deletes; null to report none.</summary>
+    public Action<StoredRecord>? ReportHidden { get; init; }
 }
 
 /// <summary>A record as a topic holds it.</summary>

@@ -172,7 +172,7 @@ internal sealed partial class SourceRows
             return range with { Summaries = new BlockSummaries(_source, columns) };
         }
 
-        return range;
+        return range with { ReportHidden = ReportHiddenRow };
     }
 
     private async Task<long> EstimateCountAsync()
@@ -228,6 +228,14 @@ internal sealed partial class SourceRows
                 "a table needs keys", Topic: _source.Topic, Partition: keyless.Partition, Offset: keyless.Offset);
             _run.Dropped.AddDropped(cause, keyless.Count);
         }
+    }
+
+    private void ReportHiddenRow(StoredRecord row)
+    {
+        const string Cause = "a tombstone in another partition deletes its key, but the row comes back when compaction "
+            + "removes that tombstone. Delete the key in this partition too";
+        _run.Dropped.AddDropped(
+            new DropCause(Cause, Topic: _source.Topic, Partition: row.Partition, Offset: row.Offset));
     }
 
     private bool MatchesKey(byte[]? key, byte[] wanted)

@@ -1,4 +1,5 @@
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Execution;
@@ -95,15 +96,46 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
     {
         await WriteAsync(40, 1);
         await AssertCountAndSumAsync("40 40");
-        await broker.Client.Admin.AlterConfigAsync(ConfigResource.Topic(_topic), "cleanup.policy", "compact,delete");
-        await Wait.WhenAsync(
-            broker.NextChange,
-            async () => (await broker.Client.Admin.DescribeConfigsAsync(
-                ConfigResource.Topic(_topic)))["cleanup.policy"].Value
-                != "delete",
-            expected: "the topic is compacted");
+        await TurnOnCompactionAsync();
         Assert.Equal("40 40", await SumAsync());
         Assert.Equal(0, _reader.Cache.Bytes);
+    }
+
+    [Fact]
+    public async Task A_node_that_is_not_told_of_compaction_polls_and_distrusts_its_cache_after_a_gap()
+    {
+        var time = new FakeTimeProvider();
+        await using var reader = new PullQueryReader(broker.Client)
+        {
+            BlockLength = 10,
+            Memory = _reader.Memory,
+            PollsCompaction = true,
+            Time = time,
+        };
+        await WriteAsync(40, 1);
+        await SumAsync(reader);
+        for (var second = 0; second < 5; second++)
+        {
+            await PollAsync();
+        }
+
+        Assert.NotEqual(0, reader.Cache.Bytes);
+        time.Advance(TimeSpan.FromSeconds(4));
+        Assert.True(await reader.Compaction.CheckUncompactedAsync(_topic, Wait.Token()));
+        Assert.Equal(0, reader.Cache.Bytes);
+
+        await SumAsync(reader);
+        Assert.NotEqual(0, reader.Cache.Bytes);
+        await TurnOnCompactionAsync();
+        await PollAsync();
+        Assert.Equal(0, reader.Cache.Bytes);
+
+        Task PollAsync()
+        {
+            var polling = reader.Compaction.PollAsync(Wait.Token());
+            time.Advance(TimeSpan.FromSeconds(1));
+            return polling;
+        }
     }
 
     [Fact]
@@ -153,11 +185,22 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
         await SendAsync(producer, count, value);
     }
 
-    private async Task<string> SumAsync() => string.Join(
+    private async Task TurnOnCompactionAsync()
+    {
+        await broker.Client.Admin.AlterConfigAsync(ConfigResource.Topic(_topic), "cleanup.policy", "compact,delete");
+        await Wait.WhenAsync(
+            broker.NextChange,
+            async () => (await broker.Client.Admin.DescribeConfigsAsync(
+                ConfigResource.Topic(_topic)))["cleanup.policy"].Value
+                != "delete",
+            expected: "the topic is compacted");
+    }
+
+    private async Task<string> SumAsync(PullQueryReader? reader = null) => string.Join(
         ' ',
         await _engine.Ask(
             PgParser.ParseSelect("SELECT count(*), sum(v) FROM s"),
-            _reader,
+            reader ?? _reader,
             new PgDialect(PlainSession.Of(_engine.Catalog)))
             .Rows.SingleAsync());
 
