@@ -7,7 +7,11 @@ namespace Milena.Sql.Execution;
 
 /// <summary>A record that a statement writes.</summary>
 /// <param name="TimestampMs">Null where the statement gives no time.</param>
-internal sealed record InsertedRecord(string Topic, byte[]? Key, byte[]? Value, long? TimestampMs);
+internal sealed record InsertedRecord(string Topic, byte[]? Key, byte[]? Value, long? TimestampMs)
+{
+    /// <summary>Whether the record replaces the row of its key.</summary>
+    public bool IsUpsert { get; init; }
+}
 
 /// <summary>Builds records from the values that statements and clients insert.</summary>
 internal static class RowInsertion
@@ -91,7 +95,7 @@ internal static class RowInsertion
         var hasKey = Array.Exists(keys, key => key is not null);
         var keyBytes = hasKey ? SerializeRow(sink.CreateKeyFormat(), keys) : null;
         var valueBytes = SerializeRow(sink.CreateValueFormat(), [.. sink.Values.Select(valueOf)]);
-        return new InsertedRecord(sink.Topic, keyBytes, valueBytes, time);
+        return new InsertedRecord(sink.Topic, keyBytes, valueBytes, time) { IsUpsert = sink.IsTable };
     }
 
     private static bool IsInsertableColumn(Source sink, string name) =>
