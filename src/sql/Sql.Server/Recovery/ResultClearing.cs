@@ -112,6 +112,16 @@ internal sealed class ResultClearing(
         }
     }
 
+    /// <summary>
+    /// Results keep the times of their input. A tombstone in another partition must be older, or it would hide them.
+    /// </summary>
+    /// <returns>Null for the current time.</returns>
+    private DateTimeOffset? ChooseTombstoneTime(byte[] key, int partition, TopicView topic)
+    {
+        var isMisplaced = query.Sink.Window is null && topic.FindPartitionOfKey(key) != partition;
+        return isMisplaced ? DateTimeOffset.UnixEpoch : null;
+    }
+
     private async Task ClearTableAsync()
     {
         await using var producer =
@@ -120,6 +130,7 @@ internal sealed class ResultClearing(
         await fence.DisposeAsync();
 
         var sink = await ReadSinkAsync();
+        var view = await client.Cluster.GetTopicAsync(_topic, cancellation);
         foreach (var (partition, (from, end)) in await FixRangesAsync())
         {
             using var memory = new MemoryAccount(options.Memory, $"To be rebuilt, the table in the topic {_topic}");
@@ -131,7 +142,12 @@ internal sealed class ResultClearing(
                 foreach (var key in chunk)
                 {
                     await producer.PostAsync(
-                        _topic, key, value: null, partition: partition.Partition, cancellation: cancellation);
+                        _topic,
+                        key,
+                        value: null,
+                        partition: partition.Partition,
+                        timestamp: ChooseTombstoneTime(key, partition.Partition, view),
+                        cancellation: cancellation);
                 }
 
                 await transaction.CommitAsync(cancellation);
