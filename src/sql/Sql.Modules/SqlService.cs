@@ -120,6 +120,7 @@ internal sealed class SqlService(
         IdentitySlot = () => Node.IdentitySlot,
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
         ObserveTopicSettings = ObserveTopicSettings,
+        ReportsTopicSettings = Node.Broker is not null,
         RequireRelease = (level, use) => Node.Broker?.Releases.Require(level, use),
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),

@@ -154,6 +154,12 @@ public sealed record SqlOptions
     public Action<Action<string?>> ObserveTopicSettings { get; init; } = _ => { };
 
     /// <summary>
+    /// Whether <see cref="ObserveTopicSettings"/> reports every change. Otherwise the server polls the settings of the
+    /// topics in its column cache.
+    /// </summary>
+    public bool ReportsTopicSettings { get; init; }
+
+    /// <summary>
     /// Called with one of <see cref="Model.ReleaseLevels"/> and a description, for each stored statement at which the
     /// nodes of earlier releases would halt. Must return quickly.
     /// </summary>
