@@ -40,6 +40,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly ClusterHost _host;
     private readonly ProcessingLog? _processingLog;
     private readonly PullQueryReader _reader;
+    private readonly TableWriter _tableWriter;
     private readonly ConnectWorker _connect;
     private readonly QueryView _queries;
     private readonly ClusterTopics _topics;
@@ -61,6 +62,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly Task _startupTask;
     private readonly Task _lagReportLoop;
     private readonly Task _sweepLoop;
+    private readonly Task _compactionLoop;
     private long _nextOffset;
     private volatile bool _hasLostStatements;
 
@@ -97,7 +99,15 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _results = new ResultStatus(_catalog, _host.Queries, options.ResponseTimeout);
         Engine = new Engine(_host, options.Settings, LoadFunctions(options, _logger), PostgresViews.Instance);
         Readers = new ReaderQueries(client, _host.Writers, _processingLog, _catalog.Changes.Notify, logs);
-        _reader = new PullQueryReader(client) { Memory = options.Memory, MaxCacheBytes = options.MaxColumnCacheBytes };
+        _reader = new PullQueryReader(client)
+        {
+            Memory = options.Memory,
+            MaxCacheBytes = options.MaxColumnCacheBytes,
+            SharedState = options.SharedState,
+            PollsCompaction = !options.ReportsTopicSettings,
+        };
+        Rivals = new RivalFinder(client, _reader, options.ResponseTimeout, _logger, _stopping.Token);
+        _tableWriter = new TableWriter(client, Rivals);
         // Evict cached columns whenever a topic's settings change. Checking at query time is not enough, because
         // compaction may be turned on and off again between two queries.
         options.ObserveTopicSettings(_reader.Cache.Forget);
@@ -117,6 +127,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _topics = new ClusterTopics(client);
         _sweepLoop = SupervisedLoop.Restarts((error, _) => NotSwept(_logger, error.Message))
             .Start(SweepIdleTablesAsync, _stopping.Token);
+        _compactionLoop = SupervisedLoop.Restarts((error, _) => NotPolled(_logger, error.Message))
+            .Start(PollCompactionAsync, _stopping.Token);
         Printer = new TopicPrinter(client, schemas);
         if (options.QueriesFile is { } file)
         {
@@ -141,6 +153,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public ReaderQueries Readers { get; }
 
     public TopicPrinter Printer { get; }
+
+    public RivalFinder Rivals { get; }
 
     /// <summary>The address at which other nodes reach this node.</summary>
     public string Address { get; }
@@ -293,6 +307,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public Task InsertAsync(InsertedRecord row, CancellationToken cancellation)
     {
         RecordSize.Check("row", (long)(row.Key?.Length ?? 0) + (row.Value?.Length ?? 0));
+        if (row.IsUpsert)
+        {
+            return _tableWriter.WriteAsync(row, cancellation);
+        }
+
         var time = row.TimestampMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : (DateTimeOffset?)null;
         return _client.SendAsync(row.Topic, row.Key, row.Value, timestamp: time, cancellation: cancellation).AsTask();
     }
@@ -402,6 +421,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             await deleting.WaitAsync(cancellation);
             var outcome = GetOutcome(number);
             var warning = Messages.FindWarning(change, before);
+            warning = await TableRetention.AddWarningsAsync(warning, _client.Admin, change, cancellation);
             return outcome with { Warning = warning is null ? null : rights.Conceal(warning, before) };
         }
         catch (SqlException e) when (statement is DropSource)
@@ -423,7 +443,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await Task.WhenAll(_startupTask, _lagReportLoop, _sweepLoop);
+        await Task.WhenAll(_startupTask, _lagReportLoop, _sweepLoop, _compactionLoop);
         _ready.TrySetCanceled();
         await Task.WhenAll(_topicDeletions.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _commandTopic.DisposeAsync();
@@ -593,6 +613,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
         while (true)
         {
             await _reader.SweepAsync(_stopping.Token);
+        }
+    }
+
+    private async Task PollCompactionAsync()
+    {
+        while (_reader.PollsCompaction)
+        {
+            await _reader.Compaction.PollAsync(_stopping.Token);
         }
     }
 
@@ -778,6 +806,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The idle copy of a table could not be released: {Reason}")]
     private static partial void NotSwept(ILogger log, string reason);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The topics of the column cache could not be checked: {Reason}")]
+    private static partial void NotPolled(ILogger log, string reason);
 
     [LoggerMessage(
         Level = LogLevel.Error,
