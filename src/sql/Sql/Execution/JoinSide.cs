@@ -9,6 +9,9 @@ namespace Milena.Sql.Execution;
 /// <param name="name">The name prefix of this side's topics and stores.</param>
 internal sealed class JoinSide(Input input, Expression expression, string name, FunctionCatalog functions)
 {
+    /// <summary>Part of the name of each topic through which a join repartitions a table.</summary>
+    public const string TableTopic = "SourceKeyed-SelectKey";
+
     public Input Input => input;
 
     public Expression Expression => expression;
@@ -61,7 +64,7 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
         }
 
         var repartitioned = input.Stream(builder)
-            .Repartition(keys: partitioning.Keys, values: input.Rows, name: $"{name}SourceKeyed-SelectKey");
+            .Repartition(keys: partitioning.Keys, values: input.Rows, name: name + TableTopic);
         return repartitioned.ToTable(new Materialized<SqlKey, object?[]>
         {
             Name = $"{name}SourceKeyed-Materialize",

@@ -71,6 +71,10 @@ internal abstract class PartitionQueue(TopicPartition partition)
         MaxDecodedTimeMs = Math.Max(MaxDecodedTimeMs, timeMs);
     }
 
+    /// <summary>The lowest record timestamp among the waiting records, of which there must be some.</summary>
+    public long FindEarliestTimestampMs() =>
+        _owned.Concat(_borrowed).Min(record => record.Timestamp).ToUnixTimeMilliseconds();
+
     /// <summary>Marks all offsets below this one as processed.</summary>
     public void BeginAt(long offset) => ProcessedEndOffset = offset;
 

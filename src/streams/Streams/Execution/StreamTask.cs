@@ -104,7 +104,13 @@ internal sealed class StreamTask
     /// </summary>
     public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> Positions => _queues.Values
         .Where(queue => queue.ProcessedEndOffset is not null)
-        .Select(queue => KeyValuePair.Create(queue.Partition, GetOffsetToCommit(queue)));
+        .Select(queue => KeyValuePair.Create(queue.Partition, AddPlacement(queue, GetOffsetToCommit(queue))));
+
+    /// <inheritdoc cref="StreamsOptions.Placement"/>
+    public PlacementEvidence? Placement { get; set; }
+
+    /// <summary>A queue that goes first while it has records, whatever their timestamps; null for none.</summary>
+    public PartitionQueue? Preferred { get; set; }
 
     /// <summary>Called once, after the stores were restored.</summary>
     public void Open()
@@ -184,6 +190,11 @@ internal sealed class StreamTask
     /// <returns>The queue with the earliest waiting record; null if none waits.</returns>
     public PartitionQueue? FindNext()
     {
+        if (Preferred is { Count: > 0 })
+        {
+            return Preferred;
+        }
+
         PartitionQueue? next = null;
         foreach (var queue in _queueArray)
         {
@@ -303,6 +314,9 @@ internal sealed class StreamTask
             throw;
         }
     }
+
+    private CommittedOffset AddPlacement(PartitionQueue queue, CommittedOffset offset) =>
+        Placement?.AddTo(queue.Partition, offset) ?? offset;
 
     private CommittedOffset GetOffsetToCommit(PartitionQueue queue)
     {

@@ -202,6 +202,15 @@ public sealed record StreamsOptions
     /// </summary>
     internal ILookup<string, string>? Tables { get; init; }
 
+    /// <summary>Checks the partitions of the keys that the application reads; null to check none.</summary>
+    internal PlacementEvidence? Placement { get; init; }
+
+    /// <summary>
+    /// The repartition topics of tables for which the other inputs of their joins wait, without the application id
+    /// prefix; null for none. See <see cref="TableBarrier"/>.
+    /// </summary>
+    internal IReadOnlyCollection<string>? AwaitedTables { get; init; }
+
     /// <summary>Whether <see cref="StateCheck"/> runs. False for a host that checks state itself.</summary>
     internal bool ChecksState { get; init; } = true;
 

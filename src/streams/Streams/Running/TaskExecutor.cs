@@ -26,6 +26,7 @@ internal sealed partial class TaskExecutor(
 
     private readonly Commits _commits = clients.Commits;
     private readonly Func<TopicPartition, long?> _getLag = clients.Consumer.Lag;
+    private readonly Func<TopicPartition, long?> _getPosition = clients.Consumer.Position;
 
     /// <summary>How many tasks have had their turn in a round that a slow task has interrupted.</summary>
     private int _finishedTurns;
@@ -34,6 +35,7 @@ internal sealed partial class TaskExecutor(
     {
         setup.Options.Traffic?.CountReadRecords(records, setup.Options.OnRead);
         setup.KeyPlacement.SampleRecords(records);
+        setup.Options.Placement?.Observe(records, setup.Client.Cluster.View);
         // Records of one partition are adjacent, so the queue is looked up only when the partition changes.
         PartitionQueue? queue = null;
         foreach (var record in records)
@@ -234,6 +236,11 @@ internal sealed partial class TaskExecutor(
 
         // The task's new owner processes the queued records, and its results must not be followed by older ones.
         if (clients.Consumer.IsRemovedFromGroup)
+        {
+            return false;
+        }
+
+        if (tasks.Barrier?.MayProceed(running, _getPosition) == false)
         {
             return false;
         }

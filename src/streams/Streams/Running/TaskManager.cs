@@ -34,6 +34,9 @@ internal sealed partial class TaskManager(
     /// </summary>
     public ExceptionDispatchInfo? RevocationFailure { get; private set; }
 
+    /// <summary>Null if no join waits for a repartitioned table.</summary>
+    public TableBarrier? Barrier { get; } = TableBarrier.Create(setup, wake, ending);
+
     public RunningTask GetTask(TopicPartition partition) => _tasks[setup.GetTaskId(partition)];
 
     /// <summary>From now on, tasks are closed without a commit. May be called without the mutex.</summary>
@@ -73,6 +76,7 @@ internal sealed partial class TaskManager(
         Published = [.. _tasks.Values];
         var committed = await clients.Consumer.CommittedAsync(partitions, ending);
         ResumeAtCommitted(committed);
+        setup.Options.Placement?.Restore(committed);
         var committedByTask = committed.ToLookup(offset => setup.GetTaskId(offset.Key), offset => offset.Value);
         newTaskIds.ForEach(id => _tasks[id].Marks?.ResumeAt(committedByTask[id]));
         await SeekUncommittedAsync([.. partitions.Where(partition => !committed.ContainsKey(partition))]);
@@ -126,6 +130,7 @@ internal sealed partial class TaskManager(
     {
         task.Output.AttachToThread(clients.Output, clients.Producer);
         task.Task.Context.Calls.Ended += wake;
+        task.Task.Placement = setup.Options.Placement;
         return new RunningTask(
             task, new EmptyPartitions(setup.Options.MaxTaskIdle, setup.Options.Time), restorer, wake, ending)
         {
