@@ -68,6 +68,8 @@ internal sealed partial class PersistentQuery(
     /// <summary>Counts the records that this instance has dropped, across restarts.</summary>
     public QueryDrops Drops { get; } = new(plan, processingLog, logs.CreateLogger("Milena.Sql"));
 
+    public MisplacedKeys MisplacedKeys { get; } = new(plan);
+
     public QueryGuard Guard => guard;
 
     /// <summary>Whether the query has yet to find out if it runs, waits, rebuilds or fails.</summary>
@@ -165,6 +167,8 @@ internal sealed partial class PersistentQuery(
             FirstOffsets = FindStartOffsetsAsync,
             Consumer = baseOptions.Consumer with { OnSkipped = guard.CheckSkip },
             TopicsCommittedPastMarkers = guard.FindGaplessTopics(),
+            Placement = MisplacedKeys.Evidence,
+            AwaitedTables = AwaitedTables.Find(plan),
         };
         Drops.ListenToRows(() => TaskContext.Current);
         await using var application = plan.Topology.Start(client, ApplicationId, Drops.AddHandlers(streamsOptions));
@@ -222,6 +226,7 @@ internal sealed partial class PersistentQuery(
             }
 
             previousProgress = restoring;
+            await MisplacedKeys.RefreshAsync(client.Admin, ApplicationId, _stopping.Token);
             var stall = await detector.MeasureStallAsync(_stopping.Token);
             var wasStalled = IsStalled;
             IsStalled = stall >= MaxStall + streamsOptions.CommitInterval;

@@ -34,24 +34,33 @@ public sealed class RepartitionTests(BrokerFixture broker) : IClassFixture<Broke
             SET 'ksql.output.topic.name.prefix' = '{left}_{right}_';
             CREATE TABLE by_key AS SELECT a.id AS id, va, vb FROM a JOIN b ON a.id = b.id;
             CREATE TABLE by_value AS SELECT a.id AS id, va, vb FROM a JOIN b ON va = b.id;
-            {(right == "AVRO" ? "SET 'max.task.idle.ms' = '3600000';" : "")}
             CREATE STREAM seen AS SELECT s.id AS id, vs, vb FROM s JOIN b ON s.id = b.id;
             """);
         await sql.WhenRowsAsync("SELECT COUNT(*) AS n, SUM(vb) AS total FROM by_key;", $"[{Count},1900]");
         await sql.WhenRowsAsync("SELECT COUNT(*) AS n, SUM(vb - va * 10) AS difference FROM by_value;", $"[{Count},0]");
         await sql.RunAsync(Insert(Count / 2));
-        if (right == "AVRO")
-        {
-            // Table b is repartitioned, so the join waits until each of its partitions has a later record. Write such
-            // records only after the first ones are committed, so that they cannot overtake them.
-            await sql.WhenCommittedAsync($"_confluent-ksql-join_{left}_{right}query_CSAS_SEEN_5", $"b_{left}_{right}");
-            var later = DateTimeOffset.UtcNow.AddMinutes(1).ToUnixTimeMilliseconds();
-            await sql.RunAsync(
-                string.Concat(
-                    Enumerable.Range(0, Count)
-                        .Select(i => $"INSERT INTO b (ROWTIME, id, vb) VALUES ({later}, {i}, {i * 10});")));
-        }
-
         await sql.WhenRowsAsync("SELECT COUNT(*) AS n, SUM(vb) AS total FROM seen;", $"[{Count},1900]");
+    }
+
+    [Theory]
+    [InlineData("at_least_once")]
+    [InlineData("exactly_once_v2")]
+    public async Task A_stream_does_not_overtake_the_rows_of_a_repartitioned_table(string guarantee)
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, $"overtake_{guarantee}");
+        await sql.RunAsync(
+            $"""
+            SET 'processing.guarantee' = '{guarantee}';
+            SET 'commit.interval.ms' = '200';
+            SET 'ksql.output.topic.name.prefix' = '{guarantee}_';
+            CREATE TABLE t (id INT PRIMARY KEY, v INT) WITH (KAFKA_TOPIC='t_{guarantee}', FORMAT='AVRO', PARTITIONS=4);
+            CREATE STREAM s (id INT KEY, n INT) WITH (KAFKA_TOPIC='s_{guarantee}', FORMAT='JSON', PARTITIONS=4);
+            CREATE STREAM seen AS SELECT s.id AS id, n, v FROM s LEFT JOIN t ON s.id = t.id;
+            """);
+
+        await sql.RunAsync(string.Concat(Enumerable.Range(0, Count).Select(
+            i => $"INSERT INTO t VALUES ({i}, {i}); INSERT INTO s VALUES ({i}, {i});")));
+        await sql.WhenRowsAsync("SELECT COUNT(*) AS n FROM seen;", $"[{Count}]");
+        Assert.Equal([$"[{Count}]"], await sql.QueryAsync("SELECT COUNT(*) AS n FROM seen WHERE n = v;"));
     }
 }
