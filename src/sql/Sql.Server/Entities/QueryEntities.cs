@@ -30,7 +30,7 @@ internal sealed record RunningQuery(
 /// Explains why a query or connector in the state RUNNING is unhealthy. This is a separate, Milena-specific member,
 /// because ksqlDB clients do not recognize additional states.
 /// </summary>
-/// <param name="State">RETRYING, STALLED, WAITING, REBUILDING, UNVERIFIED or UNKNOWN.</param>
+/// <param name="State">RETRYING, STALLED, WAITING, REBUILDING, UNVERIFIED, MISPLACED or UNKNOWN.</param>
 /// <param name="Reason">
 /// A sentence for the user. It never names an input topic, because the user may not be authorized to see it.
 /// </param>

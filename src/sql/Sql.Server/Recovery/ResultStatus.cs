@@ -12,14 +12,14 @@ internal sealed class ResultStatus(
 {
     /// <summary>Makes a pull query fail if it overlaps a rebuild, and sets <see cref="ReadAccess.Warning"/>.</summary>
     public IAsyncEnumerable<T> Guard<T>(IAsyncEnumerable<T> rows, ReadAccess access) =>
-        FindWriters(access).Count == 0 ? rows : GuardRowsAsync(rows, access);
+        FindWriters(access).Count == 0 && FindMisplacedKeys(access) is null ? rows : GuardRowsAsync(rows, access);
 
     /// <returns>Null if nothing is known against the rows.</returns>
     public string? FindWarning(ReadAccess access)
     {
         if (FindWriters(access).Find(writer => ListInstances(writer).Any(IsHalted)) is not { } halted)
         {
-            return null;
+            return FindMisplacedKeys(access);
         }
 
         return $"The rows of {halted.Sink.Name} may be out of date: its query, or one that feeds it, has failed or "
@@ -37,6 +37,18 @@ internal sealed class ResultStatus(
                 $"{writer.Sink.Name} is being rebuilt, so its rows are incomplete. "
                     + "Try again when SHOW QUERIES says that its query is running.");
         }
+    }
+
+    private string? FindMisplacedKeys(ReadAccess access)
+    {
+        var warnings =
+            from writer in catalog.Queries
+            where access.Topics.Contains(writer.Sink.Topic)
+            from query in ListInstances(writer)
+            where query.MisplacedKeys.Problem is not null
+            select $"The rows of {writer.Sink.Name} may be wrong, because of its query or one that feeds it. "
+                + query.MisplacedKeys.Problem;
+        return warnings.FirstOrDefault();
     }
 
     private List<Plan> FindWriters(ReadAccess access) =>

@@ -204,7 +204,12 @@ internal sealed class QueryView(
             return problem;
         }
 
-        return running.IsStalled ? WorkHealth.Stalled : running.Guard.Health ?? running.Guard.FindLeftoverRows();
+        if (running.IsStalled)
+        {
+            return WorkHealth.Stalled;
+        }
+
+        return running.Guard.Health ?? running.Guard.FindLeftoverRows() ?? running.MisplacedKeys.Health;
     }
 
     private bool HasCoordinator(Plan plan) => findCoordinatorProblem(host.GroupOf(plan)) is null;
