@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
-using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Streams;
 
@@ -20,11 +20,9 @@ internal sealed partial class TableBarrier(
     /// <summary>Limits the requests for a stream that never pauses.</summary>
     private static readonly TimeSpan MinSearchInterval = TimeSpan.FromMilliseconds(20);
 
-    private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
-
     private readonly ConditionalWeakTable<PartitionQueue, EarliestQueued> _earliest = [];
-    private Dictionary<TopicPartition, long> _ends = [];
-    private Task<Dictionary<TopicPartition, long>>? _search;
+    private volatile Dictionary<TopicPartition, long> _ends = [];
+    private Task _search = Task.CompletedTask;
     private long _searchedAt;
 
     /// <returns>Null without <see cref="StreamsOptions.AwaitedTables"/>.</returns>
@@ -69,48 +67,32 @@ internal sealed partial class TableBarrier(
     /// <summary>Starts the next search if the last one does not cover the queue's next record.</summary>
     private bool IsCovered(PartitionQueue stream)
     {
-        if (_search is { IsCompleted: true })
-        {
-            _ends = _search.GetAwaiter().GetResult();
-            _search = null;
-        }
-
         if (stream.HeadOffset < _ends.GetValueOrDefault(stream.Partition))
         {
             return true;
         }
 
-        if (_search is null)
+        if (_search.IsCompleted)
         {
-            _search = SearchAsync();
+            _search = SupervisedLoop.Restarts((error, _) => NotFound(setup.Logger, setup.ApplicationId, error.Message))
+                .Start(SearchAsync, ending);
             _search.ConfigureAwait(false).GetAwaiter().OnCompleted(wake);
         }
 
         return false;
     }
 
-    private async Task<Dictionary<TopicPartition, long>> SearchAsync()
+    private async Task SearchAsync()
     {
         var time = setup.Options.Time;
         var pause = MinSearchInterval - time.GetElapsedTime(_searchedAt);
-        while (true)
+        if (pause > TimeSpan.Zero)
         {
-            if (pause > TimeSpan.Zero)
-            {
-                await Task.Delay(pause, time, ending);
-            }
-
-            _searchedAt = time.GetTimestamp();
-            try
-            {
-                return await tables.FindEndsAsync(ending);
-            }
-            catch (ClientException e)
-            {
-                NotFound(setup.Logger, setup.ApplicationId, e.Message);
-                pause = RetryBackoff;
-            }
+            await Task.Delay(pause, time, ending);
         }
+
+        _searchedAt = time.GetTimestamp();
+        _ends = await tables.FindEndsAsync(ending);
     }
 
     private long FindEarliestMs(PartitionQueue queue)
