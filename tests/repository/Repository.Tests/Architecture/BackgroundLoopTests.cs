@@ -18,6 +18,7 @@ public sealed class BackgroundLoopTests
         ["Storage: WorkThread.RunQueuedActions"] = "An exception ends the process with its trace. To go on would skip a flush or a truncation.",
         ["Coordinators: MarkerDelivery.SendQueuedBatchesAsync"] = "It hands each failure to the transactions that wait for it, and these try again.",
         ["Broker: ShareStateWriter.RunWriteLoopAsync"] = "It hands each failure to the consumers that wait for it, and ends its share partition.",
+        ["Sql.Server: TableWriter.WriteBatchesAsync"] = "It hands each failure to the statements that wait for it.",
         ["Akka.Persistence: OldDeletionCheck.FindTraceOfSnapshotAsync"] = "It hands its failure to the recoveries that await it, and the next one searches again.",
     };
 
