@@ -89,9 +89,6 @@ internal sealed class FollowedTable : IAsyncDisposable
         return _copy.Count;
     }
 
-    /// <inheritdoc cref="TableCopy.SpillIfFull"/>
-    public void SpillIfFull() => _copy.SpillIfFull();
-
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();

@@ -194,10 +194,6 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         await Task.Delay(IdleTimeout / 10, stopping);
         Cache.DropIdle(IdleTimeout);
         await DropIdleTablesAsync();
-        foreach (var table in _tables.Values.Select(table => table.Value).Concat(_replaced.Keys))
-        {
-            table.SpillIfFull();
-        }
     }
 
     public async ValueTask DisposeAsync()

@@ -12,7 +12,8 @@ namespace Milena.Sql.Server.Running;
 /// </remarks>
 /// <param name="windowLength">The number of bytes of the window that ends each key.</param>
 /// <param name="state">As <see cref="SqlOptions.SharedState"/>.</param>
-internal sealed class TableCopy(string topic, int windowLength, ServiceMemory memory, StateMemory? state) : IDisposable
+internal sealed class TableCopy(string topic, int windowLength, ServiceMemory memory, StateMemory? state)
+    : IDisposable, ISpillable
 {
     private const string IoError = "58030";
 
@@ -33,6 +34,7 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
     private int _openSnapshots;
     private SqlException? _failure;
     private bool _isDisposed;
+    private bool _isHolder;
 
     /// <summary>
     /// A tombstone has to be kept, because it also deletes older rows that other partitions deliver later. False saves
@@ -45,6 +47,8 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
     /// there are none.
     /// </summary>
     public KeylessRecords? Keyless { get; private set; }
+
+    public long SpillableBytes => _heapBytes;
 
     /// <summary>An estimate of the number of keys, including deleted ones.</summary>
     public long Count
@@ -76,6 +80,7 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
                 foreach (var record in records)
                 {
                     StoreRecord(record);
+                    TakeMemoryFromOthersIfFull();
                     MoveToDiskIfFull();
                 }
             }
@@ -86,22 +91,18 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
         }
     }
 
-    /// <summary>Frees the memory of a copy that gets no records, if other state needs it.</summary>
-    /// <exception cref="SqlException">The disk has failed.</exception>
-    public void SpillIfFull()
+    public void TrySpill() => _lock.RunIfIdle(() =>
     {
-        lock (_lock)
+        try
         {
-            try
-            {
-                MoveToDiskIfFull();
-            }
-            catch (StreamsException e)
-            {
-                throw Fail(e);
-            }
+            MoveToDiskIfFull();
         }
-    }
+        catch (StreamsException e)
+        {
+            // The error belongs to the readers of this table, and not to the query that needs the memory.
+            Fail(e);
+        }
+    });
 
     /// <summary>Hides the records that retention or DeleteRecords has removed from the log.</summary>
     public void DropBelow(IEnumerable<KeyValuePair<TopicPartition, long>> logStarts)
@@ -295,10 +296,29 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
         }
         else
         {
+            BecomeHolder(state);
             state.Add(bytes);
         }
 
         _heapBytes += bytes;
+    }
+
+    private void BecomeHolder(StateMemory shared)
+    {
+        if (!_isHolder)
+        {
+            shared.Budget.AddHolder(this);
+            _isHolder = true;
+        }
+    }
+
+    /// <summary>A copy never returns from the disk, so a small one lets larger state go there first.</summary>
+    private void TakeMemoryFromOthersIfFull()
+    {
+        if (state is { IsFull: true } && _heapBytes > state.MinSpillBytes)
+        {
+            state.Budget.SpillLargerHolder(_heapBytes);
+        }
     }
 
     private void MoveToDiskIfFull()
@@ -319,6 +339,7 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
 
     private void ReleaseHeap()
     {
+        state?.Budget.RemoveHolder(this);
         state?.Add(-_heapBytes);
         _budget.Dispose();
         _heapBytes = 0;

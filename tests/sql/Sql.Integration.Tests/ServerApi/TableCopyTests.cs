@@ -137,7 +137,7 @@ public sealed class TableCopyTests : IDisposable
         copy.Apply([.. Keys.Select(key => new StoredRecord(key, [1], 0))]);
         state.Add(MaxBytes);
         Assert.True(state.IsFull);
-        copy.SpillIfFull();
+        state.Budget.SpillLargerHolder(ownBytes: 0);
         Assert.False(state.IsFull);
         Assert.Equal(Keys.Length, ReadRows(copy, key: null).Count);
     }
