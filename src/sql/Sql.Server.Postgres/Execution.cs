@@ -1,6 +1,7 @@
 using System.Globalization;
 using Milena.Platform;
 using Milena.Sql.Server.Commands;
+using Milena.Sql.Server.Postgres.Dialects;
 using static Milena.Sql.Server.Postgres.PgStatement;
 
 namespace Milena.Sql.Server.Postgres;
@@ -103,6 +104,7 @@ internal sealed class Execution(
     {
         // The cursor may hold a row that was computed before the user's permission was revoked.
         rows.Access?.Check();
+        rows.SendNotice(output);
         using var ending = rows.EndWith(cancellation);
         using var timeoutSource = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         if (rows.IsPush && fetch?.Timeout is { } timeout)
@@ -197,13 +199,14 @@ internal sealed class Execution(
         // DDL takes effect immediately and cannot be rolled back.
         RejectInTransactionBlock(define.Tag);
         session.CheckWritable(define.Tag);
-        if (session.Node.Engine.Parse(define.Text) is not [var statement] || CommandId.Of(statement) is null)
+        var definition = new DefinitionDialect(session).Choose(define.Text);
+        if (CommandId.Of(definition.Statement) is null)
         {
             throw SqlError.Of(SqlError.FeatureNotSupported, $"{define.Tag} is not supported here. Use 'milena sql'.");
         }
 
         await session.WriteRowsAsync(closing);
-        await new ViewCommands(session).SubmitAsync(statement, output, cancellation);
+        await new DefinitionCommand(session, output).RunAsync(definition, cancellation);
         return define.Tag;
     }
 

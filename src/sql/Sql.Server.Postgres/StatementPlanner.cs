@@ -7,6 +7,7 @@ using Milena.Sql.Postgres.Analysis;
 using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Server.Postgres.Catalogs;
+using Milena.Sql.Server.Postgres.Dialects;
 using Milena.Sql.Server.Running;
 using Milena.Sql.Types;
 using static Milena.Sql.Server.Postgres.PgStatement;
@@ -151,7 +152,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             case Pull pull:
                 return GetResultColumns(await PlanPullQueryAsync(pull.Select, context, new ReadAccess(session.Rights)));
             case Push push:
-                return DescribePush(PushTexts.Read(push.Text, session, context));
+                return DescribePush(new PushDialect(session, context).Choose(push.Text).Statement);
             case ExplainPlan:
                 return ExplainPlan.Columns;
             case Show show:
@@ -186,7 +187,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
 
     private async Task<Cursor> OpenPushQueryAsync(Push push, PgContext context, CancellationTokenSource ending)
     {
-        var select = PushTexts.Read(push.Text, session, context);
+        var (select, notice) = new PushDialect(session, context).Choose(push.Text);
         var stream = await Api.QueryEndpoint.StartQueryAsync(
             session.Node, push.Text, session.Settings.OfQueries, session.Rights, ending.Token, select);
         var changes = stream.Rows.Select(row => row.Values);
@@ -197,6 +198,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
 
         var cursor = new Cursor([.. stream.Columns.Select(WithPostgresName)], changes, context, ending)
         {
+            Notice = notice,
             IsPush = true,
             IsEndless = stream.Limit is null,
             Dropped = stream.Dropped,

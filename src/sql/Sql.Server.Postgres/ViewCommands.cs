@@ -146,8 +146,8 @@ internal sealed class ViewCommands(ClientSession session)
                 IfNotExists: false,
                 new Dictionary<string, object?>(),
                 new ViewQuery(pull.Select.Text, IsPostgres: true)),
-            PgStatement.Push push => PushTexts.Read(push.Text, session, context),
-            PgStatement.Define define => session.Node.Engine.Parse(define.Text)[0],
+            PgStatement.Push push => new Dialects.PushDialect(session, context).Choose(push.Text).Statement,
+            PgStatement.Define define => new Dialects.DefinitionDialect(session).Choose(define.Text).Statement,
             ViewCommand command => command.Statement,
             _ => throw SqlError.Of(
                 SqlError.FeatureNotSupported, "EXPLAIN takes a query, a CREATE that has one, or the id of a query"),

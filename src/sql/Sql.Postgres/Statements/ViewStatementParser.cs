@@ -33,6 +33,18 @@ internal sealed class ViewStatementParser : PgParser
         }
     }
 
+    /// <summary>Reads CREATE TABLE … AS, which has the syntax of CREATE MATERIALIZED VIEW.</summary>
+    /// <inheritdoc cref="Read"/>
+    public static CreateView ReadTableAs(string text)
+    {
+        var parser = new ViewStatementParser(text);
+        var start = parser.Current.Start;
+        parser.Expect("CREATE", "TABLE");
+        var create = parser.ParseCreateView() with { IsPostgresTable = true, Text = parser.GetTextFrom(start) };
+        parser.ExpectEnd();
+        return create;
+    }
+
     private Statement ReadStatement()
     {
         if (Current.Is("ALTER") || Peek().Is("OR"))

@@ -58,7 +58,12 @@ internal sealed record SavedViewQuery(
 
         var sink = query.Sink;
         var exactColumns = ParseExactColumns(sink);
-        var text = new ViewQuery(Query, Dialect == Postgres) { TimeZone = TimeZone, SearchPath = SearchPath };
+        var text = new ViewQuery(Query, Dialect == Postgres)
+        {
+            TimeZone = TimeZone,
+            SearchPath = SearchPath,
+            ComparesJsonbAsText = Version == 1,
+        };
         var grace = GraceMs is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
         return query with
         {

@@ -360,6 +360,8 @@ internal sealed class Engine(
             throw SqlError.Of(
                 SqlError.WrongObjectType,
                 $"{drop.Name} is a materialized view. Use DROP MATERIALIZED VIEW, which deletes its topic too."),
+        // PostgreSQL's CREATE TABLE … AS gives a stream if its rows are only added.
+        { IsMaintained: true, IsTable: false, View: null } => new RemoveSource(drop.Name, false, drop.DeletesTopic),
         var source => new RemoveSource(drop.Name, drop.IsView ? source.IsTable : drop.IsTable, drop.DeletesTopic),
     };
 

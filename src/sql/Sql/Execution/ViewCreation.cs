@@ -14,11 +14,11 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
     private const string TableJoinHint =
         " There, a join with a table is no lookup: it revises its results when the table changes.";
 
-    /// <param name="plannerLimitation">
-    /// Why ksqlDB's planner rejected the query; null if its syntax alone requires the view planner.
+    /// <param name="checkLimitations">
+    /// Throws why ksqlDB's planner cannot run the query; null if its syntax alone requires the view planner.
     /// </param>
     /// <exception cref="SqlException">The statement is invalid.</exception>
-    public AddQuery Prepare(CreateView create, SqlException? plannerLimitation = null)
+    public AddQuery Prepare(CreateView create, Action? checkLimitations = null)
     {
         var properties = new ViewProperties(create);
         create = create with { Query = properties.Query };
@@ -27,7 +27,8 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         var planned = PlanView(create, options);
         if (create.IsTable is { } isTable && isTable != planned.Plan.IsTable)
         {
-            throw plannerLimitation ?? CreateWrongKindError(create, planned.Plan.IsTable);
+            checkLimitations?.Invoke();
+            throw CreateWrongKindError(create, planned.Plan.IsTable);
         }
 
         var sink = properties.ApplyTo(
@@ -35,7 +36,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         {
             Registry = host.Schemas,
             Text = create.Text,
-            View = create.IsMaterializedView ? new ViewDefinition(create.Query.Text) : null,
+            View = create.IsMaterializedView && !create.IsPostgresTable ? new ViewDefinition(create.Query.Text) : null,
         };
         ValidateSink(sink, create.IsMaterializedView);
         // Some errors surface only while the topology is built. Build it before creating the topic, so that a failed
@@ -62,6 +63,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
             PlannedView = (planned, topology),
             Expected = sources.ToDictionary(source => source.Name, source => source.Schema),
             AdoptedSettings = isNewTopic ? null : topicSettings,
+            Settings = properties.AddDefaultsTo(settings),
         };
 
         int GetPartitionCount(string topic)

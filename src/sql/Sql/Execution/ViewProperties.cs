@@ -24,7 +24,12 @@ internal sealed partial class ViewProperties
     public ViewProperties(CreateView create)
     {
         _create = create;
-        var allowedNames = create.IsMaterializedView ? MaterializedViewProperties : StreamAndTableProperties;
+        string[] allowedNames = create switch
+        {
+            { IsPostgresTable: true } => [.. StreamAndTableProperties, CreateView.DialectOption],
+            { IsMaterializedView: true } => MaterializedViewProperties,
+            _ => StreamAndTableProperties,
+        };
         if (create.Properties.Keys.FirstOrDefault(
             name => !allowedNames.Contains(name, StringComparer.OrdinalIgnoreCase))
             is { } unknown)
@@ -35,7 +40,8 @@ internal sealed partial class ViewProperties
         }
 
         Common = new SourceProperties(
-            create.Properties.Where(property => property.Key.ToUpperInvariant() is not (GracePeriod or TimeZone))
+            create.Properties
+                .Where(pair => pair.Key.ToUpperInvariant() is not (GracePeriod or TimeZone or CreateView.DialectOption))
                 .ToDictionary(StringComparer.OrdinalIgnoreCase));
     }
 
@@ -86,6 +92,13 @@ internal sealed partial class ViewProperties
 
             return _create.Query with { TimeZone = zone };
         }
+    }
+
+    /// <summary>PostgreSQL's CREATE TABLE … AS has all rows of its query, unless a setting says otherwise.</summary>
+    public SqlSettings AddDefaultsTo(SqlSettings settings)
+    {
+        const string OffsetReset = "auto.offset.reset";
+        return _create.IsPostgresTable ? settings.With(OffsetReset, settings[OffsetReset] ?? "earliest") : settings;
     }
 
     public string GetSinkTopic(SqlSettings settings) => Common.Topic ?? settings.TopicPrefix + _create.Name;

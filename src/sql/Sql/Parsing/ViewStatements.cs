@@ -11,6 +11,11 @@ internal sealed record ViewQuery(string Text, bool IsPostgres)
     public string TimeZone { get; init; } = "UTC";
 
     public string SearchPath { get; init; } = "public";
+
+    /// <summary>
+    /// Whether the jsonb values 1.0 and 1 differ, as in release 0.4.0. The state and keys of its views depend on that.
+    /// </summary>
+    public bool ComparesJsonbAsText { get; init; }
 }
 
 /// <summary>
@@ -23,7 +28,15 @@ internal sealed record CreateView(
     string Name, bool? IsTable, bool IfNotExists, IReadOnlyDictionary<string, object?> Properties, ViewQuery Query)
     : Statement
 {
+    /// <summary>The option by which the text of CREATE TABLE … AS has PostgreSQL's meaning on every port.</summary>
+    public const string DialectOption = "DIALECT";
+
     public bool IsMaterializedView => IsTable is null;
+
+    /// <summary>
+    /// True for PostgreSQL's CREATE TABLE … AS. It is planned as a materialized view, but is none in the catalog.
+    /// </summary>
+    public bool IsPostgresTable { get; init; }
 
     /// <summary>Names that override those of the leading result columns, spelled as in the query's dialect.</summary>
     public IReadOnlyList<string> Columns { get; init; } = [];

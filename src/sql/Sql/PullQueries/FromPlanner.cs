@@ -9,6 +9,7 @@ namespace Milena.Sql.PullQueries;
 internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, FunctionCatalog functions, Run run)
 {
     private readonly HashSet<string> _sourceNames = [];
+    private readonly HashSet<string> _optionalSources = [];
 
     /// <summary>
     /// The names of all columns that the SELECT uses. The other columns of its sources are not decoded.
@@ -19,6 +20,7 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
     /// <summary>The rows of FROM, its joins and WHERE.</summary>
     public Relation Plan(Query query)
     {
+        _optionalSources.UnionWith(WholeRows.FindOptionalSources(query.From, query.Joins));
         var from = PlanJoins(query.From, query.Joins);
         return from.Filter(ResolveConditions(query.Where, from.Scope, "WHERE"));
     }
@@ -62,18 +64,12 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
     /// </summary>
     private Computed? FindWholeRowReference(ColumnReference reference, Scope scope)
     {
-        var columns = scope.Columns.Where(column => column.Source == reference.Name && column.Label is not null)
-            .ToList();
-        if (!functions.Dialect.Rules.HasStandardNames || reference.Source is not null || columns.Count == 0)
+        if (!functions.Dialect.Rules.HasStandardNames || reference.Source is not null)
         {
             return null;
         }
 
-        var type = new StructType([.. columns.Select(column => (column.Label!, column.Type))]);
-        return new Computed(
-            "row",
-            [.. columns.Select(column => new ColumnReference(column.Source, column.Name))],
-            values => new Compiled(type, row => values.Select(value => value.Evaluate(row)).ToArray()));
+        return WholeRows.Find(reference.Name, scope, _optionalSources.Contains(reference.Name));
     }
 
     /// <summary>
