@@ -30,9 +30,11 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     {
         if (movesStreams
             && ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false)
-                is { } limitation)
+                is not null)
         {
-            return new ViewCreation(catalog, settings, host).Prepare(ViewRouter.ToViewStatement(create), limitation);
+            return new ViewCreation(catalog, settings, host).Prepare(
+                ViewRouter.ToViewStatement(create),
+                () => ViewRouting.CheckLimitations(create.Query, catalog, settings.Functions));
         }
 
         var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams).Plan(create.Query);
