@@ -32,6 +32,9 @@ internal interface IPgSession
 
     PgStyles Styles => PgStyles.Default;
 
+    /// <inheritdoc cref="ViewQuery.ComparesJsonbAsText"/>
+    bool ComparesJsonbAsText => false;
+
     /// <summary>The text of the running statement, possibly truncated.</summary>
     string Query => "";
 

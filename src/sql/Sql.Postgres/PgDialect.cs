@@ -54,8 +54,12 @@ internal sealed class PgDialect(PgContext context) : IDialect
         IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions) =>
         PgProjection.ResolveSelectList(items, scope, all, functions);
 
-    public (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place) =>
-        _casts.Unify([left, right], place);
+    public (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place)
+    {
+        var (type, values) = _casts.Unify([left, right], place);
+        // IN only compares its values. The other places show them.
+        return (type, place == "IN" ? Array.ConvertAll(values, value => _casts.CastToKey(value, type)) : values);
+    }
 
     /// <remarks>character(n) values cannot be hash keys, because comparisons ignore their trailing spaces.</remarks>
     public (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right)
@@ -66,7 +70,7 @@ internal sealed class PgDialect(PgContext context) : IDialect
             return null;
         }
 
-        return (_casts.CastTo(left, commonType), _casts.CastTo(right, commonType));
+        return (_casts.CastToKey(left, commonType), _casts.CastToKey(right, commonType));
     }
 
     public SqlType RecordTypeOf(SqlType type)

@@ -2,6 +2,7 @@ using System.Collections;
 using Milena.Sql.Analysis;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.Analysis;
 
@@ -53,6 +54,18 @@ internal sealed partial class PgCompiler
         // If real is mixed with another numeric type, use double precision, because real would lose digits.
         var type = PgCasts.FindCommonType(first, second);
         return type == PgTypes.Real && first != second ? SqlType.Double : type;
+    }
+
+    /// <summary>Casts a value so that equal values have one representation, which is not fit to be shown.</summary>
+    public Compiled CastToKey(Compiled value, SqlType type)
+    {
+        value = CastTo(value, type);
+        if (!JsonbEquality.AppliesTo(type) || context.Session.ComparesJsonbAsText)
+        {
+            return value;
+        }
+
+        return CreateStrictCall(type, value, CallGuard.GuardConversion(type, JsonbEquality.ToKey, Growth.Parsing));
     }
 
     private static SqlException CreateUndefinedOperatorError(string sign, Compiled? left, Compiled right)
@@ -122,12 +135,28 @@ internal sealed partial class PgCompiler
 
     private Compiled CompileNullTest(Expression expression, bool isNull)
     {
-        var operands = expression is RowOf row ? row.Items : [expression];
-        var tests = operands.Select(Compile).Select(CreateTest).ToArray();
+        var tests = CompileNullTestOperands(expression).Select(CreateTest).ToArray();
         return tests is [var only] ? only : CompileAndOr(decisive: false, tests);
 
         Compiled CreateTest(Compiled value) =>
             CreateExpression(SqlType.Boolean, [value], input => Box((value.Evaluate(input) is null) == isNull));
+    }
+
+    /// <summary>A row is null if all its fields are, and not null if none is. A STRUCT is one value.</summary>
+    private IEnumerable<Compiled> CompileNullTestOperands(Expression expression)
+    {
+        if (expression is RowOf row)
+        {
+            return row.Items.Select(Compile);
+        }
+
+        var value = Compile(expression);
+        if (expression is Computed { Text: WholeRows.Text } && value.Type is StructType type)
+        {
+            return type.Fields.Select((_, index) => CompileFieldAccess(value, index));
+        }
+
+        return [value];
     }
 
     private Compiled CompileBinary(Binary binary)
@@ -206,7 +235,7 @@ internal sealed partial class PgCompiler
 
     /// <summary>Casts a value for a comparison. The spaces that pad a <c>character(n)</c> do not count.</summary>
     private Compiled CastForComparison(Compiled value, SqlType type) =>
-        type == PgTypes.Bpchar ? CastTo(CastTo(value, type), SqlType.String) : CastTo(value, type);
+        type == PgTypes.Bpchar ? CastTo(CastTo(value, type), SqlType.String) : CastToKey(value, type);
 
     /// <summary>
     /// PostgreSQL sorts NaN above all numbers, whereas .NET sorts it below, so the comparison is reversed for NaN.
@@ -409,7 +438,7 @@ internal sealed partial class PgCompiler
         var canUseSet = array.IsConstant && isMembershipTest && value.Type is not StructType;
         if (canUseSet && FindCommonType(value, item) is { } type && type != PgTypes.Bpchar)
         {
-            var isMember = CompileSetLookup(CastTo(value, type), CastTo(array, new ArrayType(type)));
+            var isMember = CompileSetLookup(CastToKey(value, type), CastToKey(array, new ArrayType(type)));
             return quantified.IsAll ? CompileNot(isMember) : isMember;
         }
 

@@ -216,7 +216,7 @@ internal partial class PgParser
     {
         if (!TryTake("IS"))
         {
-            return NegateIf(Take().Is("NOTNULL"), new IsNull(left));
+            return CreateNullTest(left, isNot: Take().Is("NOTNULL"));
         }
 
         var isNot = TryTake("NOT");
@@ -235,13 +235,18 @@ internal partial class PgParser
             throw Wrong();
         }
 
-        // A row with both nulls and values is neither NULL nor NOT NULL.
-        if (isNot && left is RowOf)
+        return CreateNullTest(left, isNot);
+    }
+
+    private static Expression CreateNullTest(Expression value, bool isNot)
+    {
+        // A row with both nulls and values is neither NULL nor NOT NULL. A plain name may stand for a source's row.
+        if (isNot && value is RowOf or ColumnReference { Source: null })
         {
-            return new Unary("IS NOT NULL", left);
+            return new Unary("IS NOT NULL", value);
         }
 
-        return NegateIf(isNot, new IsNull(left));
+        return NegateIf(isNot, new IsNull(value));
     }
 
     private Expression ParsePredicate(Expression left)

@@ -26,6 +26,8 @@ internal sealed class ViewSession(ViewQuery query) : IPgSession
 
     public DateTimeOffset TransactionStart => throw CreateDependencyError("the current time");
 
+    public bool ComparesJsonbAsText => query.ComparesJsonbAsText;
+
     public IEnumerable<string> SettingNames => [SearchPath, TimeZone];
 
     public static SqlException CreateDependencyError(string what) =>

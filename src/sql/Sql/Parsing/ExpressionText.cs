@@ -19,6 +19,8 @@ internal static class ExpressionText
         Literal { Value: null } => "NULL",
         Literal literal => FormatLiteral(literal.Value),
         ColumnReference reference => reference.ToString(),
+        // Both spellings have one text, because stored views share the state of aggregates whose texts are equal.
+        Unary { Operator: "IS NOT NULL", Operand: ColumnReference column } => Of(new Unary("NOT", new IsNull(column))),
         Unary unary => $"({unary.Operator} {Of(unary.Operand)})",
         Binary binary => $"({Of(binary.Left)} {binary.Operator} {Of(binary.Right)})",
         Between between => $"({Of(between.Value)} BETWEEN {Of(between.Low)} AND {Of(between.High)})",
