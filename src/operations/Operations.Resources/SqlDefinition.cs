@@ -39,7 +39,8 @@ internal sealed partial class SqlDefinition
             RemoveWords(kindIndex + 1, 3);
         }
 
-        if (_words is ["CREATE", "MATERIALIZED", ..])
+        var namesDialect = _words.TakeWhile(word => word != "AS").Zip(_words.Skip(1)).Contains(("DIALECT", "="));
+        if (_words is ["CREATE", "MATERIALIZED", ..] || namesDialect)
         {
             // In PostgreSQL's dialect, "orders" and public.orders both mean ORDERS.
             for (var index = 0; index < _words.Count; index++)
@@ -54,7 +55,8 @@ internal sealed partial class SqlDefinition
 
         for (var at = _words.Count - 2; at > 0; at--)
         {
-            if (_words[at] == "PUBLIC" && _words[at + 1] == "." && _words[at - 1] is "VIEW" or "FROM" or "JOIN")
+            if (_words[at] == "PUBLIC" && _words[at + 1] == "."
+                && _words[at - 1] is "VIEW" or "TABLE" or "FROM" or "JOIN")
             {
                 RemoveWords(at, 2);
             }

@@ -38,6 +38,9 @@ internal sealed class Cursor(
     /// <summary>Whether the query is a push query, whose rows are sent as they arrive.</summary>
     public bool IsPush { get; init; }
 
+    /// <summary>Names the query's dialect; null if there is nothing to say, or it has been sent.</summary>
+    public string? Notice { private get; set; }
+
     /// <summary>Whether it is a push query without a limit.</summary>
     public bool IsEndless { get; init; }
 
@@ -100,6 +103,15 @@ internal sealed class Cursor(
 
         _moveNext = null;
         return _rows.Current;
+    }
+
+    public void SendNotice(Output output)
+    {
+        if (Notice is { } notice)
+        {
+            output.Report("NOTICE", States.Success, notice);
+            Notice = null;
+        }
     }
 
     /// <summary>Cancels the query if the statement that is reading from the cursor is canceled.</summary>

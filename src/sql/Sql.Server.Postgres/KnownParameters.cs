@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Milena.Sql.Postgres.Types;
+using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres;
 
@@ -46,6 +47,7 @@ internal static class KnownParameters
         "application_name=",
         "search_path=\"$user\", public",
         "role=none",
+        $"{DialectSetting.Name}={DialectSetting.Auto}",
         $"{PgStyles.DateStyle}=ISO, MDY",
         $"{PgStyles.IntervalStyle}=postgres",
         $"{PgStyles.ByteaOutput}=hex",

@@ -19,7 +19,7 @@ internal abstract record PgStatement
     /// <summary>A query without EMIT, which returns a finite result.</summary>
     public sealed record Pull(Select Select) : PgStatement;
 
-    /// <summary>A query with EMIT, in ksqlDB's dialect.</summary>
+    /// <summary>A query with EMIT, in either dialect.</summary>
     public sealed record Push(string Text) : PgStatement;
 
     /// <summary>A statement in ksqlDB's dialect that changes streams, tables or queries.</summary>

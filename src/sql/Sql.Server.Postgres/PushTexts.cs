@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
+using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
-using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.Types;
@@ -15,40 +15,37 @@ namespace Milena.Sql.Server.Postgres;
 /// </summary>
 internal static class PushTexts
 {
-    /// <summary>
-    /// Parses a push query and chooses its dialect. The PostgreSQL dialect is used if the query has syntax that ksqlDB
-    /// does not support. It is also used if the query reads a materialized view and is valid PostgreSQL, so that the
-    /// view's columns keep their PostgreSQL types. Otherwise the ksqlDB dialect is used.
-    /// </summary>
-    /// <exception cref="SqlException">The text is no push query, or a parameter has no value.</exception>
-    public static Select Read(string text, ClientSession session, PgContext context)
-    {
-        var engine = session.Node.Engine;
-        var select = ParsePushQuery(SubstituteParameters(text, _ => "NULL"));
-        var query = ViewRouter.Convert(select).View!;
-        if (!query.IsPostgres && !ReadsView(query, context))
-        {
-            return ParsePushQuery(BindKsqlParameters(text, context.Parameters));
-        }
+    /// <summary>Parses a push query as ksqlDB's API would, with null for each parameter.</summary>
+    /// <exception cref="SqlException">The text is no push query.</exception>
+    public static Select ReadUnbound(string text, Engine engine) =>
+        ParsePushQuery(SubstituteParameters(text, _ => "NULL"), engine);
 
+    /// <exception cref="SqlException">A parameter has no value, or ksqlDB's dialect does not take it.</exception>
+    public static Select BindForKsql(string text, Engine engine, PgParameters parameters) =>
+        ParsePushQuery(BindKsqlParameters(text, parameters), engine);
+
+    /// <param name="unbound">The result of <see cref="ReadUnbound"/>.</param>
+    /// <exception cref="SqlException">A parameter has no value.</exception>
+    public static Select BindForPostgres(string text, Select unbound, ClientSession session, PgContext context)
+    {
         var bound = SubstituteParameters(text, number => FormatPostgresLiteral(number, context));
-        query = ViewRouter.Convert(select with { View = null, Text = bound }).View! with { IsPostgres = true };
-        return select with
+        var query = ViewRouter.Convert(unbound with { View = null, Text = bound }).View! with { IsPostgres = true };
+        return unbound with
         {
             View = ViewCommands.WithSessionSettings(query, session),
             HasExactTypes = true,
             Text = bound,
         };
+    }
 
-        Select ParsePushQuery(string push)
+    private static Select ParsePushQuery(string text, Engine engine)
+    {
+        if (engine.Parse(text) is not [Select { Expression: null } parsed])
         {
-            if (engine.Parse(push) is not [Select { Expression: null } parsed])
-            {
-                throw SqlError.Of(SqlError.SyntaxError, "EMIT belongs to a SELECT");
-            }
-
-            return parsed;
+            throw SqlError.Of(SqlError.SyntaxError, "EMIT belongs to a SELECT");
         }
+
+        return parsed;
     }
 
     /// <exception cref="SqlException">
@@ -79,21 +76,6 @@ internal static class PushTexts
             var type = parameters.TypeOf(number) ?? parameters.Infer(number, SqlType.String);
             return FormatKsqlLiteral(type, parameters.ValueOf(number));
         });
-    }
-
-    private static bool ReadsView(ViewQuery query, PgContext context)
-    {
-        try
-        {
-            return PgParser.ParseSelect(query.Text).Relations
-                .Any(relation => relation.Schema is null
-                    && context.Catalog.FindSource(PgSchemas.Public, relation.Name)?.View is not null);
-        }
-        catch (SqlException e) when (e.State != SqlError.OutOfMemory)
-        {
-            // The query uses ksqlDB-only syntax, such as WINDOW TUMBLING.
-            return false;
-        }
     }
 
     private static string FormatPostgresLiteral(int number, PgContext context)

@@ -224,6 +224,7 @@ internal sealed partial record SessionSettings(
         return name switch
         {
             TimeZone => PgZones.NormalizeSetting(value),
+            DialectSetting.Name => DialectSetting.Normalize(value),
             PgStyles.DateStyle or PgStyles.IntervalStyle or PgStyles.ByteaOutput or PgStyles.ExtraFloatDigits =>
                 PgStyles.NormalizeSetting(name, value, Current[name]) ?? throw CreateInvalidValueError(name, value),
             Isolation or DefaultPrefix + Isolation when IsolationLevels.Contains(lowerCase) => lowerCase,

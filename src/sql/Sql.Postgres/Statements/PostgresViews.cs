@@ -29,6 +29,19 @@ internal sealed class PostgresViews : IPostgresViews
 
     public Statement ReadStatement(string text) => ViewStatementParser.Read(text);
 
+    public CreateView ReadTableAs(string text)
+    {
+        var create = ViewStatementParser.ReadTableAs(text);
+        var dialect = create.Properties.GetValueOrDefault(CreateView.DialectOption) as string;
+        if (dialect is not null && !dialect.Equals("postgres", StringComparison.OrdinalIgnoreCase))
+        {
+            throw SqlError.Of(
+                SqlError.InvalidParameterValue, $"{CreateView.DialectOption} takes 'postgres', and not '{dialect}'.");
+        }
+
+        return create;
+    }
+
     public QueryExpression Parse(string query)
     {
         var select = PgParser.ParseSelect(query);

@@ -15,6 +15,9 @@ internal interface IPostgresViews
     /// <summary>Parses a statement about a materialized view.</summary>
     Statement ReadStatement(string text);
 
+    /// <summary>Parses PostgreSQL's CREATE TABLE … AS.</summary>
+    CreateView ReadTableAs(string text);
+
     QueryExpression Parse(string query);
 
     /// <summary>

@@ -54,7 +54,11 @@ internal sealed class PushPlan
     /// <summary>The name of the query's first source.</summary>
     public string Name => Sources is [var first, ..] ? first.Name : "VALUES";
 
-    private bool HasRowDiff => _view?.Plan is { IsTable: true, Keys.Count: 0 };
+    /// <summary>Whether the view planner runs the query.</summary>
+    public bool IsView => _view is not null;
+
+    /// <summary>Whether the last column is <see cref="RowDiff"/>.</summary>
+    public bool HasRowDiff => _view?.Plan is { IsTable: true, Keys.Count: 0 };
 
     /// <param name="check">Called for each source of a query for the view planner, and throws to deny access.</param>
     /// <exception cref="SqlException">The query is invalid.</exception>

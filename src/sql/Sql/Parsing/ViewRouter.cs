@@ -13,7 +13,8 @@ namespace Milena.Sql.Parsing;
 /// <remarks>
 /// The query of a CREATE TABLE, CREATE STREAM or EMIT CHANGES statement is treated as ksqlDB's dialect if it parses as
 /// a pull query, and as PostgreSQL's dialect otherwise. Statements that <see cref="Parser"/> accepts never reach the
-/// fallback, so their meaning is unaffected. The "head" of a CREATE statement is its text up to and including AS.
+/// fallback, so their meaning is unaffected, unless they have <see cref="CreateView.DialectOption"/>. The "head" of a
+/// CREATE statement is its text up to and including AS.
 /// </remarks>
 /// <param name="postgres">Null if only ksqlDB's dialect is available.</param>
 internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> types, IPostgresViews? postgres)
@@ -23,7 +24,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     {
         if (TryParseKsql(text, out var error) is { } statements)
         {
-            return statements;
+            return statements.ConvertAll(ApplyDialectOption);
         }
 
         var parts = StatementTexts.Split(text);
@@ -38,7 +39,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         {
             if (TryParseKsql(part, out var partError) is { } ksqlStatements)
             {
-                statements.AddRange(ksqlStatements);
+                statements.AddRange(ksqlStatements.Select(ApplyDialectOption));
                 continue;
             }
 
@@ -79,6 +80,13 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
         var (query, _) = ExtractQuery(push.Text, 0);
         return push with { View = new ViewQuery(query.Trim(), IsPostgres: false) };
+    }
+
+    /// <summary>Whether the WITH clause of a CREATE … AS statement names a dialect.</summary>
+    public static bool HasDialectOption(string text)
+    {
+        var head = Lexer.Read(text[..FindEndOfHead(text)]);
+        return head.Zip(head.Skip(1)).Any(pair => pair.First.Is(CreateView.DialectOption) && pair.Second.Is("="));
     }
 
     private static CreateView BuildCreateView(CreateAs head, ViewQuery query, string text)
@@ -138,6 +146,14 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
             }
         });
 
+    private Statement ApplyDialectOption(Statement statement) => statement switch
+    {
+        Explain { Explained: { } explained } explain => explain with { Explained = ApplyDialectOption(explained) },
+        CreateAs { IsTable: true } when postgres is not null && HasDialectOption(statement.Text) =>
+            postgres.ReadTableAs(statement.Text),
+        _ => statement,
+    };
+
     private List<Statement>? TryParseKsql(string text, out SqlException? error)
     {
         try
@@ -181,6 +197,11 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
     private CreateView? ReadCreate(string text, string statementText, SqlException error)
     {
+        if (HasDialectOption(text))
+        {
+            return postgres?.ReadTableAs(text);
+        }
+
         var end = FindEndOfHead(text);
         // A placeholder query lets ksqlDB's parser read the head alone.
         if (TryParseKsql($"{text[..end]} SELECT * FROM t", out _) is not [CreateAs head])

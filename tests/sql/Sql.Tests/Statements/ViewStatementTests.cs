@@ -48,6 +48,14 @@ public sealed class ViewStatementTests : IDisposable
         "STREAM `x` AS SELECT n::numeric AS \"Exact\", $$-$$ AS sign FROM s",
         "postgres",
         "`Exact` DOUBLE, `SIGN` STRING")]
+    [InlineData(
+        "TABLE x WITH (dialect='postgres') AS SELECT k, SUM(n) FROM s GROUP BY k",
+        "postgres",
+        "`K` STRING KEY, `SUM` BIGINT")]
+    [InlineData(
+        "TABLE \"public\".x (a, b) WITH (dialect = 'postgres') AS (SELECT n, k FROM s)",
+        "postgres",
+        "`A` INTEGER, `B` STRING")]
     public void A_query_gets_the_first_planner_and_dialect_that_takes_its_syntax(
         string statement, string planner, string schema)
     {
@@ -112,6 +120,8 @@ public sealed class ViewStatementTests : IDisposable
     [InlineData(
         "CREATE TABLE x (k STRING PRIMARY KEY, n BIGINT) WITH (KAFKA_TOPIC='KEYED', FORMAT='JSON')",
         "CREATE SOURCE TABLE")]
+    [InlineData("CREATE TABLE x WITH (dialect='mysql') AS SELECT * FROM t", "takes 'postgres'")]
+    [InlineData("CREATE MATERIALIZED VIEW x WITH (dialect='postgres') AS SELECT * FROM t", "not DIALECT")]
     [InlineData("INSERT INTO keyed VALUES ('a', 1)", "takes no INSERT")]
     [InlineData("ALTER TABLE keyed ADD COLUMN more INT", "takes no ALTER")]
     [InlineData("DROP MATERIALIZED VIEW t", "Use DROP TABLE")]
@@ -168,6 +178,18 @@ public sealed class ViewStatementTests : IDisposable
         var push = PushPlan.Of(
             (Select)_engine.Parse("SELECT * FROM timed EMIT CHANGES;")[0], _engine.Catalog, _engine.Functions);
         Assert.Equal(["ROWTIME", "WINDOWSTART"], push.Columns.Select(column => column.Name));
+    }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public void A_view_of_an_earlier_release_keeps_its_equality_of_jsonb(bool isEarlier, int rows)
+    {
+        const string Statement = "CREATE MATERIALIZED VIEW x AS SELECT n FROM s WHERE to_jsonb(n) = '2.0'";
+        var create = (CreateView)_engine.Parse(Statement)[0];
+        _engine.Execute(create with { Query = create.Query with { ComparesJsonbAsText = isEarlier } });
+        Run("INSERT INTO s (n) VALUES (2);");
+        Assert.Equal(rows, _host.Records.Count(record => record.Topic == "X"));
     }
 
     public void Dispose() => _host.Dispose();
