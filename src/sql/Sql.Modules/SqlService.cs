@@ -5,6 +5,7 @@ using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Host.Remote;
 using Milena.Sql.Server;
+using Milena.Sql.Server.Postgres;
 using Milena.Streams;
 using ResourceType = Milena.Metadata.Image.ConfigResourceType;
 
@@ -68,6 +69,7 @@ internal sealed class SqlService(
     {
         _shutdown = null;
         Server = await SqlServer.BindAsync(listen, WithNodeSettings(ReadOptions()), Node.Logs, Node.Http.Security);
+        Server.AcceptPostgresOverHttp();
         _client = Node.CreateClient(Name);
         Server.Open(_client, schemas.Current(), schemas.Current);
         _countLostLogEntries = Server.CountLostLogEntries;

@@ -23,6 +23,9 @@ internal sealed class Output(Stream stream, CancellationToken closing)
     /// <summary>False after a failed flush, because the client may have received a partial message.</summary>
     public bool IsIntact { get; private set; } = true;
 
+    /// <summary>Gets the severity and text of each report, for a client that does not read these messages.</summary>
+    public Action<string, string>? OnReport { get; init; }
+
     /// <summary>Starts a message, with a placeholder for the length that <see cref="End"/> fills in.</summary>
     public Output Begin(char type)
     {
@@ -42,6 +45,7 @@ internal sealed class Output(Stream stream, CancellationToken closing)
     /// <summary>Writes an ErrorResponse, or a NoticeResponse for the severities WARNING and NOTICE.</summary>
     public void Report(string severity, string state, string message, string? hint = null, int? position = null)
     {
+        OnReport?.Invoke(severity, message);
         var type = severity is "ERROR" or "FATAL" ? 'E' : 'N';
         // Each field is a string whose first character identifies it. A zero byte ends the list.
         Begin(type).Text("S" + severity).Text("V" + severity).Text("C" + state).Text("M" + message);

@@ -1,11 +1,18 @@
 using System.Net;
 using Milena.Http;
+using Milena.Sql.Server.Postgres.OverHttp;
 
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>Adds PostgreSQL's protocol to a <see cref="SqlServer"/>.</summary>
 public static class PostgresProtocol
 {
+    /// <summary>
+    /// Lets HTTP requests choose PostgreSQL's dialect with the property <c>milena.dialect</c>. Call it before
+    /// <see cref="SqlServer.Open"/>.
+    /// </summary>
+    public static void AcceptPostgresOverHttp(this SqlServer server) => server.Postgres = new PostgresRequests();
+
     /// <summary>
     /// Starts a listener for the PostgreSQL protocol, using the HTTP interface's TLS and audit settings. The listener
     /// stops when the server stops.

@@ -38,6 +38,12 @@ public sealed class SqlServer : IAsyncDisposable
     internal HttpSecurity? Security { get; }
 
     /// <summary>
+    /// Serves requests in PostgreSQL's dialect; null if they are refused. Its project references this one, so it is set
+    /// afterwards. No request is served before <see cref="Open"/>.
+    /// </summary>
+    internal IPostgresRequests? Postgres { get; set; }
+
+    /// <summary>
     /// Starts listening on the address. Requests are rejected until <see cref="Open"/> has been called and the stored
     /// statements have been replayed.
     /// </summary>
@@ -53,7 +59,7 @@ public sealed class SqlServer : IAsyncDisposable
 
         options = options with { HasTls = security?.Tls is not null, SharedState = options.OpenSharedState() };
         var server = new SqlServer(options, logs ?? NullLoggerFactory.Instance, security);
-        var api = new HttpApi("SQL", [], routes => SqlRoutes.Map(routes, server.WaitForNodeAsync))
+        var api = new HttpApi("SQL", [], routes => SqlRoutes.Map(routes, server.WaitForNodeAsync, server.GetPostgres))
         {
             HasHttp2 = true,
             NeedsClusterRights = true,
@@ -103,6 +109,9 @@ public sealed class SqlServer : IAsyncDisposable
             await node.DisposeAsync();
         }
     }
+
+    private IPostgresRequests GetPostgres() => Postgres
+        ?? throw new ApiException(ApiException.BadRequest, "This server takes only ksqlDB's dialect over HTTP.");
 
     /// <summary>By default, a server that listens on all interfaces advertises its machine's name.</summary>
     private string GetAdvertisedAddress(Uri listen)

@@ -15,6 +15,9 @@ internal static class ApiValues
     {
         switch (value, type)
         {
+            case (string json, EncodedType):
+                writer.WriteRawValue(json, skipInputValidation: true);
+                break;
             case (not null, _) when IsTime(type):
                 writer.WriteStringValue(Values.TextOf(value, type));
                 break;

@@ -8,27 +8,41 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>Streams the results of SELECT and PRINT.</summary>
-internal static class QueryEndpoint
+/// <param name="postgres">Returns what serves the requests in PostgreSQL's dialect.</param>
+internal sealed class QueryEndpoint(Func<IPostgresRequests> postgres)
 {
     /// <summary><c>POST /query</c></summary>
-    public static async Task QueryAsync(HttpContext context, SqlNode node)
-    {
-        var request = await KsqlRequest.ReadAsync(context);
-        await SendQueryResultAsync(
-            context,
-            node,
-            request.Text,
-            request.Settings,
-            NegotiateFormat(context, ResponseFormat.Objects, ResponseFormat.Lines));
-    }
+    public Task QueryAsync(HttpContext context, SqlNode node) =>
+        SendQueryResultAsync(context, node, NegotiateFormat(context, ResponseFormat.Objects, ResponseFormat.Lines));
 
     /// <summary><c>POST /query-stream</c></summary>
-    public static async Task StreamAsync(HttpContext context, SqlNode node)
+    public Task StreamAsync(HttpContext context, SqlNode node)
     {
-        var request = await KsqlRequest.ReadAsync(context);
         var format = NegotiateFormat(
             context, ResponseFormat.Lines, ResponseFormat.Array, ResponseFormat.Objects, ResponseFormat.Changes);
-        await SendQueryResultAsync(context, node, request.Text, request.Settings, format);
+        return SendQueryResultAsync(context, node, format);
+    }
+
+    /// <summary>Runs the query of a request in the dialect that it has chosen.</summary>
+    /// <param name="send">Sends the rows, which can be read until its task completes.</param>
+    /// <inheritdoc cref="StartQueryAsync" path="/exception"/>
+    public async Task RunQueryAsync(
+        SqlNode node,
+        KsqlRequest request,
+        UserPermissions rights,
+        Func<RowStream, Task> send,
+        CancellationToken cancellation)
+    {
+        if (request.ChoosesPostgres)
+        {
+            await postgres().QueryAsync(request.ToPostgresRequest(node, rights), send, cancellation);
+            return;
+        }
+
+        // Use another thread, because planning may block on a lookup in the schema registry.
+        var stream = await ServiceThreads.Run(
+            () => StartQueryAsync(node, request.Text, request.Settings, rights, cancellation), cancellation);
+        await send(stream);
     }
 
     /// <summary><c>POST /close-query</c></summary>
@@ -57,9 +71,7 @@ internal static class QueryEndpoint
             var statements = parsed is null ? node.Engine.Parse(text ?? "") : [parsed];
             if (statements.Count != 1)
             {
-                throw new ApiException(
-                    ApiException.BadRequest,
-                    $"A query request takes one statement, and this one has {statements.Count}.");
+                throw CreateStatementCountError(statements.Count);
             }
 
             if (statements[0] is not Select select)
@@ -77,13 +89,17 @@ internal static class QueryEndpoint
                         + "ksql.max.push.queries.");
             }
 
-            return await node.QueryAsync(select, settings, rights, cancellation);
+            var stream = await node.QueryAsync(select, settings, rights, cancellation);
+            return stream with { Notice = ViewWarnings.Find(select, node.Engine) };
         }
         catch (SqlException e)
         {
             throw new ApiException(ApiException.CodeOf(e), e.Message, e) { Statement = text };
         }
     }
+
+    public static ApiException CreateStatementCountError(int count) =>
+        new(ApiException.BadRequest, $"A query request takes one statement, and this one has {count}.");
 
     /// <summary>The parsed PRINT statement; null if the text is another statement or is invalid.</summary>
     public static PrintTopic? TryParsePrint(SqlNode node, string? text)
@@ -134,26 +150,24 @@ internal static class QueryEndpoint
         }
     }
 
-    private static async Task SendQueryResultAsync(
-        HttpContext context,
-        SqlNode node,
-        string? text,
-        IReadOnlyDictionary<string, string> settings,
-        ResponseFormat format)
+    private async Task SendQueryResultAsync(HttpContext context, SqlNode node, ResponseFormat format)
     {
+        var request = await KsqlRequest.ReadAsync(context);
+        var text = request.ChoosesPostgres ? request.Given : request.Text;
         if (TryParsePrint(node, text) is { } print)
         {
             await PrintAsync(context, node, print);
             return;
         }
 
-        // Use another thread, because planning may block on a lookup in the schema registry.
-        var stream = await ServiceThreads.Run(
-            () => StartQueryAsync(node, text, settings, context.Rights(), context.RequestAborted),
-            context.RequestAborted);
         try
         {
-            await RowResponse.SendAsync(context, stream, format);
+            await RunQueryAsync(
+                node,
+                request,
+                context.Rights(),
+                stream => RowResponse.SendAsync(context, stream, format),
+                context.RequestAborted);
         }
         catch (SqlException e)
         {

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Http;
 using Milena.Http;
 using Milena.Sql.Parsing;
+using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
@@ -26,7 +27,20 @@ internal sealed record KsqlRequest(
     [property: JsonPropertyName("sessionVariables")] IReadOnlyDictionary<string, JsonElement>? Variables,
     [property: JsonPropertyName("commandSequenceNumber")] long? CommandSequenceNumber)
 {
-    public Dictionary<string, string> Settings => ToStringValues(StreamsProperties ?? Properties);
+    /// <summary>The settings of the request's queries, which do not include its dialect.</summary>
+    public Dictionary<string, string> Settings
+    {
+        get
+        {
+            var settings = AllProperties;
+            settings.Remove(DialectSetting.Name);
+            return settings;
+        }
+    }
+
+    /// <exception cref="SqlException">The request names an unknown dialect.</exception>
+    public bool ChoosesPostgres => AllProperties.TryGetValue(DialectSetting.Name, out var dialect)
+        && DialectSetting.Normalize(dialect) != DialectSetting.Ksql;
 
     /// <summary>The statement, with the request's variables substituted.</summary>
     /// <exception cref="SqlException">A variable is not defined.</exception>
@@ -38,6 +52,15 @@ internal sealed record KsqlRequest(
         ?? throw new ApiException(
             ApiException.BadRequest,
             "The request has no statement. It is the member \"ksql\" of the body, or \"sql\".");
+
+    private Dictionary<string, string> AllProperties => ToStringValues(StreamsProperties ?? Properties);
+
+    public PostgresRequest ToPostgresRequest(SqlNode node, UserPermissions rights)
+    {
+        // Without variables, ${…} is no mistake: it may be part of a string between dollar signs.
+        var text = Variables is { Count: > 0 } ? Text : Given;
+        return new PostgresRequest(node, rights, text, AllProperties);
+    }
 
     public static Dictionary<string, string> ToStringValues(IReadOnlyDictionary<string, JsonElement>? values) =>
         (values ?? new Dictionary<string, JsonElement>())

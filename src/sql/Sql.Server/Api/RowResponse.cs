@@ -17,6 +17,8 @@ internal static class RowResponse
     /// </summary>
     private const int FlushBytes = 16 << 10;
 
+    private const string NoticeHeader = "Milena-Notice";
+
     private static readonly JsonWriterOptions Options = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
@@ -69,6 +71,13 @@ internal static class RowResponse
         var cancellation = context.RequestAborted;
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         context.Response.ContentType = format.MediaType;
+        if (stream.Notice is { } notice)
+        {
+            // A header takes only printable ASCII.
+            context.Response.Headers[NoticeHeader] =
+                string.Concat(notice.Select(character => character is >= ' ' and <= '~' ? character : '?'));
+        }
+
         var warnings = new DropWarnings(context, stream.Dropped, stream.Access);
         warnings.WriteCount();
         var output = context.Response.BodyWriter;

@@ -120,6 +120,11 @@ internal static class ServerEndpoints
     public static Task ValidatePropertyAsync(HttpContext context, SqlNode node)
     {
         var name = context.PathValue("property")!;
+        if (name.Equals(DialectSetting.Name, StringComparison.OrdinalIgnoreCase))
+        {
+            return ApiJson.RespondAsync(context, "true"u8.ToArray());
+        }
+
         if (!KnownSettings.Has(name))
         {
             var hint = KnownSettings.Session.Nearest(name) is { } nearest ? $" Did you mean '{nearest}'?" : "";

@@ -2,7 +2,6 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using Milena.Platform;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
@@ -11,14 +10,14 @@ namespace Milena.Sql.Server.Api;
 /// Handles <c>GET /ws/query</c>, which runs the SELECT or PRINT in the parameter <c>request</c> over a WebSocket. For a
 /// SELECT, the first message lists the columns, and each later message holds one row.
 /// </summary>
-internal static class SocketEndpoint
+internal sealed class SocketEndpoint(QueryEndpoint queries)
 {
     /// <summary>The maximum length of a close reason (RFC 6455).</summary>
     private const int MaxReasonBytes = 123;
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5);
 
-    public static async Task HandleAsync(HttpContext context, SqlNode node)
+    public async Task HandleAsync(HttpContext context, SqlNode node)
     {
         if (!context.WebSockets.IsWebSocketRequest)
         {
@@ -32,8 +31,9 @@ internal static class SocketEndpoint
         try
         {
             var request = JsonSerializer.Deserialize(
-                context.Request.Query["request"].ToString(), RequestJson.Default.KsqlRequest);
-            if (QueryEndpoint.TryParsePrint(node, request?.Text) is { } print)
+                context.Request.Query["request"].ToString(), RequestJson.Default.KsqlRequest)
+                ?? throw QueryEndpoint.CreateStatementCountError(0);
+            if (QueryEndpoint.TryParsePrint(node, request.ChoosesPostgres ? request.Given : request.Text) is { } print)
             {
                 await foreach (var line in await QueryEndpoint.PrintAsync(node, print, context.Rights(), ending.Token))
                 {
@@ -45,11 +45,8 @@ internal static class SocketEndpoint
                 return;
             }
 
-            var stream = await ServiceThreads.Run(
-                () => QueryEndpoint.StartQueryAsync(
-                    node, request?.Text, request?.Settings ?? [], context.Rights(), ending.Token),
-                ending.Token);
-            await SendRowsAsync(socket, stream, ending.Token);
+            await queries.RunQueryAsync(
+                node, request, context.Rights(), stream => SendRowsAsync(socket, stream, ending.Token), ending.Token);
             await SendCloseFrameAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)

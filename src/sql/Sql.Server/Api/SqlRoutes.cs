@@ -15,21 +15,24 @@ internal static class SqlRoutes
     public static UserPermissions Rights(this HttpContext context) => new(context.Caller());
 
     /// <param name="node">Returns the node once it is ready.</param>
-    public static void Map(IEndpointRouteBuilder routes, Func<CancellationToken, Task<SqlNode>> node)
+    /// <param name="postgres">Returns what serves the requests in PostgreSQL's dialect.</param>
+    public static void Map(
+        IEndpointRouteBuilder routes, Func<CancellationToken, Task<SqlNode>> node, Func<IPostgresRequests> postgres)
     {
+        var queries = new QueryEndpoint(postgres);
         // These paths require no cluster-level permission: statements are authorized per topic, and server information
         // is not confidential.
         var noClusterRight = new ClusterRight(null);
-        routes.MapPost("/ksql", HandleWith(StatementsEndpoint.HandleAsync)).WithMetadata(noClusterRight);
-        routes.MapPost("/query", HandleWith(QueryEndpoint.QueryAsync)).WithMetadata(noClusterRight);
-        routes.MapPost("/query-stream", HandleWith(QueryEndpoint.StreamAsync)).WithMetadata(noClusterRight);
+        routes.MapPost("/ksql", HandleWith(new StatementsEndpoint(postgres).HandleAsync)).WithMetadata(noClusterRight);
+        routes.MapPost("/query", HandleWith(queries.QueryAsync)).WithMetadata(noClusterRight);
+        routes.MapPost("/query-stream", HandleWith(queries.StreamAsync)).WithMetadata(noClusterRight);
         routes.MapPost("/close-query", HandleWith(QueryEndpoint.CloseAsync)).WithMetadata(noClusterRight);
         routes.MapPost("/inserts-stream", HandleWith(InsertsEndpoint.HandleAsync)).WithMetadata(noClusterRight);
         routes.MapPost("/ksql/terminate", HandleWith(TerminateEndpoint.HandleAsync));
 
         var sockets = routes.CreateApplicationBuilder();
         sockets.UseWebSockets();
-        sockets.Run(HandleWith(SocketEndpoint.HandleAsync));
+        sockets.Run(HandleWith(new SocketEndpoint(queries).HandleAsync));
         routes.MapGet("/ws/query", sockets.Build()).WithMetadata(noClusterRight);
 
         routes.MapGet("/info", HandleWith(ServerEndpoints.GetInfoAsync)).WithMetadata(noClusterRight);

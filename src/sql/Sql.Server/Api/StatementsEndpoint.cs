@@ -13,12 +13,13 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>Handles <c>POST /ksql</c>, which runs every kind of statement except queries.</summary>
-internal static class StatementsEndpoint
+/// <param name="postgres">Returns what serves the requests in PostgreSQL's dialect.</param>
+internal sealed class StatementsEndpoint(Func<IPostgresRequests> postgres)
 {
     /// <summary>The maximum number of rows in flight for one request.</summary>
     private const int MaxRowsInFlight = 1000;
 
-    public static async Task HandleAsync(HttpContext context, SqlNode node)
+    public async Task HandleAsync(HttpContext context, SqlNode node)
     {
         var request = await KsqlRequest.ReadAsync(context);
         if (request.CommandSequenceNumber is { } number && !await node.HasAppliedAsync(number, context.RequestAborted))
@@ -26,6 +27,12 @@ internal static class StatementsEndpoint
             throw new ApiException(
                 ApiException.CatchUpTimeout,
                 $"This node has not applied command {number} yet, which the request waits for. Send the request again.");
+        }
+
+        if (request.ChoosesPostgres && !IsSameInBothDialects(node, request.Given))
+        {
+            await ApiJson.RespondAsync(context, await RunInPostgresAsync(context, node, request));
+            return;
         }
 
         var session = new Session(request.Settings, KsqlRequest.ToStringValues(request.Variables));
@@ -50,6 +57,39 @@ internal static class StatementsEndpoint
             entities.ForEach(entity => writer.WriteRawValue(entity, skipInputValidation: true));
             writer.WriteEndArray();
         }));
+    }
+
+    /// <summary>
+    /// Whether the text only lists, describes or asserts, or manages connectors. PostgreSQL's dialect has no statements
+    /// for that.
+    /// </summary>
+    private static bool IsSameInBothDialects(SqlNode node, string text)
+    {
+        try
+        {
+            using var budget = StatementBudget.Begin(StatementBudget.Current?.Cancellation ?? default);
+            return node.Engine.Parse(text)
+                .All(statement => StatementResponses.Handles(statement) && statement is not (Explain or SetProperty));
+        }
+        catch (SqlException)
+        {
+            // PostgreSQL's parser reads the text next, and reports its own errors.
+            return false;
+        }
+    }
+
+    private async Task<byte[]> RunInPostgresAsync(HttpContext context, SqlNode node, KsqlRequest request)
+    {
+        try
+        {
+            var script = request.ToPostgresRequest(node, context.Rights());
+            return await postgres().ExecuteAsync(script, context.RequestAborted);
+        }
+        catch (Exception e) when (e is SqlException or OverflowException)
+        {
+            // Not status 503, at which proxies would repeat the statements that have taken effect.
+            throw new ApiException(ApiException.BadStatement, e.Message, e);
+        }
     }
 
     /// <returns>The responses to the statements, as JSON.</returns>
@@ -221,6 +261,11 @@ internal static class StatementsEndpoint
     {
         switch (statement)
         {
+            case SetProperty { Value: { } dialect } set
+                when set.Name.Equals(DialectSetting.Name, StringComparison.OrdinalIgnoreCase)
+                    && DialectSetting.Normalize(dialect) != DialectSetting.Ksql:
+                throw new SqlException(
+                    $"A request has one dialect. Send {DialectSetting.Name} among its properties.");
             case Select or PrintTopic:
                 throw new ApiException(
                     ApiException.QueryEndpoint,
@@ -244,10 +289,11 @@ internal static class StatementsEndpoint
                 var systemSettingWarning = statement is AlterSystem alter
                     ? KnownSettings.CheckSystem(alter.Name)
                     : null;
+                var hasChanged = outcome is { Number: >= 0, Status: not Outcome.Error };
+                var viewWarning = hasChanged ? ViewWarnings.Find(statement, node.Engine) : null;
+                var settingWarnings = KnownSettings.Session.Check(session.Settings.Keys);
                 return SerializeOutcome(
-                    statement,
-                    outcome,
-                    [.. warnings, systemSettingWarning, .. KnownSettings.Session.Check(session.Settings.Keys)]);
+                    statement, outcome, [.. warnings, viewWarning, systemSettingWarning, .. settingWarnings]);
         }
     }
 
@@ -262,24 +308,31 @@ internal static class StatementsEndpoint
         return ApiJson.Serialize(writer =>
         {
             writer.WriteStartObject();
-            writer.WriteString("@type", "currentStatus");
-            writer.WriteString("statementText", RedactedText.Of(statement));
-            writer.WriteString("commandId", outcome.CommandId);
-            writer.WriteStartObject("commandStatus");
-            WriteStatus(writer, outcome);
-            writer.WriteEndObject();
-            writer.WriteNumber("commandSequenceNumber", outcome.Number);
-            writer.WriteStartArray("warnings");
-            foreach (var warning in warnings.OfType<string>())
-            {
-                writer.WriteStartObject();
-                writer.WriteString("message", warning);
-                writer.WriteEndObject();
-            }
-
-            writer.WriteEndArray();
+            WriteCurrentStatus(writer, RedactedText.Of(statement), outcome, warnings.OfType<string>());
             writer.WriteEndObject();
         });
+    }
+
+    /// <summary>Writes the members of the response to a statement that has changed something.</summary>
+    public static void WriteCurrentStatus(
+        Utf8JsonWriter writer, string statement, Outcome outcome, IEnumerable<string> warnings)
+    {
+        writer.WriteString("@type", "currentStatus");
+        writer.WriteString("statementText", statement);
+        writer.WriteString("commandId", outcome.CommandId);
+        writer.WriteStartObject("commandStatus");
+        WriteStatus(writer, outcome);
+        writer.WriteEndObject();
+        writer.WriteNumber("commandSequenceNumber", outcome.Number);
+        writer.WriteStartArray("warnings");
+        foreach (var warning in warnings)
+        {
+            writer.WriteStartObject();
+            writer.WriteString("message", warning);
+            writer.WriteEndObject();
+        }
+
+        writer.WriteEndArray();
     }
 
     public static void WriteStatus(Utf8JsonWriter writer, Outcome outcome)

@@ -33,6 +33,9 @@ internal sealed record RowStream(
 {
     public IAsyncEnumerable<ResultRow> Rows { get; } = Access.Guard(Rows);
 
+    /// <summary>Says that the query has another dialect or meaning than its client may expect; null if not.</summary>
+    public string? Notice { get; init; }
+
     /// <summary>The warning with which a pull query ends; null for none.</summary>
     public string? FinalWarning => IsPushQuery ? null : Access.FormatWarnings(Dropped.Report());
 

@@ -156,6 +156,23 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
                 $"{statement}: {text}");
         }
 
+        string[] postgresStatements =
+        [
+            "SELECT * FROM wages",
+            "SELECT * FROM wages EMIT CHANGES",
+            "INSERT INTO wages VALUES ('a')",
+            "CREATE TABLE pay_stolen WITH (kafka_topic = 'pay_stolen') AS SELECT * FROM wages",
+            "CREATE TABLE elsewhere AS SELECT * FROM pay",
+        ];
+        foreach (var statement in postgresStatements)
+        {
+            var path = statement.StartsWith("SELECT", StringComparison.Ordinal) ? "query" : "ksql";
+            using var response = await PostAsync(path, statement, dialect: "postgres");
+            var text = await response.Content.ReadAsStringAsync(Wait.Token());
+            Assert.Matches("Authorization denied|does not exist", text);
+            Assert.DoesNotContain("MERGER", text, StringComparison.Ordinal);
+        }
+
         await RunAsync(_admin, "CREATE STREAM pay_copy WITH (KAFKA_TOPIC='pay_copy') AS SELECT * FROM merger");
         await _client.Admin.DeleteTopicAsync("MERGER");
         await _node.WhenAsync(image => image.FindTopic("MERGER") is null);
@@ -244,10 +261,11 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         RunAsync(
             _admin, $"CREATE STREAM {name} (t STRING) WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='JSON', PARTITIONS=1)");
 
-    private async Task<HttpResponseMessage> PostAsync(string path, string ksql)
+    private async Task<HttpResponseMessage> PostAsync(string path, string ksql, string? dialect = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(_node.AddressOf(SqlModule.Port)!, path));
-        request.Content = JsonContent.Create(new { ksql });
+        var properties = new Dictionary<string, string?> { ["milena.dialect"] = dialect };
+        request.Content = JsonContent.Create(new { ksql, properties });
         return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
     }
 

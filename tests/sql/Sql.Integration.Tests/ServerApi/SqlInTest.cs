@@ -65,6 +65,7 @@ internal sealed partial class SqlInTest : IAsyncDisposable
             : MilenaClient.Connect(transport, broker.BootstrapServers);
         var sql = new SqlInTest(broker, client, server);
         sql._schemas.Open(sql.Client);
+        server.AcceptPostgresOverHttp();
         server.Open(sql.Client, onLookUp is null ? sql._schemas : new WatchedRegistry(sql._schemas, onLookUp));
         return sql;
     }
