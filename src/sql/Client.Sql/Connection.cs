@@ -20,6 +20,9 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
 
     public const string KsqlJson = "application/vnd.ksql.v1+json";
 
+    /// <summary>ksqlDB's code for "send this statement as a query".</summary>
+    public const int QueryEndpointErrorCode = 40002;
+
     /// <summary>ksqlDB's code for "only over HTTP/2".</summary>
     private const int Http2RequiredErrorCode = 40004;
 
@@ -33,6 +36,9 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     /// node which receives them waits for that change first.
     /// </summary>
     public long LastCommand => Interlocked.Read(ref _lastCommand);
+
+    /// <summary>Whether the server has confirmed that it takes PostgreSQL's dialect.</summary>
+    public bool HasPostgresDialect { get; set; }
 
     /// <summary>Caches the column descriptions of the streams and tables that this client has inserted into.</summary>
     public ConcurrentDictionary<string, JsonElement> ColumnsBySource { get; } = new();

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -13,6 +14,9 @@ namespace Milena.Client.Sql;
 /// </remarks>
 public sealed class SqlClient : IDisposable
 {
+    internal const string DialectProperty = "milena.dialect";
+    internal const string PostgresValue = "postgres";
+
     private readonly Connection _connection;
     private readonly ImmutableDictionary<string, string> _properties;
 
@@ -42,6 +46,9 @@ public sealed class SqlClient : IDisposable
         _properties = properties;
     }
 
+    /// <summary>The dialect of this client's queries and statements: see <see cref="WithDialect"/>.</summary>
+    public SqlDialect Dialect => ParseDialect(_properties.Where(IsDialect).Select(pair => pair.Value).LastOrDefault());
+
     /// <inheritdoc cref="Connection.CloseTimeout"/>
     internal TimeSpan CloseTimeout
     {
@@ -54,6 +61,20 @@ public sealed class SqlClient : IDisposable
     /// connection and lifetime.
     /// </summary>
     public SqlClient With(string property, string value) => new(_connection, _properties.SetItem(property, value));
+
+    /// <summary>
+    /// A client whose queries and statements are in this dialect. It shares this client's connection and lifetime.
+    /// </summary>
+    /// <remarks>
+    /// In PostgreSQL's dialect, each call is a session and a transaction of its own. A server without that dialect
+    /// makes the call fail before it runs anything.
+    /// </remarks>
+    public SqlClient WithDialect(SqlDialect dialect)
+    {
+        // ksqlDB refuses the property with any value.
+        var others = _properties.RemoveRange(_properties.Where(IsDialect).Select(pair => pair.Key));
+        return new(_connection, dialect == SqlDialect.Postgres ? others.Add(DialectProperty, PostgresValue) : others);
+    }
 
     /// <summary>
     /// The rows of a <c>SELECT</c>. With <c>EMIT CHANGES</c> they continue until the loop is left or
@@ -84,7 +105,7 @@ public sealed class SqlClient : IDisposable
 
     /// <summary>Begins a <c>SELECT</c>, and returns when its columns are known. The caller disposes it.</summary>
     public Task<SqlQuery> OpenQueryAsync(SqlStatement sql, CancellationToken cancellation = default) =>
-        SqlQuery.OpenAsync(_connection, BuildQueryRequest(sql), Connection.Delimited, cancellation);
+        StartQueryAsync(sql, Connection.Delimited, cancellation);
 
     /// <summary>
     /// As <see cref="OpenQueryAsync"/>, but <c>EMIT CHANGES</c> also returns the rows that are deleted from a table,
@@ -92,7 +113,7 @@ public sealed class SqlClient : IDisposable
     /// </summary>
     /// <exception cref="SqlClientException">The server is ksqlDB, or Milena up to 0.4.0.</exception>
     public Task<SqlQuery> OpenChangesAsync(SqlStatement sql, CancellationToken cancellation = default) =>
-        SqlQuery.OpenAsync(_connection, BuildQueryRequest(sql), Connection.Changes, cancellation);
+        StartQueryAsync(sql, Connection.Changes, cancellation);
 
     /// <summary>Ends a query that this or another client has begun.</summary>
     /// <param name="id">
@@ -132,6 +153,7 @@ public sealed class SqlClient : IDisposable
     /// </returns>
     public async Task<IReadOnlyList<SqlResult>> ExecuteAsync(SqlStatement sql, CancellationToken cancellation = default)
     {
+        await CheckDialectAsync(sql, cancellation);
         var request = Json.Write(writer =>
         {
             writer.WriteString("ksql", sql.ToString());
@@ -197,6 +219,15 @@ public sealed class SqlClient : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _connection.Dispose();
 
+    /// <param name="value">The value of <see cref="DialectProperty"/>; null if it is not set.</param>
+    internal static SqlDialect ParseDialect(string? value) =>
+        value?.ToLowerInvariant() is null or "ksql" ? SqlDialect.Ksql : SqlDialect.Postgres;
+
+    /// <summary>Whether <see cref="ExecuteAsync"/> has failed because its statement must run as a query.</summary>
+    /// <remarks>In PostgreSQL's dialect, the first word does not tell: think of INSERT … RETURNING.</remarks>
+    internal bool IsRefusedForItsRows(SqlClientException error) =>
+        Dialect == SqlDialect.Postgres && error.ErrorCode == Connection.QueryEndpointErrorCode;
+
     /// <returns>A warning if the setting has no effect; ksqlDB sends none.</returns>
     /// <exception cref="SqlClientException">The server has no such setting, or does not let it be changed.</exception>
     internal async Task<string?> CheckPropertyAsync(string property, CancellationToken cancellation)
@@ -225,6 +256,41 @@ public sealed class SqlClient : IDisposable
         }
 
         return response;
+    }
+
+    private static bool IsDialect(KeyValuePair<string, string> property) =>
+        property.Key.Equals(DialectProperty, StringComparison.OrdinalIgnoreCase);
+
+    private async Task<SqlQuery> StartQueryAsync(SqlStatement sql, string mediaType, CancellationToken cancellation)
+    {
+        await CheckDialectAsync(sql, cancellation);
+        return await SqlQuery.OpenAsync(_connection, BuildQueryRequest(sql), mediaType, cancellation);
+    }
+
+    /// <summary>Milena up to 0.4.0 ignores the property, and would run the statement with ksqlDB's meaning.</summary>
+    private async Task CheckDialectAsync(SqlStatement sql, CancellationToken cancellation)
+    {
+        if (Dialect != SqlDialect.Postgres)
+        {
+            return;
+        }
+
+        sql.CheckValuesAreSafeInPostgres();
+        if (_connection.HasPostgresDialect)
+        {
+            return;
+        }
+
+        try
+        {
+            await CheckPropertyAsync(DialectProperty, cancellation);
+            _connection.HasPostgresDialect = true;
+        }
+        catch (SqlClientException e) when (e.ErrorCode / 100 == (int)HttpStatusCode.BadRequest)
+        {
+            throw new SqlClientException(
+                e.ErrorCode, "The server does not take PostgreSQL's dialect over HTTP. Milena does after 0.4.0.");
+        }
     }
 
     private ReadOnlyMemory<byte> BuildQueryRequest(SqlStatement sql) => Json.Write(writer =>

@@ -30,6 +30,11 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
     /// </summary>
     public string? Warning { get; private set; }
 
+    /// <summary>
+    /// The server's note if the query has another dialect or other joins than its text suggests; otherwise null.
+    /// </summary>
+    public string? Notice => _response.Headers.TryGetValues("Milena-Notice", out var notices) ? notices.First() : null;
+
     /// <summary>The id by which the server knows the query while it runs.</summary>
     public string? Id { get; }
 

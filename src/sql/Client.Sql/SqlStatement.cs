@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Milena.Client.Sql;
 
@@ -18,10 +19,16 @@ namespace Milena.Client.Sql;
 /// earlier is sent unchanged.
 /// </remarks>
 [InterpolatedStringHandler]
-public sealed class SqlStatement
+public sealed partial class SqlStatement
 {
     private readonly StringBuilder _text;
     private readonly SqlScanner _scanner = new();
+
+    /// <summary>The text without the values, each of which is a question mark here.</summary>
+    private readonly StringBuilder _template = new();
+
+    /// <summary>The length of <see cref="_template"/> at the last value.</summary>
+    private int _endOfLastValue;
 
     /// <summary>Called by the compiler.</summary>
     public SqlStatement(int literalLength, int formattedCount) =>
@@ -39,24 +46,22 @@ public sealed class SqlStatement
     /// <summary>Called by the compiler.</summary>
     public void AppendLiteral(string sql)
     {
-        _text.Append(sql);
-        foreach (var character in sql)
-        {
-            _scanner.Read(character);
-        }
+        _template.Append(sql);
+        AppendAndScan(sql);
     }
 
     /// <summary>Called by the compiler.</summary>
     /// <exception cref="ArgumentException">SQL cannot express the value, or not in this place.</exception>
     public void AppendFormatted<T>(T value)
     {
+        AddToTemplate(value as SqlStatement);
         if (_scanner.Region == SqlRegion.Code)
         {
             var sql = value is SqlStatement statement ? statement._text.ToString() : FormatLiteral(value);
             // Insert a space if needed: two minus signs would start a comment, and two adjacent strings would merge
             // into one.
             var needsSpace = sql is ['-' or '\'', ..] && _scanner.LastSignificantChar == sql[0];
-            AppendLiteral(needsSpace ? $" {sql}" : sql);
+            AppendAndScan(needsSpace ? $" {sql}" : sql);
             return;
         }
 
@@ -69,7 +74,7 @@ public sealed class SqlStatement
         };
         var text = FormatUnquoted(value)
             ?? throw new ArgumentException($"A value within quotes is null or a list: {_text}…");
-        AppendLiteral(text.Replace(quote, quote + quote, StringComparison.Ordinal));
+        AppendAndScan(text.Replace(quote, quote + quote, StringComparison.Ordinal));
     }
 
     /// <summary>The text that is sent. It ends with a semicolon.</summary>
@@ -84,6 +89,51 @@ public sealed class SqlStatement
         var lineBreak = _scanner.Region == SqlRegion.LineComment ? "\n" : "";
         return $"{_text}{lineBreak};";
     }
+
+    /// <summary>
+    /// Values are escaped by the rules that both dialects share. Where only PostgreSQL's has a quote or comment, a
+    /// value could end it, and continue as SQL.
+    /// </summary>
+    /// <exception cref="ArgumentException">Such a quote or comment begins before a value.</exception>
+    internal void CheckValuesAreSafeInPostgres()
+    {
+        if (SyntaxThatDiffers().IsMatch(_template.ToString(0, _endOfLastValue)))
+        {
+            throw new ArgumentException(
+                "In PostgreSQL's dialect, no value in braces may follow $$, E'…', a backtick or a nested comment. "
+                    + "Use plain quotes.");
+        }
+    }
+
+    /// <param name="nested">Null for a value.</param>
+    private void AddToTemplate(SqlStatement? nested)
+    {
+        if (nested is null)
+        {
+            _endOfLastValue = _template.Append('?').Length;
+            return;
+        }
+
+        if (nested._endOfLastValue > 0)
+        {
+            _endOfLastValue = _template.Length + nested._endOfLastValue;
+        }
+
+        _template.Append(nested._template);
+    }
+
+    private void AppendAndScan(string sql)
+    {
+        _text.Append(sql);
+        foreach (var character in sql)
+        {
+            _scanner.Read(character);
+        }
+    }
+
+    /// <summary>Matches a dollar quote, the start of an escape string, a backtick or a nested comment.</summary>
+    [GeneratedRegex(@"\$\w*\$|(?<![\w'])[eE]['?]|`|/\*(?:(?!\*/).)*/\*", RegexOptions.Singleline)]
+    private static partial Regex SyntaxThatDiffers();
 
     private static string FormatLiteral(object? value) => value switch
     {

@@ -6,20 +6,21 @@ using PrettyPrompt.Documents;
 namespace Milena.Cli.Sql;
 
 /// <summary>Reads what a user types, with history and completion.</summary>
-internal sealed class LineEditor(Completion completion) : IAsyncDisposable
+internal sealed class LineEditor : IAsyncDisposable
 {
     private const string ExitCommand = "exit";
 
-    private readonly Prompt _prompt = new(
-        TryCreateHistoryFile(),
-        new Callbacks(completion),
-        configuration: new PromptConfiguration(
-            new KeyBindings(triggerCompletionList: new KeyPressPatterns(new KeyPressPattern(ConsoleKey.Tab))),
-            prompt: "sql> "));
+    private readonly PromptConfiguration _configuration =
+        new(new KeyBindings(triggerCompletionList: new KeyPressPatterns(new KeyPressPattern(ConsoleKey.Tab))));
+    private readonly Prompt _prompt;
+
+    public LineEditor(Completion completion) =>
+        _prompt = new Prompt(TryCreateHistoryFile(), new Callbacks(completion), configuration: _configuration);
 
     /// <returns>The entered statements or shell command, and a token that Ctrl+C cancels while they run.</returns>
-    public async Task<(string Text, CancellationToken Interrupt)> ReadAsync()
+    public async Task<(string Text, CancellationToken Interrupt)> ReadAsync(string prompt)
     {
+        _configuration.Prompt = prompt;
         // After Ctrl+C the text is empty.
         var result = await _prompt.ReadLineAsync();
         return (result.Text, result.CancellationToken);

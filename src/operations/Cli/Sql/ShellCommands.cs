@@ -13,6 +13,7 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
           exit, quit                leave; so does Ctrl+D
           clear                     clear the screen
           history                   what was typed in this session
+          dialect [ksql|postgres]   show or change the dialect of statements
           output [TABULAR|JSON|CSV] how results are written
           run script 'FILE'         run the statements of a file
           spool 'FILE'|OFF          also write the session into a file
@@ -67,6 +68,13 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
                 }
 
                 break;
+            case ("dialect", []):
+                screen.WriteLine($"The dialect is {GetDialectName(shell.Dialect)}.");
+                break;
+            case ("dialect", [var dialect]):
+                shell.Dialect = ParseDialect(dialect)
+                    ?? throw new ShellException($"'{dialect}' is no dialect. There are ksql and postgres.");
+                break;
             case ("output", []):
                 screen.WriteLine($"The output is {GetFormatName(shell.Format)}.");
                 break;
@@ -118,6 +126,16 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
         _ => null,
     };
 
+    /// <returns>Null if the name is not a dialect.</returns>
+    public static SqlDialect? ParseDialect(string name) => name.ToUpperInvariant() switch
+    {
+        "KSQL" or "KSQLDB" => SqlDialect.Ksql,
+        "POSTGRES" or "POSTGRESQL" => SqlDialect.Postgres,
+        _ => null,
+    };
+
+    public static string GetDialectName(SqlDialect dialect) => dialect == SqlDialect.Postgres ? "postgres" : "ksql";
+
     public async Task WriteVersionAsync(CancellationToken cancellation)
     {
         screen.WriteLine($"Milena {typeof(ShellCommands).Assembly.GetName().Version?.ToString(3)}");
@@ -159,7 +177,8 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
 
     /// <summary>Matches a single line with a built-in command, its arguments and an optional semicolon.</summary>
     [GeneratedRegex(
-        @"^\s*(help|exit|quit|clear|history|output|run\s+script|spool|server|version|set\s+cli)(\s[^\n]*)?;?\s*$",
+        @"^\s*(help|exit|quit|clear|history|dialect|output|run\s+script|spool|server|version|set\s+cli)"
+            + @"(\s[^\n]*)?;?\s*$",
         RegexOptions.IgnoreCase)]
     private static partial Regex Command();
 

@@ -28,6 +28,7 @@ public sealed class SqlCommand : ICommand
           -e, --execute "STATEMENT; ..."  run these
           -f, --file FILE                 run those of a file
           --config FILE                   settings of a Kafka client: basic.auth.user.info=NAME:PASSWORD, ssl.truststore.location=ca.pem
+          --dialect ksql|postgres         the syntax and meaning of statements        (default: ksql)
           --output table|json|csv         how results are written; json: an object a line  (default: table)
           -d, --define NAME=VALUE         a variable, for ${NAME} in statements; may be repeated
 
@@ -41,7 +42,8 @@ public sealed class SqlCommand : ICommand
     {
         ThrowIfMistypedSubcommand(arguments);
         var options = new Arguments(
-            arguments, "--server", "-e", "--execute", "-f", "--file", "--config", "--output", "-d", "--define");
+            arguments,
+            "--server", "-e", "--execute", "-f", "--file", "--config", "--dialect", "--output", "-d", "--define");
         if (options.Words.Count > 1)
         {
             throw new CommandException($"'{options.Words[1]}' is not expected. Statements stand behind -e, in quotes");
@@ -109,6 +111,18 @@ public sealed class SqlCommand : ICommand
                 $"--output is table, json or csv, not '{output}'.{Hints.For(output, "table", "json", "csv")}");
     }
 
+    private static SqlDialect ReadDialect(Arguments options)
+    {
+        if (options.Find("--dialect") is not { } name)
+        {
+            return SqlDialect.Ksql;
+        }
+
+        return ShellCommands.ParseDialect(name)
+            ?? throw new CommandException(
+                $"--dialect is ksql or postgres, not '{name}'.{Hints.For(name, "ksql", "postgres")}");
+    }
+
     private static SqlShell OpenShell(Arguments options, Screen screen, Terminal terminal)
     {
         try
@@ -116,7 +130,11 @@ public sealed class SqlCommand : ICommand
             var settings = ClientSettings.Read(options.Find("--config"), screen.WriteError);
             var server = options.Find("--server") ?? options.Words.FirstOrDefault();
             server ??= ServiceUrls.FindOrDefault(Service.Sql, settings, terminal);
-            var shell = new SqlShell(server, screen, settings) { Format = ReadOutputFormat(options) };
+            var shell = new SqlShell(server, screen, settings)
+            {
+                Format = ReadOutputFormat(options),
+                Dialect = ReadDialect(options),
+            };
             foreach (var variable in options.All("-d").Concat(options.All("--define")))
             {
                 shell.Variables.Define(variable);
@@ -220,7 +238,7 @@ public sealed class SqlCommand : ICommand
         await using var editor = new LineEditor(completion);
         while (!shell.HasEnded)
         {
-            var (text, interrupt) = await editor.ReadAsync();
+            var (text, interrupt) = await editor.ReadAsync($"{ShellCommands.GetDialectName(shell.Dialect)}> ");
             if (!string.IsNullOrWhiteSpace(text))
             {
                 shell.History.Add(text);

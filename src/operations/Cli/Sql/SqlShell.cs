@@ -21,7 +21,7 @@ internal sealed partial class SqlShell : IDisposable
     private readonly Screen _screen;
     private readonly ShellCommands _commands;
     private readonly ShellVariables _variables = new();
-    private readonly Dictionary<string, string> _properties = [];
+    private readonly SessionProperties _properties = new();
 
     /// <summary>Warnings already shown by SET, which the server repeats with each later statement.</summary>
     private readonly HashSet<string> _settingWarnings = [];
@@ -46,8 +46,13 @@ internal sealed partial class SqlShell : IDisposable
     public Uri Server => _http.BaseAddress!;
 
     /// <summary>The client, with the settings of the session.</summary>
-    public SqlClient Client =>
-        _properties.Aggregate(_client, (client, property) => client.With(property.Key, property.Value));
+    public SqlClient Client => _properties.ApplyTo(_client);
+
+    public SqlDialect Dialect
+    {
+        get => _properties.Dialect;
+        set => _properties.Dialect = value;
+    }
 
     public OutputFormat Format { get; set; }
 
@@ -175,17 +180,35 @@ internal sealed partial class SqlShell : IDisposable
         }
         else if (!await TryChangeSessionAsync(statement, cancellation))
         {
+            await RunCommandAsync(statement, cancellation);
+        }
+    }
+
+    private async Task RunCommandAsync(string statement, CancellationToken cancellation)
+    {
+        try
+        {
             var printer = new ResponsePrinter(_screen, Format, Table);
             foreach (var result in await Client.ExecuteAsync(statement, cancellation))
             {
                 printer.Write(result, _settingWarnings);
+                _properties.Adopt(result);
             }
+        }
+        catch (SqlClientException e) when (Client.IsRefusedForItsRows(e))
+        {
+            await RunQueryAsync(statement, cancellation);
         }
     }
 
     private async Task RunQueryAsync(string statement, CancellationToken cancellation)
     {
         await using var query = await Client.OpenQueryAsync(statement, cancellation);
+        if (query.Notice is { } notice)
+        {
+            _screen.WriteError($"Notice: {notice}");
+        }
+
         var printer = new RowPrinter(_screen, Format, Table, query.Columns, IsPushQuery().IsMatch(statement));
         string? shownWarning = null;
         void PrintWarningIfNew(string? warning)
@@ -245,7 +268,7 @@ internal sealed partial class SqlShell : IDisposable
                 _screen.WriteError($"Warning: {warning}");
             }
 
-            _properties[property] = UnescapeLiteral(set.Groups[2]);
+            _properties.Set(property, UnescapeLiteral(set.Groups[2]));
         }
         else if (Unset().Match(statement) is { Success: true } unset)
         {

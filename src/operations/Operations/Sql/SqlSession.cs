@@ -11,14 +11,21 @@ public sealed partial class SqlSession(SqlClient sql)
 
     private const string OffsetReset = "auto.offset.reset";
 
-    private readonly Dictionary<string, string> _properties = [];
+    private readonly SessionProperties _properties = new();
     private readonly LinkedList<StatementRun> _runs = new();
 
     /// <summary>Whether new push and persistent queries also read the existing records.</summary>
     public bool ReadsFromBeginning
     {
-        get => _properties.GetValueOrDefault(OffsetReset) == "earliest";
-        set => _properties[OffsetReset] = value ? "earliest" : "latest";
+        get => _properties.Find(OffsetReset) == "earliest";
+        set => _properties.Set(OffsetReset, value ? "earliest" : "latest");
+    }
+
+    /// <summary>The dialect of the statements that follow.</summary>
+    public SqlDialect Dialect
+    {
+        get => _properties.Dialect;
+        set => _properties.Dialect = value;
     }
 
     /// <summary>The statements of the most recent script, newest first.</summary>
@@ -44,9 +51,7 @@ public sealed partial class SqlSession(SqlClient sql)
 
         foreach (var statement in SqlScript.Split(text))
         {
-            var configuredClient = _properties.Aggregate(
-                sql, (client, property) => client.With(property.Key, property.Value));
-            var run = new StatementRun(configuredClient, statement.Text);
+            var run = new StatementRun(_properties.ApplyTo(sql), statement.Text);
             AddRun(run);
             if (!await run.RunAsync(cancellation))
             {
@@ -55,11 +60,16 @@ public sealed partial class SqlSession(SqlClient sql)
 
             if (Set().Match(statement.Text) is { Success: true } set)
             {
-                _properties[set.Groups[1].Value] = set.Groups[2].Value.Replace("''", "'", StringComparison.Ordinal);
+                _properties.Set(set.Groups[1].Value, set.Groups[2].Value.Replace("''", "'", StringComparison.Ordinal));
             }
             else if (Unset().Match(statement.Text) is { Success: true } unset)
             {
                 _properties.Remove(unset.Groups[1].Value);
+            }
+
+            foreach (var result in run.Results)
+            {
+                _properties.Adopt(result);
             }
         }
 

@@ -55,6 +55,9 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     /// <summary>True for a push query or PRINT, which runs until it is stopped or reaches its limit.</summary>
     public bool IsPushQuery { get; } = EmitsChanges().IsMatch(statement) || Prints().IsMatch(statement);
 
+    /// <summary>The server's responses, once a statement without rows has ended.</summary>
+    internal IReadOnlyList<SqlResult> Results { get; private set; } = [];
+
     /// <summary>The output so far. Can be read while the statement runs.</summary>
     public StatementOutput Output
     {
@@ -175,6 +178,11 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     {
         await using var query = await sql.OpenQueryAsync(statement, cancellation);
         query.Warned += warning => _warning = warning;
+        lock (_lock)
+        {
+            _message = query.Notice;
+        }
+
         SetColumns(query.Columns);
         await foreach (var row in query.WithCancellation(cancellation))
         {
@@ -196,7 +204,16 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
 
     private async Task RunCommandAsync(CancellationToken cancellation)
     {
-        foreach (var result in await sql.ExecuteAsync(statement, cancellation))
+        try
+        {
+            Results = await sql.ExecuteAsync(statement, cancellation);
+        }
+        catch (SqlClientException e) when (sql.IsRefusedForItsRows(e))
+        {
+            await RunQueryAsync(cancellation);
+        }
+
+        foreach (var result in Results)
         {
             if (SqlResponses.TableOf(result) is { } table)
             {

@@ -45,7 +45,28 @@ internal abstract partial class GuardHandler(HttpMessageHandler inner, string er
 
         var body = JsonNode.Parse(await request.Content!.ReadAsStringAsync(cancellationToken))!;
         var script = (string?)(body["ksql"] ?? body["sql"]);
-        return script is not null && SqlScript.Split(script).All(statement => statements.IsMatch(statement.Text));
+        if (script is null || !SqlScript.Split(script).All(statement => statements.IsMatch(statement.Text)))
+        {
+            return false;
+        }
+
+        return !NamesDialect(body) || IsOneAllowedStatement(script, path);
+    }
+
+    private static bool NamesDialect(JsonNode body) =>
+        (body["streamsProperties"] ?? body["properties"]) is JsonObject properties
+        && properties.Any(property => property.Key.Equals("milena.dialect", StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>
+    /// PostgreSQL's dialect has other quotes and comments, in which a second statement could hide from
+    /// <see cref="SqlScript.Split"/>. So this check relies on neither.
+    /// </summary>
+    private bool IsOneAllowedStatement(string script, string path)
+    {
+        var text = script.Trim().TrimEnd(';');
+        // The paths for queries refuse several statements themselves.
+        var takesSeveral = path.EndsWith("/ksql", StringComparison.Ordinal);
+        return statements.IsMatch(text) && !(takesSeveral && text.Contains(';', StringComparison.Ordinal));
     }
 
     [GeneratedRegex("/(ksql|query|query-stream)$")]

@@ -57,6 +57,23 @@ public sealed class SqlPageTests(ConsoleFixture console)
     }
 
     [SkippableFact]
+    public async Task The_chosen_dialect_decides_the_result()
+    {
+        using var sql = new SqlClient(console.Sql.AbsoluteUri);
+        await sql.ExecuteAsync(
+            "CREATE STREAM tips (cents INT) WITH (KAFKA_TOPIC='tips', VALUE_FORMAT='JSON', PARTITIONS=1);"
+                + "INSERT INTO tips VALUES (2000000000); INSERT INTO tips VALUES (2000000000);");
+        var page = await console.OpenAsync("sql");
+        var editor = await ConsoleFixture.WaitForSqlEditorAsync(page);
+        await Expect(page.GetByRole(AriaRole.Radio, new() { Name = "ksqlDB" })).ToBeCheckedAsync();
+
+        await page.GetByRole(AriaRole.Radio, new() { Name = "PostgreSQL" }).CheckAsync();
+        await editor.FillAsync("SELECT sum(cents) FROM tips;");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Run", Exact = true }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Cell, new() { Name = "4000000000" })).ToBeVisibleAsync();
+    }
+
+    [SkippableFact]
     public async Task A_query_is_paused_and_resumed()
     {
         using var sql = new SqlClient(console.Sql.AbsoluteUri);

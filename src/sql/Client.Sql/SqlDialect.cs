@@ -1,0 +1,11 @@
+namespace Milena.Client.Sql;
+
+/// <summary>The syntax and meaning of the statements that a client sends.</summary>
+public enum SqlDialect
+{
+    /// <summary>ksqlDB's dialect, which every server takes.</summary>
+    Ksql,
+
+    /// <summary>PostgreSQL's dialect, as in psql. Milena takes it after 0.4.0.</summary>
+    Postgres,
+}
