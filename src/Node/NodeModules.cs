@@ -7,6 +7,7 @@ using Milena.Operations.Modules.Demo;
 using Milena.Operations.Modules.Mirrors;
 using Milena.Operations.Modules.Monitoring;
 using Milena.Sql.Modules;
+using Milena.Streams.Disk;
 
 namespace Milena.Node;
 
@@ -16,7 +17,11 @@ public static class NodeModules
     /// <summary>Their services start in this order, and stop in reverse. SQL keeps all state in memory.</summary>
     public static IReadOnlyList<NodeModule> All { get; } = ListModules(new SqlModule());
 
-    internal static IReadOnlyList<NodeModule> ListModules(SqlModule sql) =>
+    /// <summary>For the program alone, because a test's broker does not have RocksDB's assembly.</summary>
+    internal static IReadOnlyList<NodeModule> ListWithDisk() => ListModules(
+        new SqlModule { OpenDisk = folder => RocksDisk.IsSupported ? new RocksDisk(folder) : null });
+
+    private static IReadOnlyList<NodeModule> ListModules(SqlModule sql) =>
     [
         new SchemasModule(),
         new RegistryModule(),

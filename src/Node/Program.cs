@@ -5,7 +5,6 @@ using Milena.Commands;
 using Milena.Host.Commands;
 using Milena.Node;
 using Milena.Operations.Modules;
-using Milena.Sql.Modules;
 
 // SQL Server's driver needs ICU, which would slow every start. .NET loads it when this variable says so, but the driver
 // asks the switch alone.
@@ -17,7 +16,7 @@ if (Environment.GetEnvironmentVariable("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT")?
 // With ICU, the machine's language would decide how numbers and times are written.
 CultureInfo.DefaultThreadCurrentCulture = CultureInfo.DefaultThreadCurrentUICulture = CultureInfo.InvariantCulture;
 
-var modules = NodeModules.ListModules(new SqlModule { OpenDisk = SqlDisk.Open });
+var modules = NodeModules.ListWithDisk();
 if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
 {
     return WindowsService.Run(modules, args);
