@@ -44,6 +44,8 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
                     var rows = queries.Plan(query.Query, plannerScope with { Outer = outer });
                     var operand = query.Value is null ? null : Resolve(query.Value, scope, clause, plannerScope);
                     return SubQueries.Plan(query, operand, rows, outer, functions, run);
+                case Call call when plannerScope.Outer is not null && functions.IsAggregate(call):
+                    return ResolveAggregate(call, scope, clause, plannerScope);
                 case ColumnReference column when !scope.HasColumn(column):
                     var resolved = plannerScope.Outer?.Find(column) ?? FindWholeRowReference(column, scope);
                     if (resolved is null && column.Name is "ROWPARTITION" or "ROWOFFSET")
@@ -56,6 +58,36 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
                     return null;
             }
         });
+
+    /// <summary>An aggregate in a subquery belongs to an outer query if it names only outer columns.</summary>
+    /// <returns>Null if the call needs no special treatment.</returns>
+    private Expression? ResolveAggregate(Call call, Scope scope, string clause, PlannerScope plannerScope)
+    {
+        var outer = plannerScope.Outer!;
+        if (call.All.Any(part => part is SubQuery))
+        {
+            var resolved = call.Replace(
+                part => ReferenceEquals(part, call) ? null : Resolve(part, scope, clause, plannerScope));
+            var namesOuterRow = resolved.All.Any(part => part is Computed { Text: ['o', 'u', 't', ..] });
+            if (namesOuterRow && Names.GetColumnReferences(resolved).Count == 0)
+            {
+                throw SqlError.Of(
+                    SqlError.FeatureNotSupported,
+                    "an aggregate of outer columns cannot hold a subquery; compute it in the outer query");
+            }
+
+            return resolved;
+        }
+
+        var columns = Names.GetColumnReferences(call);
+        if (columns.Count == 0 || columns.Exists(scope.HasColumn) || !columns.TrueForAll(outer.HasColumn))
+        {
+            return null;
+        }
+
+        queries.HasOuterAggregate = true;
+        return outer.AddAggregate(call, (lifted, input) => Aggregation.Of(lifted, input, functions, run).Result);
+    }
 
     /// <summary>
     /// In PostgreSQL's dialect, the name of a source stands for its row, as in <c>row_to_json(t)</c>.
@@ -188,6 +220,7 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
                 reference, value => Resolve(value, new Scope([]), "FROM", itemScope), functions, run);
         }
 
+        Results.RejectGroupCalls(lateral?.Arguments ?? [], "FROM", functions);
         MarkColumnsUsed(lateral?.Arguments ?? []);
         return new FromItem(ApplyAliases(rows, name, reference), functions, run)
         {

@@ -47,6 +47,27 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
         return GetOrAddParameter(outer, outer.Compile([]).Type!);
     }
 
+    public bool HasColumn(ColumnReference reference) =>
+        scope.HasColumn(reference) || parent?.HasColumn(reference) is true;
+
+    /// <summary>
+    /// Hands an aggregate of outer columns to the innermost query that has one of them. That query computes it, and the
+    /// subquery reads the result like a column.
+    /// </summary>
+    /// <param name="findType">Gives the type of an aggregate over some columns.</param>
+    public Computed AddAggregate(Call call, Func<Call, Scope, SqlType> findType)
+    {
+        if (!Names.GetColumnReferences(call).Exists(scope.HasColumn))
+        {
+            var outer = parent!.AddAggregate(call, findType);
+            return GetOrAddParameter(outer, outer.Compile([]).Type!);
+        }
+
+        var resolved = call.ReplaceColumns(
+            part => part is ColumnReference column && !scope.HasColumn(column) ? parent!.Find(column) : null);
+        return GetOrAddParameter(resolved, findType((Call)resolved, scope));
+    }
+
     /// <param name="definingScope">
     /// The outer columns of the query whose WITH defines the rows. That query and the enclosing ones are not affected.
     /// </param>

@@ -39,6 +39,9 @@ internal sealed class QueryPlanner(
         Emits: null,
         Limit: null);
 
+    /// <summary>Whether a subquery has handed an aggregate to an outer query.</summary>
+    public bool HasOuterAggregate { get; set; }
+
     /// <exception cref="SqlException">The query is invalid, or its source cannot be queried.</exception>
     public PullQueryResult Plan(QueryExpression query)
     {

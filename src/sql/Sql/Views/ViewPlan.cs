@@ -259,8 +259,14 @@ internal sealed class ViewPlan
         var run = Run.Create(new NoTopics(), functions);
         try
         {
-            new QueryPlanner(find, _ => true, functions, run)
-                .Plan(query, new PlannerScope(ImmutableDictionary<string, SharedRows>.Empty, null));
+            var planner = new QueryPlanner(find, _ => true, functions, run);
+            planner.Plan(query, new PlannerScope(ImmutableDictionary<string, SharedRows>.Empty, null));
+            if (planner.HasOuterAggregate)
+            {
+                // Release 0.4 plans such a text with other steps, so its state and its rows must not be continued.
+                throw ViewContext.CreateUnsupportedError(
+                    "an aggregate of outer columns in a subquery", "Compute the aggregate outside of the subquery.");
+            }
         }
         finally
         {
