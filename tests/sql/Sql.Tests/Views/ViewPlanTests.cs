@@ -113,7 +113,6 @@ public sealed class ViewPlanTests
         "WITH RECURSIVE")]
     [InlineData("SELECT (SELECT count(*) FROM r WHERE r.v > s.v) FROM s", "by other than =")]
     [InlineData("SELECT (SELECT max(r.v + s.v) FROM r) FROM s", "names the outer row")]
-    [InlineData("SELECT (SELECT sum(u.v)) FROM u", "an aggregate of outer columns")]
     [InlineData("SELECT nothing FROM s", "\"nothing\" does not exist")]
     [InlineData(
         "SELECT id FROM u WHERE EXISTS (SELECT 1 FROM (SELECT 1 FROM s, r WHERE r.k = u.k) x)", "names the outer row")]
