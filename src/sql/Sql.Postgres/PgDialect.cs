@@ -133,9 +133,13 @@ internal sealed class PgDialect(PgContext context) : IDialect
         SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run) =>
         ComputedRows.CreateRelation(reference, resolve, new PgCompiler(new Scope([]), context, functions), run);
 
-    public Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run) =>
-        ComputedRows.Expand(
-            WindowEvaluator.AddWindowColumns(rows, values, context, functions, run), values, context, functions, run);
+    public WindowColumns CompileWindows(IReadOnlyList<Call> calls, Scope scope, FunctionCatalog functions, Run run) =>
+        WindowEvaluator.Compile(calls, scope, context, functions, run);
+
+    public bool IsSet(Call call) => PgFunctions.All.IsTable(call.Name);
+
+    public Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) =>
+        new PgCompiler(scope, context, functions).CompileTableFunction(call);
 
     public int? Count(Expression? rows) => context.EvaluateRowCount(rows);
 }

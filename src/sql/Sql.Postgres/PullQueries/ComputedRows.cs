@@ -1,5 +1,4 @@
 using Milena.Sql.Analysis;
-using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Analysis;
 using Milena.Sql.Postgres.Functions;
@@ -29,29 +28,6 @@ internal static class ComputedRows
         }
 
         return Relation.Of([], () => new object?[][] { [] }.ToAsyncEnumerable());
-    }
-
-    /// <summary>
-    /// Expands the set-returning functions in a select list. Each function adds a column, and each input row is
-    /// repeated once per item of the longest set.
-    /// </summary>
-    /// <param name="values">
-    /// The select list's expressions. Each set-returning call is replaced in place by a reference to its new column.
-    /// </param>
-    public static Relation Expand(
-        Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
-    {
-        var calls = new List<Call>();
-        Names.ExtractCalls(values, rows.Scope, call => PgFunctions.All.IsTable(call.Name), calls, "$T");
-        if (calls.Count == 0)
-        {
-            return rows;
-        }
-
-        var sets = calls.ConvertAll(new PgCompiler(rows.Scope, context, functions).CompileTableFunction);
-        return rows.Map(
-            [.. rows.Scope.Columns, .. sets.Select((set, index) => new ScopeColumn(null, $"$T{index}", set.Type!))],
-            read => read.SelectMany(row => ZipSets(sets, row, run).Select(items => (object?[])[.. row, .. items])));
     }
 
     private static Relation CreateFromValues(List<List<Compiled>> rows, PgCompiler compiler)
@@ -96,7 +72,7 @@ internal static class ComputedRows
         {
             var ordinal = 0L;
             var hasFields = sets.Exists(set => set.Type is StructType);
-            foreach (var items in ZipSets(sets, [], run))
+            foreach (var items in SetRows.Zip(sets, [], run))
             {
                 var row = items;
                 if (hasFields)
@@ -137,39 +113,5 @@ internal static class ComputedRows
         }
 
         return (object?[]?)item ?? new object?[fields.Fields.Count];
-    }
-
-    /// <summary>Enumerates the sets in lockstep until all are exhausted. Shorter sets are padded with nulls.</summary>
-    private static IEnumerable<object?[]> ZipSets(List<Compiled> sets, object?[] row, Run run)
-    {
-        var readers = sets.ConvertAll(set => ((IEnumerable<object?>?)set.Evaluate(row) ?? []).GetEnumerator());
-        try
-        {
-            while (true)
-            {
-                run.Cancellation.ThrowIfCancellationRequested();
-                var items = new object?[readers.Count];
-                var hasAny = false;
-                for (var i = 0; i < items.Length; i++)
-                {
-                    if (readers[i].MoveNext())
-                    {
-                        items[i] = readers[i].Current;
-                        hasAny = true;
-                    }
-                }
-
-                if (!hasAny)
-                {
-                    yield break;
-                }
-
-                yield return items;
-            }
-        }
-        finally
-        {
-            readers.ForEach(reader => reader.Dispose());
-        }
     }
 }

@@ -12,44 +12,27 @@ namespace Milena.Sql.Postgres.PullQueries;
 /// </summary>
 internal static class WindowEvaluator
 {
-    /// <summary>Adds a column for each window function.</summary>
-    /// <param name="values">
-    /// The select list's expressions. Each window function call is replaced in place by a reference to its new column.
-    /// </param>
     /// <exception cref="SqlException">A call is invalid.</exception>
-    public static Relation AddWindowColumns(
-        Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
+    public static WindowColumns Compile(
+        IReadOnlyList<Call> calls, Scope scope, PgContext context, FunctionCatalog functions, Run run)
     {
-        var calls = new List<Call>();
-        Names.ExtractCalls(values, rows.Scope, call => call.Over is not null, calls, "$W");
-        if (calls.Count == 0)
-        {
-            return rows;
-        }
-
-        Results.RejectGroupCalls(
-            calls.SelectMany(call => call.Parts), "window functions and their definitions", functions);
-        var compiler = functions.CreateCompiler(rows.Scope);
-        var inputColumnCount = rows.Scope.Columns.Count;
-        var windowFunctions = calls.ConvertAll(
-            call => WindowFunctions.Compile(call, rows.Scope, context, functions, run));
+        var compiler = functions.CreateCompiler(scope);
+        var inputColumnCount = scope.Columns.Count;
+        var windowFunctions = calls.Select(call => WindowFunctions.Compile(call, scope, context, functions, run))
+            .ToList();
 
         // Calls whose windows differ only in their frames share one sort.
         var orders = Enumerable.Range(0, calls.Count)
-            .GroupBy(
-                index =>
-                    rows.Scope.GetCanonicalText(new Call("", []) { Over = calls[index].Over! with { Frame = null } }))
+            .GroupBy(index => scope.GetWindowText(calls[index].Over!))
             .Select(callIndexes => new Order(
                 calls[callIndexes.First()].Over!,
                 compiler,
                 functions.Dialect,
                 [.. callIndexes.Select(index => (inputColumnCount + index, windowFunctions[index]))]))
             .ToList();
-        var resultColumns = windowFunctions.Select(
-            (function, index) => new ScopeColumn(null, $"$W{index}", function.Type));
-        return Relation.Of([.. rows.Scope.Columns, .. resultColumns], ReadAsync) with { CountAsync = rows.CountAsync };
+        return new WindowColumns(windowFunctions.ConvertAll(function => function.Type), ReadAsync);
 
-        async IAsyncEnumerable<object?[]> ReadAsync()
+        async IAsyncEnumerable<object?[]> ReadAsync(Relation rows)
         {
             using var memory = run.OpenReservation();
             var emptyResults = new object?[calls.Count];

@@ -110,11 +110,6 @@ internal sealed class PgViews(PgContext context) : IViewDialect
         }
     }
 
-    public bool IsSet(Call call) => PgFunctions.All.IsTable(call.Name);
-
-    public Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) =>
-        new PgCompiler(scope, context, functions).CompileTableFunction(call);
-
     public RunningAggregate? FindRunning(Call call, Aggregation aggregation, AggregateSlot slot)
     {
         var type = aggregation.Arguments is [var only] ? only.Type : null;

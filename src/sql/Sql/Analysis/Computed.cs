@@ -8,7 +8,7 @@ namespace Milena.Sql.Analysis;
 /// </summary>
 /// <param name="Text">Identifies the computation. Equivalent expressions must have the same text.</param>
 /// <param name="Compile">Builds the compiled expression from the compiled arguments.</param>
-internal sealed record Computed(
+internal record Computed(
     string Text, IReadOnlyList<Expression> Arguments, Func<IReadOnlyList<Compiled>, Compiled> Compile) : Expression
 {
     public override IEnumerable<Expression> Parts => Arguments;

@@ -25,6 +25,8 @@ internal sealed record ScopeColumn(string? Source, string Name, SqlType Type)
     /// </summary>
     public bool IsKey { get; init; }
 
+    public ColumnReference ToReference() => new(Source, Name);
+
     public bool IsNamedBy(ColumnReference reference)
     {
         if (Name != reference.Name)

@@ -36,7 +36,7 @@ internal static class BatchSteps
     public static Relation Select(
         this Relation rows,
         IReadOnlyList<ScopeColumn> columns,
-        List<Expression> expressions,
+        IReadOnlyList<Expression> expressions,
         Compiled[] values,
         FunctionCatalog functions,
         Run run)

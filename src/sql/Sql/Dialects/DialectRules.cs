@@ -24,7 +24,7 @@ internal sealed record DialectRules
 
     /// <summary>
     /// Whether the dialect resolves function calls itself: scalar functions in its compiler, and table functions in
-    /// <see cref="IDialect.ComputeColumns"/>.
+    /// <see cref="IDialect.CompileSet"/>.
     /// </summary>
     public bool HasOwnFunctions { get; init; }
 

@@ -8,7 +8,7 @@ using Milena.Sql.Views;
 namespace Milena.Sql.Dialects;
 
 /// <summary>
-/// The dialect-specific steps of planning a pull query. The parsers of all dialects produce the same syntax trees.
+/// The dialect-specific steps of binding a query. The parsers of all dialects produce the same syntax trees.
 /// </summary>
 /// <remarks>
 /// An instance may belong to one statement, and hold its session and parameters. Invalid SQL throws
@@ -84,14 +84,15 @@ internal interface IDialect
     Relation ComputeRows(
         SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run);
 
-    /// <summary>
-    /// Adds a column for each call in a select list that depends on other rows or generates rows, such as a window
-    /// function.
-    /// </summary>
-    /// <param name="values">
-    /// The expressions of the select list. Each such call in them is replaced by its column.
-    /// </param>
-    Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run);
+    /// <summary>Compiles the calls of window functions in one SELECT.</summary>
+    WindowColumns CompileWindows(IReadOnlyList<Call> calls, Scope scope, FunctionCatalog functions, Run run);
+
+    /// <summary>Whether the call is to one of the dialect's set-returning functions.</summary>
+    bool IsSet(Call call);
+
+    /// <summary>Compiles a call to a set-returning function.</summary>
+    /// <returns>An expression that evaluates to a sequence. Its declared type is the element type.</returns>
+    Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions);
 
     /// <summary>Evaluates the expression of LIMIT or OFFSET; null for no limit.</summary>
     int? Count(Expression? rows);

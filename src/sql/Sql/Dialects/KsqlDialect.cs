@@ -74,7 +74,13 @@ internal sealed class KsqlDialect : IDialect, IViewDialect
         SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run) =>
         throw new UnreachableException("The parser of ksqlDB's dialect accepts only sources and queries in FROM.");
 
-    public Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run) => rows;
+    public WindowColumns CompileWindows(IReadOnlyList<Call> calls, Scope scope, FunctionCatalog functions, Run run) =>
+        throw new UnreachableException("The parser of ksqlDB's dialect accepts no OVER.");
+
+    public bool IsSet(Call call) => false;
+
+    public Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) =>
+        throw new UnreachableException("The table functions of ksqlDB's dialect are those of the catalog.");
 
     /// <summary>
     /// Always returns null, because the ksqlDB parser accepts only literal numbers in LIMIT and OFFSET, and stores them

@@ -33,14 +33,14 @@ internal sealed partial class HashAggregation
     }
 
     private (VectorFunction[] Keys, BatchCall[] Calls)? CompileVectors(
-        IReadOnlyList<Expression> groups, List<Call> calls)
+        IReadOnlyList<Expression> groups, IReadOnlyList<Call> calls)
     {
         if (_input.Batches is null || _window is not null || _groupingSets is not null)
         {
             return null;
         }
 
-        if (groups.Count + calls.Count > MaxVectors || calls.Exists(call => FindReduction(call) is null))
+        if (groups.Count + calls.Count > MaxVectors || calls.Any(call => FindReduction(call) is null))
         {
             return null;
         }

@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Groups = System.Collections.Generic.Dictionary<object?[], Milena.Sql.PullQueries.Accumulator[]>;
@@ -15,158 +16,31 @@ namespace Milena.Sql.PullQueries;
 internal sealed partial class HashAggregation
 {
     private readonly Relation _input;
+    private readonly Grouping _grouping;
     private readonly WindowClause? _window;
-    private readonly bool _supportsGroupingSets;
+    private readonly bool[][]? _groupingSets;
     private readonly FunctionCatalog _functions;
     private readonly Run _run;
     private readonly Compiled[] _groups;
-    private readonly List<string> _groupTexts;
-    private readonly List<string> _callTexts = [];
     private readonly Aggregation[] _calls;
 
-    /// <summary>
-    /// Indexed by grouping set, then by grouping expression: whether the set contains the expression. Null if the query
-    /// has no grouping sets.
-    /// </summary>
-    private readonly bool[][]? _groupingSets;
-
-    /// <param name="groups">
-    /// The grouping expressions. If there are none, all rows form one group, even if there are no rows.
-    /// </param>
-    /// <param name="outputs">All expressions that are evaluated for a group.</param>
-    public HashAggregation(
-        Relation input,
-        IReadOnlyList<Expression> groups,
-        IEnumerable<Expression> outputs,
-        Query query,
-        FunctionCatalog functions,
-        Run run)
+    public HashAggregation(Relation input, Grouping grouping, FunctionCatalog functions, Run run)
     {
         _input = input;
-        _window = query.Window;
-        _supportsGroupingSets = functions.Dialect.Rules.HasStandardGroups;
+        _grouping = grouping;
+        _window = grouping.Window;
+        _groupingSets = grouping.Sets;
         _functions = functions;
         _run = run;
-        if (_window is not null)
-        {
-            CheckWindow(_window);
-        }
-
-        _groups = [.. groups.Select(functions.CreateCompiler(input.Scope).Compile)];
-        _groupTexts = [.. groups.Select(input.Scope.GetCanonicalText)];
-        _groupingSets = query.GroupingSets?.Select(ToMembershipFlags).ToArray();
-        var aggregates = outputs.SelectMany(expression => expression.All).Where(functions.IsAggregate);
-        var calls = aggregates.Cast<Call>().DistinctBy(input.Scope.GetCanonicalText).ToList();
-        _callTexts.AddRange(calls.Select(input.Scope.GetCanonicalText));
-        _calls = [.. calls.Select(call => Aggregation.Of(call, input.Scope, functions, run))];
-        _vectors = new(() => CompileVectors(groups, calls));
-        var setOrWindowColumn = _supportsGroupingSets ? "$SET" : "WINDOWSTART";
-        // $G columns hold the grouping values, and $A columns hold the results of the aggregate calls.
-        IReadOnlyList<ScopeColumn> columns =
-        [
-            .. _groups.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
-            .. _calls.Select((call, index) => new ScopeColumn(null, $"$A{index}", call.Result)),
-            new ScopeColumn(null, setOrWindowColumn, SqlType.Bigint),
-            new ScopeColumn(null, "WINDOWEND", SqlType.Bigint),
-        ];
-        Rows = Relation.Of(columns, _window is { IsSession: true } ? ReadSessionsAsync : ReadGroupsAsync);
+        _groups = grouping.CompiledGroups.GetFor(input.Scope);
+        _calls = grouping.CompiledCalls.GetFor(input.Scope);
+        _vectors = new(() => CompileVectors(grouping.Groups, grouping.Calls));
+        var hasSessions = _window is { IsSession: true };
+        Rows = Relation.Of(grouping.Scope.Columns, hasSessions ? ReadSessionsAsync : ReadGroupsAsync);
     }
 
     /// <summary>A row for each group.</summary>
     public Relation Rows { get; }
-
-    /// <summary>Rewrites an expression over the input rows into an expression over <see cref="Rows"/>.</summary>
-    /// <exception cref="SqlException">The expression uses a column that is neither grouped nor aggregated.</exception>
-    public Expression Rewrite(Expression expression) => expression.ReplaceColumns(part =>
-    {
-        if (part is Literal)
-        {
-            return part;
-        }
-
-        var text = _input.Scope.GetCanonicalText(part);
-        var groupIndex = _groupTexts.IndexOf(text);
-        if (groupIndex >= 0)
-        {
-            return new ColumnReference(null, $"$G{groupIndex}");
-        }
-
-        var callIndex = _callTexts.IndexOf(text);
-        if (callIndex >= 0)
-        {
-            return new ColumnReference(null, $"$A{callIndex}");
-        }
-
-        if (part is ColumnReference reference && !IsWindowBound(reference))
-        {
-            throw _functions.Dialect.NotGrouped(reference, expression, _input.Scope, _functions);
-        }
-
-        return _supportsGroupingSets && part is Call { Name: "GROUPING" } call ? PlanGroupingCall(call) : null;
-    });
-
-    private static void CheckWindow(WindowClause window)
-    {
-        var lacksSize = window.Size <= TimeSpan.Zero && !window.IsSession;
-        var lacksAdvance = window.Advance <= TimeSpan.Zero && window.Kind == "HOPPING";
-        if (lacksSize || lacksAdvance || window.Advance > window.Size)
-        {
-            throw new SqlException(
-                $"A {window.Kind} window needs a size of at least a millisecond, and advances by no more than that.");
-        }
-    }
-
-    /// <summary>Compares by text, because an expression can occur several times in GROUP BY.</summary>
-    private bool[] ToMembershipFlags(IReadOnlyList<int> set) =>
-        [.. _groupTexts.Select(text => set.Any(index => _groupTexts[index] == text))];
-
-    /// <summary>The starts of the windows that hold a time, the earliest first. None begins before 1970.</summary>
-    private static IEnumerable<long> GetWindowStarts(long time, WindowClause window)
-    {
-        var size = (long)window.Size.TotalMilliseconds;
-        var advance = (long)window.Advance.TotalMilliseconds;
-        var firstStart = Math.Max(0, time - size + advance) / advance * advance;
-        for (var start = firstStart; start <= time; start += advance)
-        {
-            yield return start;
-        }
-    }
-
-    /// <summary>GROUPING(…): one bit per argument, set if the argument is not in the row's grouping set.</summary>
-    private Computed PlanGroupingCall(Call call)
-    {
-        var groups = call.Arguments.Select(argument => _groupTexts.IndexOf(_input.Scope.GetCanonicalText(argument)))
-            .ToList();
-        if (groups.Count is 0 or > 31 || groups.Contains(-1))
-        {
-            throw SqlError.Of(
-                SqlError.GroupingError, "GROUPING takes 1 to 31 expressions from the GROUP BY of its own query");
-        }
-
-        var masks = _groupingSets?.Select(ComputeMask).ToArray() ?? [0];
-        return new Computed(
-            ExpressionText.Of(call),
-            [new ColumnReference(null, "$SET")],
-            set => new Compiled(SqlType.Integer, row => masks[(long?)set[0].Evaluate(row) ?? 0]));
-
-        int ComputeMask(bool[] isInSet)
-        {
-            var mask = 0;
-            foreach (var group in groups)
-            {
-                mask <<= 1;
-                if (!isInSet[group])
-                {
-                    mask |= 1;
-                }
-            }
-
-            return mask;
-        }
-    }
-
-    private bool IsWindowBound(ColumnReference reference) =>
-        reference is { Source: null, Name: "WINDOWSTART" or "WINDOWEND" } && _window is not null;
 
     private Accumulator[] CreateAccumulators() => Array.ConvertAll(_calls, call => call.Begin());
 
@@ -242,14 +116,13 @@ internal sealed partial class HashAggregation
             return _groups.Length == 0 ? [emptyKey] : [];
         }
 
-        var emptySets = Enumerable.Range(0, _groupingSets.Length).Where(set => !_groupingSets[set].Contains(true));
-        return emptySets.Select(set => (object?[])[.. new object?[_groups.Length], (long)set]);
+        return _grouping.FindEmptySets().Select(set => (object?[])[.. new object?[_groups.Length], set]);
     }
 
     private async Task<Groups> GroupRowsAsync(
         IAsyncEnumerable<object?[]> rows, Run.Holding reservation, Groups? existingGroups = null)
     {
-        var timeOf = _window is null ? null : _input.CreateTimeExtractor("WINDOW");
+        var timeOf = _window is null ? null : TimeWindows.CreateTimeExtractor(_input.Scope, "WINDOW");
         var groups = existingGroups ?? new Groups(RowEqualityComparer.Instance);
         var arguments = CreateArgumentBuffers();
         var hasWindowOrSet = _window is not null || _groupingSets is not null;
@@ -260,7 +133,7 @@ internal sealed partial class HashAggregation
             Parts.EvaluateAll(_groups, row, values);
             if (timeOf is not null)
             {
-                foreach (var start in GetWindowStarts(timeOf(row) ?? 0, _window!))
+                foreach (var start in TimeWindows.GetStarts(timeOf(row) ?? 0, _window!))
                 {
                     values[^1] = start;
                     AddToGroup(values, row);
@@ -306,7 +179,7 @@ internal sealed partial class HashAggregation
     private async IAsyncEnumerable<object?[]> ReadSessionsAsync()
     {
         using var reservation = _run.OpenReservation();
-        var timeOf = _input.CreateTimeExtractor("WINDOW");
+        var timeOf = TimeWindows.CreateTimeExtractor(_input.Scope, "WINDOW");
         var arguments = CreateArgumentBuffers();
         var rows = await Parts.LoadAllRowsAsync(_input, reservation, _run);
         foreach (var group in rows.GroupBy(row => Parts.EvaluateAll(_groups, row), RowEqualityComparer.Instance))

@@ -93,7 +93,7 @@ internal sealed partial class HashJoin
     {
         var preservesBuildSide = KeepsUnmatchedRows(isLeftBuildSide);
         var isOuterJoinWithResidual = KeepsUnmatchedRows(!isLeftBuildSide) && _residualExpressions.Count > 0;
-        var isWindowed = _clause.Before is not null;
+        var isWindowed = _join.Within is not null;
         if (preservesBuildSide || isOuterJoinWithResidual || isWindowed)
         {
             return false;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
@@ -17,25 +18,18 @@ internal sealed partial class HashJoin
 {
     private readonly Relation _left;
     private readonly Relation _right;
-    private readonly JoinClause _clause;
+    private readonly JoinNode _join;
     private readonly FunctionCatalog _functions;
     private readonly Run _run;
     private readonly List<(Compiled Left, Compiled Right)> _compiledKeys = [];
     private readonly List<Compiled> _residualConditions = [];
     private readonly Func<object?[], object?[], bool> _isWithinWindow;
 
-    /// <param name="on">The parts of the join condition, with their names resolved.</param>
-    public HashJoin(
-        Relation left,
-        Relation right,
-        JoinClause clause,
-        IEnumerable<Expression> on,
-        FunctionCatalog functions,
-        Run run)
+    public HashJoin(Relation left, Relation right, JoinNode join, FunctionCatalog functions, Run run)
     {
         _left = left;
         _right = right;
-        _clause = clause;
+        _join = join;
         _functions = functions;
         _run = run;
         var scope = new Scope([.. left.Scope.Columns, .. right.Scope.Columns]);
@@ -49,13 +43,11 @@ internal sealed partial class HashJoin
         }
 
         var compiler = functions.CreateCompiler(Rows.Scope);
-        foreach (var condition in on)
+        foreach (var condition in join.On)
         {
-            // Compile every condition, so that invalid ones are all reported in the same way.
-            var compiled = compiler.Condition(condition);
             if (!TryAddJoinKey(condition))
             {
-                _residualConditions.Add(compiled);
+                _residualConditions.Add(compiler.Condition(condition));
                 _residualExpressions.Add(condition);
             }
         }
@@ -65,33 +57,6 @@ internal sealed partial class HashJoin
 
     /// <summary>The columns of both sides.</summary>
     public Relation Rows { get; }
-
-    /// <returns>
-    /// Null unless the condition is an equality between a value of the left side and one of the right.
-    /// </returns>
-    public static (Expression Left, Expression Right)? SplitEquality(Expression condition, Scope left, Scope right)
-    {
-        if (condition is not Binary { Operator: "=" } equality)
-        {
-            return null;
-        }
-
-        if (UsesOnly(equality.Left, left, right) && UsesOnly(equality.Right, right, left))
-        {
-            return (equality.Left, equality.Right);
-        }
-
-        if (UsesOnly(equality.Right, left, right) && UsesOnly(equality.Left, right, left))
-        {
-            return (equality.Right, equality.Left);
-        }
-
-        return null;
-
-        static bool UsesOnly(Expression expression, Scope side, Scope other) =>
-            Names.GetColumnReferences(expression) is { Count: > 0 } columns
-            && columns.TrueForAll(column => side.HasColumn(column) && !other.HasColumn(column));
-    }
 
     /// <summary>Joins each left row with the rows that a query or function gives for it.</summary>
     /// <param name="outer">The columns of the left side that the right one uses.</param>
@@ -151,7 +116,7 @@ internal sealed partial class HashJoin
 
     private bool TryAddJoinKey(Expression condition)
     {
-        if (SplitEquality(condition, _left.Scope, _right.Scope) is not { } operands)
+        if (JoinNode.SplitEquality(condition, _left.Scope, _right.Scope) is not { } operands)
         {
             return false;
         }
@@ -173,13 +138,13 @@ internal sealed partial class HashJoin
     /// </summary>
     private Func<object?[], object?[], bool> CreateWindowTest()
     {
-        if (_clause.Before is not { } before || _clause.After is not { } after)
+        if (_join.Within is not { Before: var before, After: var after })
         {
             return (_, _) => true;
         }
 
-        var getLeftTime = _left.CreateTimeExtractor("WITHIN");
-        var getRightTime = _right.CreateTimeExtractor("WITHIN");
+        var getLeftTime = TimeWindows.CreateTimeExtractor(_left.Scope, "WITHIN");
+        var getRightTime = TimeWindows.CreateTimeExtractor(_right.Scope, "WITHIN");
         return (leftRow, rightRow) =>
         {
             if (getRightTime(rightRow) is not { } rightTime || getLeftTime(leftRow) is not { } leftTime)
@@ -192,13 +157,7 @@ internal sealed partial class HashJoin
         };
     }
 
-    private bool KeepsUnmatchedRows(bool isLeft) => _clause.Kind switch
-    {
-        "OUTER" => true,
-        "LEFT" => isLeft,
-        "RIGHT" => !isLeft,
-        _ => false,
-    };
+    private bool KeepsUnmatchedRows(bool isLeft) => isLeft ? _join.KeepsLeft : _join.KeepsRight;
 
     private async Task<bool> IsLeftBuildSideAsync() =>
         _functions.Dialect.Rules.ReordersJoins && await _left.CountAsync() < await _right.CountAsync();

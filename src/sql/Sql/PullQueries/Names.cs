@@ -44,6 +44,10 @@ internal static class Names
     public static string GetCanonicalText(this Scope scope, Expression expression) =>
         ExpressionText.Of(scope.QualifyColumns(expression));
 
+    /// <summary>A text that is the same for windows that differ only in their frames.</summary>
+    public static string GetWindowText(this Scope scope, Over over) =>
+        scope.GetCanonicalText(new Call("", []) { Over = over with { Frame = null } });
+
     /// <summary>The same expression, with the source of each column in its name.</summary>
     public static Expression QualifyColumns(this Scope scope, Expression expression) =>
         expression.ReplaceColumns(part =>
@@ -55,37 +59,6 @@ internal static class Names
 
             return reference with { Source = column.Source };
         });
-
-    /// <summary>Replaces certain calls with references to columns. Equivalent calls get the same column.</summary>
-    /// <param name="calls">
-    /// Receives the distinct calls. A call's column is named prefix + its index in this list.
-    /// </param>
-    public static void ExtractCalls(
-        List<Expression> values, Scope scope, Func<Call, bool> isWanted, List<Call> calls, string prefix)
-    {
-        var texts = new List<string>();
-        for (var i = 0; i < values.Count; i++)
-        {
-            values[i] = values[i].Replace(ReplaceCallWithColumn);
-        }
-
-        Expression? ReplaceCallWithColumn(Expression part)
-        {
-            if (part is not Call call || !isWanted(call))
-            {
-                return null;
-            }
-
-            var text = scope.GetCanonicalText(call);
-            if (!texts.Contains(text))
-            {
-                texts.Add(text);
-                calls.Add(call);
-            }
-
-            return new ColumnReference(null, $"{prefix}{texts.IndexOf(text)}");
-        }
-    }
 
     /// <summary>Splits a condition at its ANDs.</summary>
     public static IEnumerable<Expression> SplitConjunction(Expression? condition)

@@ -16,7 +16,7 @@ internal sealed record Relation(
 
     public Func<IAsyncEnumerable<object?[]>> Read { get; private init; } = Read;
 
-    /// <summary>The names of those columns that are keys of a table.</summary>
+    /// <summary>For a table: the names of its key columns.</summary>
     public IReadOnlyCollection<string> Keys { get; init; } = [];
 
     /// <summary>Estimates how many rows there are at most.</summary>
@@ -27,11 +27,6 @@ internal sealed record Relation(
     /// column that the query needs. The function may be called only once reading has started.
     /// </summary>
     public Action<string, Func<object?>>? Narrow { get; init; }
-
-    /// <summary>
-    /// The result columns that are untyped literals or parameters, by position. A set operation gives them a type.
-    /// </summary>
-    public IReadOnlyDictionary<int, Compiled>? Untyped { get; init; }
 
     /// <summary>Reads the same rows as column batches; null if the relation does not support batches.</summary>
     public BatchSplit? Batches { get; private init; }
@@ -54,56 +49,6 @@ internal sealed record Relation(
         bool keepsPartitions, CancellationToken cancellation) =>
         Split?.Invoke(keepsPartitions, cancellation)
         ?? Task.FromResult<IReadOnlyList<IAsyncEnumerable<object?[]>>>([Read()]);
-
-    /// <param name="name">The name by which expressions qualify the columns; null for none.</param>
-    public Relation WithAlias(string? name)
-    {
-        ScopeColumn ApplyAlias(ScopeColumn column) => column with { Source = name };
-        return this with
-        {
-            Scope = new Scope([.. Scope.Columns.Select(ApplyAlias)]),
-            Selectable = [.. Selectable.Select(ApplyAlias)],
-            Keys = [],
-        };
-    }
-
-    /// <summary>
-    /// Renames the leading <see cref="Selectable"/> columns. Columns with duplicate names get a generated unique name,
-    /// and keep the duplicate name as their label.
-    /// </summary>
-    /// <exception cref="SqlException">There are more names than columns.</exception>
-    public Relation WithColumnNames(IReadOnlyList<string> names)
-    {
-        if (names.Count > Selectable.Count)
-        {
-            throw SqlError.Of(
-                SqlError.InvalidColumnReference,
-                $"the alias names {names.Count} columns, and its table has only {Selectable.Count}");
-        }
-
-        var remainingLabels = Selectable.Skip(names.Count).Select(column => column.Label ?? column.Name);
-        var labels = names.Concat(remainingLabels).ToList();
-        var columns = Scope.Columns.ToList();
-        var selectable = new List<ScopeColumn>();
-        var isTaken = new bool[columns.Count];
-        foreach (var (column, label) in Selectable.Zip(labels))
-        {
-            var index = Enumerable.Range(0, columns.Count)
-                .First(position => !isTaken[position] && columns[position] == column);
-            isTaken[index] = true;
-            var isDuplicate = labels.Count(label.Equals) > 1;
-            var uniqueName = isDuplicate ? $"$D{index}" : label;
-            columns[index] = column with { Name = uniqueName, Label = label };
-            selectable.Add(columns[index]);
-        }
-
-        return this with
-        {
-            Scope = new Scope(columns),
-            Selectable = selectable,
-            Narrow = names.Count > 0 ? null : Narrow,
-        };
-    }
 
     public Relation Where(Compiled condition, Run run) =>
         Map(rows => rows.Where(row => Planner.IsSatisfied(condition, row, run.Report)));
@@ -128,7 +73,7 @@ internal sealed record Relation(
     /// <summary>As <see cref="Map"/>, for a step whose rows have other columns.</summary>
     public Relation Map(
         IReadOnlyList<ScopeColumn> columns, Func<IAsyncEnumerable<object?[]>, IAsyncEnumerable<object?[]>> step) =>
-        Map(step) with { Scope = new Scope(columns), Selectable = columns, Keys = [], Narrow = null, Untyped = null };
+        Map(step) with { Scope = new Scope(columns), Selectable = columns, Keys = [], Narrow = null };
 
     /// <summary>Returns a relation with the same columns, whose rows come from <paramref name="read"/>.</summary>
     public Relation WithRows(Func<IAsyncEnumerable<object?[]>> read) =>
@@ -143,20 +88,5 @@ internal sealed record Relation(
             return [.. parts.Select(part => part.SelectMany(batch => batch.ReadRows()))];
         };
         return this with { Batches = batches, Split = rows, Run = run, Read = () => Parts.GatherAsync(rows, run) };
-    }
-
-    /// <summary>Finds the time of a row: its ROWTIME, or the latest where several rows were joined.</summary>
-    /// <exception cref="SqlException">The rows have no ROWTIME column.</exception>
-    public Func<object?[], long?> CreateTimeExtractor(string clause)
-    {
-        var columns = Enumerable.Range(0, Scope.Columns.Count)
-            .Where(index => Scope.Columns[index] is { Name: "ROWTIME" } column && column.Type == SqlType.Bigint)
-            .ToArray();
-        if (columns.Length <= 0)
-        {
-            throw new SqlException($"{clause} needs the time of rows: let the query within this one select ROWTIME.");
-        }
-
-        return row => columns.Max(column => (long?)row[column]);
     }
 }

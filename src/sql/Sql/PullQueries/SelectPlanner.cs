@@ -1,147 +1,108 @@
-using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Columns;
-using Milena.Sql.Execution;
 using Milena.Sql.Functions;
-using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Plans one SELECT: what it reads, groups, computes and sorts.</summary>
-internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, FunctionCatalog functions, Run run)
+/// <summary>Chooses the steps that group, compute and sort the rows of one SELECT.</summary>
+internal sealed class SelectPlanner(SelectNode select, FunctionCatalog functions, Run run)
 {
-    private readonly FromPlanner _from = new(queries, scope, functions, run);
-
-    public Relation Plan(Query query, IReadOnlyList<Ordering> orderBy, int? limit, int? offset)
-    {
-        if (query.PartitionBy.Count > 0)
-        {
-            throw new SqlException("A pull query writes no topic for PARTITION BY to divide. Remove it.");
-        }
-
-        functions.CheckNames(QueryRules.GetExpressions(query));
-        return Plan(_from.Plan(query), query, orderBy, limit, offset);
-    }
-
     /// <param name="input">The rows after FROM and WHERE.</param>
-    public Relation Plan(Relation input, Query query, IReadOnlyList<Ordering> orderBy, int? limit, int? offset)
+    public Relation Plan(Relation input)
     {
-        StatementBudget.Step(Sizes.PlanStep);
-        var results =
-            new Results(query, input, expression => _from.Resolve(expression, input.Scope, "SELECT"), functions);
-        var sorts = orderBy.Select(results.ResolveOrdering).ToList();
-        var distinctOn = ResolveDistinctOn(query, results, sorts);
-        _from.MarkColumnsUsed(results.AllExpressions.Concat(results.Groups));
-        var (rows, expressions) = PlanGroupsAndFunctions(input, query, results);
-        var values = expressions.Select(functions.CreateCompiler(rows.Scope).Compile).ToArray();
-        sorts.ForEach(sort => RowSorter.CheckIsSortable(values[sort.Column].Type ?? SqlType.String, functions.Dialect));
-        var resultCount = results.Items.Count;
-        var columns = results.Items.Select(
-            (item, index) => new ScopeColumn(null, item.Name, values[index].Type ?? SqlType.String)).ToList();
-        columns.ForEach(column => Nesting.CheckComputedType(column.Type));
-        rows = rows.Select(columns, expressions, values, functions, run);
-
-        var order = new RowOrder(sorts, functions.Dialect.Compare);
-        if (query.IsDistinct)
-        {
-            rows = AddStep(rows, source => RowSorter.DistinctAsync(source.Read(), run));
-        }
-
-        if (distinctOn.Length > 0)
-        {
-            rows = AddStep(rows, source => RowSorter.FirstOfEachAsync(source, distinctOn, order, run));
-        }
-        else if (sorts.Count > 0)
-        {
-            long? neededRows = limit is null ? null : (long)limit.Value + (offset ?? 0);
-            rows = AddStep(rows, source => RowSorter.SortAsync(source, order, neededRows, run));
-        }
-
-        rows = ApplyOffsetAndLimit(rows, offset, limit);
+        var rows = PlanFunctions(PlanGroups(input));
+        var values = select.CompiledValues.GetFor(rows.Scope);
+        rows = rows.Select(select.Columns, select.Values, values, functions, run);
+        rows = PlanOffsetAndLimit(PlanDistinctAndOrder(rows));
+        var resultCount = select.Columns.Count;
         var hasExtraSortColumns = values.Length > resultCount;
-        if (hasExtraSortColumns)
-        {
-            rows = rows.Map(part => part.Select(row => row[..resultCount]));
-        }
-
-        var untypedIndexes = Enumerable.Range(0, resultCount).Where(index => values[index].IsUntyped);
-        return rows with
-        {
-            Keys = results.IsGrouped || query.IsDistinct ? [] : results.GetKeyNames(input.Keys),
-            Untyped = untypedIndexes.ToDictionary(index => index, index => values[index]),
-        };
+        return hasExtraSortColumns ? rows.Map(part => part.Select(row => row[..resultCount])) : rows;
     }
 
     private static Relation AddStep(Relation source, Func<Relation, IAsyncEnumerable<object?[]>> step) =>
         source.WithRows(() => step(source));
 
-    private static Relation ApplyOffsetAndLimit(Relation rows, int? offset, int? limit)
+    private Relation PlanGroups(Relation input)
     {
-        if (offset is not null)
+        if (select.Grouping is not { } grouping)
         {
-            rows = AddStep(rows, source => source.Read().Skip(offset.Value));
+            return input;
         }
 
-        if (limit is not null)
+        var groups = new HashAggregation(input, grouping, functions, run).Rows;
+        return select.Having is { } having ? groups.Where(having.Compiled, run) : groups;
+    }
+
+    /// <summary>Adds the columns of window functions, and of functions that return rows.</summary>
+    private Relation PlanFunctions(Relation input)
+    {
+        var rows = input;
+        if (select.Windows is { } windows)
         {
-            rows = AddStep(rows, source => source.Read().Take(limit.Value));
+            var append = windows.Compiled.GetFor(input.Scope).Append;
+            rows = Relation.Of([.. input.Scope.Columns, .. windows.Columns], () => append(input)) with
+            {
+                CountAsync = input.CountAsync,
+            };
+        }
+
+        if (select.Sets is { } sets)
+        {
+            var compiled = sets.Compiled.GetFor(rows.Scope);
+            rows = rows.Map(
+                [.. rows.Scope.Columns, .. sets.Columns],
+                part => part.SelectMany(
+                    row => SetRows.Zip(compiled, row, run).Select(items => (object?[])[.. row, .. items])));
+        }
+
+        if (select.TableFunctions is { } tableFunctions)
+        {
+            var calls = tableFunctions.Compiled.GetFor(rows.Scope);
+            rows = rows.Map(calls.Scope.Columns, part => part.SelectMany(row => calls.Expand(row, run.Report)));
         }
 
         return rows;
     }
 
-    /// <summary>Returns the column indexes of DISTINCT ON, and appends to the sort order any that it lacks.</summary>
-    private static int[] ResolveDistinctOn(Query query, Results results, List<SortColumn> sorts)
+    private Relation PlanDistinctAndOrder(Relation rows)
     {
-        var distinctColumns = query.DistinctOn.Select(
-            value => results.ResolveOrdering(new Ordering(value, IsDescending: false, NullsFirst: false)))
-            .Distinct()
-            .ToList();
-        var leading = sorts.TakeWhile(sort => distinctColumns.Exists(column => column.Column == sort.Column)).ToList();
-        var missing = distinctColumns.FindAll(column => !leading.Exists(sort => sort.Column == column.Column));
-        if (missing.Count > 0 && leading.Count < sorts.Count)
+        if (select.IsDistinct)
         {
-            throw SqlError.Of(
-                SqlError.InvalidColumnReference, "ORDER BY has to begin with the expressions of DISTINCT ON");
+            rows = AddStep(rows, source => RowSorter.DistinctAsync(source.Read(), run));
         }
 
-        sorts.AddRange(missing);
-        return [.. distinctColumns.Select(column => column.Column)];
+        if (select.DistinctOn.Count > 0)
+        {
+            // As in PostgreSQL, the result is also sorted by the expressions that ORDER BY lacks.
+            int[] key = [.. select.DistinctOn.Select(entry => entry.Column).Distinct()];
+            var moreSorts = key.Except(select.Sorts.Select(sort => sort.Column))
+                .Select(column => new SortColumn(column, IsDescending: false, NullsFirst: false));
+            var keyOrder = new RowOrder(select.Sorts.Concat(moreSorts), functions.Dialect.Compare);
+            return AddStep(rows, source => RowSorter.FirstOfEachAsync(source, key, keyOrder, run));
+        }
+
+        if (select.Sorts.Count == 0)
+        {
+            return rows;
+        }
+
+        var order = new RowOrder(select.Sorts, functions.Dialect.Compare);
+        var neededRows = (long?)select.Ending.Limit + (select.Ending.Offset ?? 0);
+        return AddStep(rows, source => RowSorter.SortAsync(source, order, neededRows, run));
     }
 
-    /// <summary>Applies groups, HAVING, window functions and table functions.</summary>
-    /// <returns>The resulting rows, and the result and sort expressions rewritten to refer to those rows.</returns>
-    private (Relation Rows, List<Expression> Values) PlanGroupsAndFunctions(
-        Relation input, Query query, Results results)
+    private Relation PlanOffsetAndLimit(Relation rows)
     {
-        var rows = input;
-        var rewrite = new Func<Expression, Expression>(expression => expression);
-        if (results.IsGrouped)
+        if (select.Ending.Offset is { } offset)
         {
-            var groups = results.Groups.ToList();
-            if (functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null)
-            {
-                groups.AddRange(results.FindColumnsDeterminedByKeys());
-            }
-
-            var grouping = new HashAggregation(input, groups, results.AllExpressions, query, functions, run);
-            rows = grouping.Rows;
-            rewrite = grouping.Rewrite;
-            if (results.Having is { } having)
-            {
-                rows = rows.Where(functions.CreateCompiler(rows.Scope).Condition(rewrite(having)), run);
-            }
-        }
-        else if (!functions.Dialect.Rules.HasOwnFunctions && TableCalls.HasTableCall(results.Items, functions))
-        {
-            var calls = new TableCalls(results.Items, input.Scope, functions);
-            rows = input.Map(calls.Scope.Columns, read => read.SelectMany(row => calls.Expand(row, run.Report)));
-            results.Items = calls.Items;
+            rows = AddStep(rows, source => source.Read().Skip(offset));
         }
 
-        var values = results.Items.Select(item => item.Value)
-            .Concat(results.ExtraSortExpressions)
-            .Select(rewrite)
-            .ToList();
-        return (functions.Dialect.ComputeColumns(rows, values, functions, run), values);
+        if (select.Ending.Limit is { } limit)
+        {
+            rows = AddStep(rows, source => source.Read().Take(limit));
+        }
+
+        return rows;
     }
 }

@@ -1,19 +1,18 @@
 using Milena.Sql.Analysis;
-using Milena.Sql.Functions;
+using Milena.Sql.Binding;
 using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>UNION, INTERSECT and EXCEPT of two queries. The result has the column names of the first.</summary>
+/// <summary>Computes UNION, INTERSECT and EXCEPT.</summary>
 internal static class SetOperation
 {
-    /// <exception cref="SqlException">
-    /// The queries differ in column count, or have incompatible column types.
-    /// </exception>
-    public static Relation Of(Relation first, Relation next, SetOperator operation, FunctionCatalog functions, Run run)
+    public static Relation Plan(SetOperationNode node, RelationPlanner planner, Run run)
     {
-        var (left, right) = CastToCommonTypes(first, next, operation, functions);
-        return Relation.Of(left.Selectable, () => operation switch
+        var left = PlanOperand(node.First, node.Columns, planner);
+        var right = PlanOperand(node.Next, node.Columns, planner);
+        var operation = node.Operator;
+        return Relation.Of(node.Columns, () => operation switch
         {
             SetOperator.UnionAll => left.Read().Concat(right.Read()),
             SetOperator.Union => RowSorter.DistinctAsync(left.Read().Concat(right.Read()), run),
@@ -23,46 +22,18 @@ internal static class SetOperation
         });
     }
 
-    /// <summary>Casts the columns of both queries to their common types.</summary>
-    /// <exception cref="SqlException">
-    /// The queries differ in column count, or have incompatible column types.
-    /// </exception>
-    public static (Relation First, Relation Next) CastToCommonTypes(
-        Relation first, Relation next, SetOperator operation, FunctionCatalog functions)
+    /// <summary>The rows of one side, with the types of the result's columns.</summary>
+    public static Relation PlanOperand(SetOperand operand, IReadOnlyList<ScopeColumn> columns, RelationPlanner planner)
     {
-        var name = operation.ToString().ToUpperInvariant().Replace("ALL", "", StringComparison.Ordinal);
-        if (first.Selectable.Count != next.Selectable.Count)
+        var rows = planner.Plan(operand.Rows);
+        if (operand.Rows.Selectable.Select(column => column.Type).SequenceEqual(columns.Select(column => column.Type)))
         {
-            throw SqlError.Of(
-                SqlError.SyntaxError,
-                $"{name} needs as many columns on both sides, and there are {first.Selectable.Count} and {next.Selectable.Count}.");
+            return rows;
         }
 
-        var pairs = first.Selectable.Select(
-            (column, index) =>
-                UnifyColumn(column.Name, CompileColumn(first, index), CompileColumn(next, index))).ToList();
-        var columns = first.Selectable.Zip(pairs, (column, pair) => column with { Type = pair.Type }).ToList();
-        return (CastSide(first, 0), CastSide(next, 1));
-
-        (SqlType Type, Compiled[] Values) UnifyColumn(string column, Compiled left, Compiled right) =>
-            functions.Dialect.Unify(left, right, name)
-                ?? throw new SqlException(
-                    $"{name} needs one type for each column, and {column} is {left.Type} and {right.Type}.");
-
-        Relation CastSide(Relation rows, int side)
-        {
-            if (rows.Selectable.Select(column => column.Type).SequenceEqual(pairs.Select(pair => pair.Type)))
-            {
-                return rows.Map(columns, part => part);
-            }
-
-            var casts = pairs.ConvertAll(pair => pair.Values[side]).ToArray();
-            return rows.Map(columns, part => part.Select(row => Array.ConvertAll(casts, cast => cast.Evaluate(row))));
-        }
+        var casts = operand.Casts;
+        return rows.Map(columns, part => part.Select(row => Array.ConvertAll(casts, cast => cast.Evaluate(row))));
     }
-
-    private static Compiled CompileColumn(Relation rows, int index) =>
-        rows.Untyped?.GetValueOrDefault(index) ?? new Compiled(rows.Selectable[index].Type, row => row[index]);
 
     /// <summary>
     /// Returns the left rows that match a right row (INTERSECT), or that match none (EXCEPT). Each right row is

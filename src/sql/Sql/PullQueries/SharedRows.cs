@@ -11,45 +11,27 @@ internal sealed class SharedRows
 {
     private readonly Relation _rows;
     private readonly Run _run;
-    private readonly bool _isCacheable;
-    private readonly OuterColumns? _definingScope;
-    private readonly List<OuterColumns> _readerScopes = [];
+    private readonly bool _isCached;
     private List<object?[]>? _cachedRows;
 
-    /// <param name="isFixed">False if the rows differ on each read, and so cannot be cached.</param>
-    /// <param name="definingScope">The outer columns of the query whose WITH clause defines the rows.</param>
-    public SharedRows(Relation rows, Run run, bool isFixed, OuterColumns? definingScope = null)
+    /// <param name="isCached">False if the rows are read only once, or differ on each read.</param>
+    public SharedRows(Relation rows, Run run, bool isCached)
     {
         _rows = rows;
         _run = run;
-        _isCacheable = isFixed;
-        _definingScope = definingScope;
-        run.ScheduleAtStart(() => IsCached ? LoadCacheAsync() : Task.CompletedTask);
-    }
-
-    public int ReaderCount { get; private set; }
-
-    /// <summary>Whether the rows are cached. Valid only after the whole query is planned.</summary>
-    private bool IsCached => _isCacheable && (ReaderCount > 1 || _readerScopes.Exists(outer => outer.IsUsed));
-
-    /// <param name="outer">
-    /// The outer columns of the subquery that reads the rows; null if the reader runs only once.
-    /// </param>
-    public Relation AddReader(OuterColumns? outer)
-    {
-        ReaderCount++;
-        if (outer is not null)
+        _isCached = isCached;
+        Rows = CreateCachingRelation(rows, ReadCachedRowsAsync) with
         {
-            _readerScopes.Add(outer);
-            if (!_isCacheable)
-            {
-                outer.MarkRowsChanging(_definingScope);
-            }
+            CountAsync = async () => _cachedRows?.Count ?? await rows.CountAsync(),
+        };
+        if (isCached)
+        {
+            run.ScheduleAtStart(LoadCacheAsync);
         }
-
-        var rows = CreateCachingRelation(_rows, ReadCachedRowsAsync);
-        return rows with { Keys = _rows.Keys, CountAsync = async () => _cachedRows?.Count ?? await _rows.CountAsync() };
     }
+
+    /// <summary>The rows, for any number of readers.</summary>
+    public Relation Rows { get; }
 
     /// <summary>
     /// Returns a relation that finds the cached rows where <paramref name="rowValue"/> equals
@@ -61,8 +43,7 @@ internal sealed class SharedRows
         Dictionary<object?[], List<object?[]>>? byValue = null;
         return CreateCachingRelation(source, LookUpRowsAsync) with
         {
-            Keys = source.Keys,
-            CountAsync = async () => IsCached ? 1 : await source.CountAsync(),
+            CountAsync = async () => _isCached ? 1 : await source.CountAsync(),
         };
 
         async IAsyncEnumerable<object?[]> LookUpRowsAsync()
@@ -83,7 +64,6 @@ internal sealed class SharedRows
         }
     }
 
-    /// <summary>Chooses between the cache and the source at read time, when <see cref="IsCached"/> is known.</summary>
     private Relation CreateCachingRelation(Relation source, Func<IAsyncEnumerable<object?[]>> readCache)
     {
         return Relation.Of(source.Scope, source.Selectable, SplitRowsAsync, _run);
@@ -91,7 +71,7 @@ internal sealed class SharedRows
         async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitRowsAsync(
             bool keepsPartitions, CancellationToken cancellation)
         {
-            if (IsCached)
+            if (_isCached)
             {
                 return [readCache()];
             }

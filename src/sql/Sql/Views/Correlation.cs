@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Parsing;
 using Milena.Sql.PullQueries;
 
@@ -10,21 +11,15 @@ namespace Milena.Sql.Views;
 /// conditions need are carried through the subquery's grouping, window functions and LIMIT as additional keys, and are
 /// appended to its result as hidden columns.
 /// </remarks>
-internal sealed class Correlation(Scope outer, ViewContext context)
+internal sealed class Correlation(ViewContext context)
 {
-    private readonly List<(ScopeColumn Outer, ScopeColumn Placeholder)> _parameters = [];
+    /// <summary>The join conditions, over the hidden columns and the outer values.</summary>
+    private readonly List<Expression> _conditions = [];
 
-    public Scope Outer => outer;
-
-    /// <summary>The outer columns that the subquery uses.</summary>
-    public IReadOnlyList<Expression> Arguments =>
-        _parameters.ConvertAll(parameter => RowSteps.ToReference(parameter.Outer));
+    public bool HasConditions => _conditions.Count > 0;
 
     /// <summary>Inner values, and the hidden columns that they become.</summary>
     public List<(Expression Value, ScopeColumn Column)> CarriedColumns { get; } = [];
-
-    /// <summary>The join conditions, over the hidden columns and the placeholders of <see cref="Arguments"/>.</summary>
-    private List<Expression> Conditions { get; } = [];
 
     /// <summary>
     /// Whether inner and outer values are related only by equalities. Each outer row then matches a single combination
@@ -38,10 +33,21 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     /// </summary>
     public object?[]? DefaultRow { get; set; }
 
-    /// <summary>Turns a condition into a join condition if it references an outer column.</summary>
+    /// <summary>Refuses the outer values that no correlation has taken, because the steps have no outer row.</summary>
+    public static void RejectOuterValues(IEnumerable<Expression> expressions)
+    {
+        if (expressions.SelectMany(expression => expression.All).OfType<OuterValue>().FirstOrDefault() is { } value)
+        {
+            throw ViewContext.CreateUnsupportedError(
+                "a subquery that names the outer row elsewhere than in its own WHERE, or in a UNION",
+                $"Write it as a join. (It names {value.Name}.)");
+        }
+    }
+
+    /// <summary>Turns a condition into a join condition if it references an outer column, and no subquery.</summary>
     public bool TryTakeCondition(Expression condition, Scope inner)
     {
-        if (!Names.GetColumnReferences(condition).Exists(column => IsOuterColumn(column, inner)))
+        if (!NamesOuterRow(condition) || condition.All.Any(part => part is SubqueryValue))
         {
             return false;
         }
@@ -56,48 +62,33 @@ internal sealed class Correlation(Scope outer, ViewContext context)
         }
 
         // A condition on the outer row alone only decides whether that row matches, so grouping stays possible.
-        UsesOnlyEqualities &= UsesOneSide(condition, inner, isOuter: true);
-        Conditions.Add(RewriteForJoin(condition, inner));
+        UsesOnlyEqualities &= !NamesInnerRow(condition);
+        _conditions.Add(
+            condition.ReplaceColumns(part => part is ColumnReference ? AddCarriedColumn(part, inner) : null));
         return true;
     }
 
     /// <summary>The conditions of the join.</summary>
-    /// <param name="arguments">The expressions over the outer rows that supply <see cref="Arguments"/>.</param>
-    public List<Expression> GetJoinConditions(IReadOnlyList<Expression> arguments)
-    {
-        return Conditions.ConvertAll(condition => condition.ReplaceColumns(ReplacePlaceholder));
+    /// <param name="arguments">The expressions over the outer rows that supply the outer values.</param>
+    public List<Expression> GetJoinConditions(IReadOnlyList<Expression> arguments) =>
+        _conditions.ConvertAll(
+            condition => condition.Replace(part => part is OuterValue value ? arguments[value.Index] : null));
 
-        Expression? ReplacePlaceholder(Expression part)
-        {
-            if (part is not ColumnReference column)
-            {
-                return null;
-            }
+    private static bool NamesOuterRow(Expression value) => value.All.Any(part => part is OuterValue);
 
-            var index = _parameters.FindIndex(parameter => parameter.Placeholder.IsNamedBy(column));
-            return index >= 0 ? arguments[index] : null;
-        }
-    }
-
-    private bool IsOuterColumn(ColumnReference column, Scope inner) =>
-        !inner.HasColumn(column) && outer.HasColumn(column);
-
-    private bool UsesOneSide(Expression value, Scope inner, bool isOuter)
-    {
-        var columns = Names.GetColumnReferences(value);
-        return columns.Count > 0 && columns.TrueForAll(column => IsOuterColumn(column, inner) == isOuter);
-    }
+    private static bool NamesInnerRow(Expression value) => Names.GetColumnReferences(value).Count > 0;
 
     private bool TryAddJoinKey(Expression innerValue, Expression outerValue, Scope inner)
     {
-        if (!UsesOneSide(innerValue, inner, isOuter: false) || !UsesOneSide(outerValue, inner, isOuter: true))
+        var isInnerOnly = NamesInnerRow(innerValue) && !NamesOuterRow(innerValue);
+        if (!isInnerOnly || NamesInnerRow(outerValue))
         {
             return false;
         }
 
-        var compiledInner = context.Functions.CreateCompiler(inner).Compile(innerValue);
-        var compiledOuter = context.Functions.CreateCompiler(outer).Compile(outerValue);
-        if (context.Functions.Dialect.AsHashKeys(compiledInner, compiledOuter) is not { } hashKeys)
+        var compiler = context.Functions.CreateCompiler(inner);
+        var compiledInner = compiler.Compile(innerValue);
+        if (context.Functions.Dialect.AsHashKeys(compiledInner, compiler.Compile(outerValue)) is not { } hashKeys)
         {
             return false;
         }
@@ -105,33 +96,15 @@ internal sealed class Correlation(Scope outer, ViewContext context)
         // Group by the inner value after the comparison's cast, because the cast may make different values equal.
         var (innerKey, _) = hashKeys;
         var groupedValue = innerKey.Type == compiledInner.Type ? innerValue : new Cast(innerValue, innerKey.Type!);
-        Conditions.Add(new Binary("=", RewriteForJoin(outerValue, inner), AddCarriedColumn(groupedValue, inner)));
+        _conditions.Add(new Binary("=", outerValue, AddCarriedColumn(groupedValue, inner)));
         return true;
-    }
-
-    /// <summary>Replaces outer columns with placeholders, and inner columns with hidden columns.</summary>
-    private Expression RewriteForJoin(Expression value, Scope inner) => value.ReplaceColumns(part => part switch
-    {
-        ColumnReference column when IsOuterColumn(column, inner) => GetOrAddPlaceholder(outer.TryFind(column)!),
-        ColumnReference column => AddCarriedColumn(column, inner),
-        _ => null,
-    });
-
-    private ColumnReference GetOrAddPlaceholder(ScopeColumn column)
-    {
-        if (!_parameters.Exists(parameter => parameter.Outer == column))
-        {
-            _parameters.Add((column, context.NewColumn(column.Type)));
-        }
-
-        return RowSteps.ToReference(_parameters.Find(parameter => parameter.Outer == column).Placeholder);
     }
 
     private ColumnReference AddCarriedColumn(Expression value, Scope inner)
     {
         var type = context.Functions.CreateCompiler(inner).Compile(value).Type ?? SqlType.String;
-        CarriedColumns.Add(
-            (inner.QualifyColumns(value), context.NewColumn(type) with { Label = ExpressionText.Of(value) }));
-        return RowSteps.ToReference(CarriedColumns[^1].Column);
+        var column = context.NewColumn(type) with { Label = PlanText.Of(value, inner) };
+        CarriedColumns.Add((value, column));
+        return column.ToReference();
     }
 }

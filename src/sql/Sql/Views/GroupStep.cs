@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Parsing;
 using Milena.Sql.PullQueries;
 
@@ -10,62 +11,58 @@ internal sealed class GroupStep
     private readonly ViewContext _context;
     private readonly RowAggregator _aggregator;
     private readonly RowValue[] _results;
+    private readonly Grouping _grouping;
 
-    /// <param name="outputs">All expressions that are evaluated for a group.</param>
+    /// <summary>The columns of the correlation keys that are no groups, by their text after grouping.</summary>
+    private readonly Dictionary<string, ColumnReference> _correlationColumns = [];
+
+    /// <param name="carried">The correlation keys of a subquery, which divide each group further.</param>
     public GroupStep(
         ViewNode input,
-        IReadOnlyList<Expression> groups,
-        IReadOnlyList<Expression> outputs,
-        Query query,
+        Grouping grouping,
+        IReadOnlyList<(Expression Value, ScopeColumn Column)> carried,
         ViewContext context)
     {
         _context = context;
-        // Reuse the pull query aggregation only to name the result columns and to rewrite expressions over them.
-        var pullAggregation = new HashAggregation(
-            ViewPlanner.ToEmptyRelation(input), groups, outputs, query, context.Functions, context.Run);
-        Rewrite = pullAggregation.Rewrite;
-        var calls = outputs.SelectMany(expression => expression.All)
-            .Where(context.Functions.IsAggregate)
-            .DistinctBy(input.Scope.GetCanonicalText)
-            .ToList();
-        List<string> labels = [.. groups.Concat(calls).Select(expression => PlanText.Of(expression, input))];
+        _grouping = grouping;
+        List<Expression> groups = [.. grouping.Groups, .. carried.Select(key => key.Value)];
+        List<Expression> calls = [.. grouping.Calls];
+        var columns = grouping.Scope.Columns.ToList();
+        columns.InsertRange(grouping.Groups.Count, carried.Select(AddCorrelationColumn));
+        List<string> labels = [.. groups.Concat(calls).Select(expression => PlanText.Of(expression, input.Scope))];
         var title = $"Aggregate {string.Join(", ", labels.Skip(groups.Count))}".TrimEnd()
             + PlanText.FormatClause("by", groups, input);
 
         var (rows, key) = JoinedSubquery.JoinSubqueries(input, calls, context).WithColumns(groups, context);
-        if (query.GroupingSets is { } sets)
+        if (grouping.Sets is { } sets)
         {
-            (rows, key) = ExpandGroupingSets(rows, key, sets, [.. groups.Select(input.Scope.GetCanonicalText)]);
+            (rows, key) = ExpandGroupingSets(rows, key, sets);
         }
-        else if (query.Window is { } window)
+        else if (grouping.Window is { } window)
         {
             (rows, key) = AssignWindows(rows, key, window);
         }
 
-        (rows, var marker) = AddRowsForEmptyGroups(rows, FindEmptySets(query, key), key);
+        (rows, var marker) = AddRowsForEmptyGroups(rows, FindEmptySets(key), key);
         // Insert a separate projection, so that the aggregation stores only the columns that it needs.
         rows = rows.WithColumns(Array.Empty<RowValue>(), context).Node;
 
         var runningCalls = calls.Select((call, index) => PlanCall((Call)call, rows, index)).ToArray();
         _aggregator = new RowAggregator(key, runningCalls, marker, context.Codec);
         rows.MarkNeeded(marker < 0 ? key : [.. key, marker]);
-        var columns = pullAggregation.Rows.Scope.Columns;
         var aggregated = Aggregate(
             title, rows, key, runningCalls, _aggregator, context, [.. columns.Skip(groups.Count).Take(calls.Count)]);
 
         var groupValues = Enumerable.Range(0, groups.Count).Select(aggregated.GetColumnValue);
         var callValues = Enumerable.Range(key.Length, calls.Count).Select(aggregated.GetColumnValue);
-        _results = [.. groupValues, .. callValues, .. CreateSetAndWindowValues(aggregated, query, groups.Count)];
+        _results = [.. groupValues, .. callValues, .. CreateSetAndWindowValues(aggregated, groups.Count)];
         var labeledColumns = columns.Select(
             (column, index) => column with { Label = labels.ElementAtOrDefault(index) });
-        Node = aggregated.Select([.. labeledColumns.Zip(_results)], null);
+        Node = aggregated.Select([.. labeledColumns.Zip(_results)]);
     }
 
     /// <summary>A row for each group.</summary>
     public ViewNode Node { get; }
-
-    /// <inheritdoc cref="HashAggregation.Rewrite"/>
-    public Func<Expression, Expression> Rewrite { get; }
 
     /// <summary>The row that a group without rows would have in <see cref="Node"/>.</summary>
     public object?[] EmptyGroupRow
@@ -125,12 +122,39 @@ internal sealed class GroupStep
     public static AggregateSlot CreateSlot(int index, ViewNode input, ViewContext context) =>
         new(2 * index, input.IsAppendOnly, context.Codec, context.Functions.Dialect.Compare, context.Run);
 
-    /// <returns>The numbers of the grouping sets without expressions; a single null for a global aggregation.</returns>
-    private static List<long?> FindEmptySets(Query query, int[] key)
+    /// <summary>The column of <see cref="Node"/> that has a correlation key.</summary>
+    public Expression FindCorrelationKey(Expression value) =>
+        UseCorrelationColumns(value.ReplaceColumns(_grouping.FindColumn));
+
+    /// <summary>Makes an expression over the groups read each correlation key from its column.</summary>
+    public Expression UseCorrelationColumns(Expression expression)
     {
-        if (query.GroupingSets is { } sets)
+        if (_correlationColumns.Count == 0)
         {
-            return [.. sets.Index().Where(set => set.Item.Count == 0).Select(set => (long?)set.Index)];
+            return expression;
+        }
+
+        return expression.ReplaceColumns(part => _correlationColumns.GetValueOrDefault(ExpressionText.Of(part)));
+    }
+
+    private ScopeColumn AddCorrelationColumn((Expression Value, ScopeColumn Column) key, int index)
+    {
+        var column = Grouping.CreateGroupColumn(_grouping.Groups.Count + index, key.Column.Type);
+        if (_grouping.FindColumn(key.Value) is null)
+        {
+            var text = ExpressionText.Of(key.Value.ReplaceColumns(_grouping.FindColumn));
+            _correlationColumns.TryAdd(text, column.ToReference());
+        }
+
+        return column;
+    }
+
+    /// <returns>The numbers of the grouping sets without expressions; a single null for a global aggregation.</returns>
+    private List<long?> FindEmptySets(int[] key)
+    {
+        if (_grouping.Sets is not null)
+        {
+            return [.. _grouping.FindEmptySets()];
         }
 
         return key.Length == 0 ? [null] : [];
@@ -139,14 +163,14 @@ internal sealed class GroupStep
     /// <summary>
     /// The last two result columns: the grouping set's number or the window's start, and the window's end.
     /// </summary>
-    private static RowValue[] CreateSetAndWindowValues(ViewNode aggregated, Query query, int groupCount)
+    private RowValue[] CreateSetAndWindowValues(ViewNode aggregated, int groupCount)
     {
         var alwaysNull = new RowValue(new Compiled(SqlType.Bigint, _ => null), []);
-        var hasSetOrWindow = query.GroupingSets is not null || query.Window is not null;
+        var hasSetOrWindow = _grouping.Sets is not null || _grouping.Window is not null;
         var start = hasSetOrWindow ? aggregated.GetColumnValue(groupCount) : alwaysNull;
 
         // Without a window, the size is null, and so are the end and its slack.
-        var sizeMs = (long?)query.Window?.Size.TotalMilliseconds;
+        var sizeMs = (long?)_grouping.Window?.Size.TotalMilliseconds;
         var end = new Compiled(SqlType.Bigint, row => (long?)start.Compiled.Evaluate(row) + sizeMs);
         return [start, new RowValue(end, start.Uses, Fact: new ColumnFact(start.Fact.SlackMs - sizeMs))];
     }
@@ -228,13 +252,11 @@ internal sealed class GroupStep
     /// <summary>
     /// Repeats each row for each set, with nulls for the expressions that the set lacks, and the set's number.
     /// </summary>
-    private (ViewNode, int[]) ExpandGroupingSets(
-        ViewNode input, int[] key, IReadOnlyList<IReadOnlyList<int>> sets, List<string> texts)
+    private (ViewNode, int[]) ExpandGroupingSets(ViewNode input, int[] key, bool[][] masks)
     {
-        var masks = sets.Select(set => texts.ConvertAll(text => set.Any(index => texts[index] == text))).ToList();
         var added = key.Select(CreateKeyColumn);
         var rows = input.Expand(
-            $"Repeat for {sets.Count} grouping sets",
+            $"Repeat for {masks.Length} grouping sets",
             [.. added, (_context.NewColumn(SqlType.Bigint), default)],
             key,
             row => masks.Select((mask, set) => CreateSetKey(row, mask, set)));
@@ -242,12 +264,12 @@ internal sealed class GroupStep
 
         (ScopeColumn, ColumnFact) CreateKeyColumn(int column, int index)
         {
-            var isInAllSets = masks.TrueForAll(mask => mask[index]);
+            var isInAllSets = Array.TrueForAll(masks, mask => mask[index]);
             var slackMs = isInAllSets ? input.Facts[column].SlackMs : null;
             return (_context.NewColumn(input.Scope.Columns[column].Type), new ColumnFact(slackMs));
         }
 
-        object?[] CreateSetKey(object?[] row, List<bool> mask, int set) =>
+        object?[] CreateSetKey(object?[] row, bool[] mask, int set) =>
             [.. key.Select((column, index) => mask[index] ? row[column] : null), (long)set];
     }
 
@@ -260,27 +282,17 @@ internal sealed class GroupStep
                 "a SESSION window inside a larger query", "Create a table with that window first, and read it.");
         }
 
-        var timeOf = ViewPlanner.ToEmptyRelation(input).CreateTimeExtractor("WINDOW");
+        var timeOf = TimeWindows.CreateTimeExtractor(input.Scope, "WINDOW");
         int[] timeColumns =
             [.. Enumerable.Range(0, input.Width).Where(column => input.Scope.Columns[column].Name == "ROWTIME")];
         var sizeMs = (long)window.Size.TotalMilliseconds;
-        var advanceMs = (long)window.Advance.TotalMilliseconds;
         var fact = new ColumnFact(_context.ShiftSlack(timeColumns.Min(column => input.Facts[column].SlackMs), sizeMs));
         var rows = input.Expand(
             $"Assign {window.Kind} windows",
             [(_context.NewColumn(SqlType.Bigint), fact)],
             timeColumns,
-            row => GetWindowStarts(timeOf(row) ?? 0));
+            row => TimeWindows.GetStarts(timeOf(row) ?? 0, window).Select(start => (object?[])[start]));
         return (rows, [.. key, input.Width]);
-
-        IEnumerable<object?[]> GetWindowStarts(long timeMs)
-        {
-            var firstStart = Math.Max(0, timeMs - sizeMs + advanceMs) / advanceMs * advanceMs;
-            for (var start = firstStart; start <= timeMs; start += advanceMs)
-            {
-                yield return [start];
-            }
-        }
     }
 
     /// <summary>

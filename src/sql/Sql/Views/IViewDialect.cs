@@ -35,14 +35,6 @@ internal interface IViewDialect
     /// </returns>
     (Expression Time, long EarlierMs)? FindShift(Expression expression, Scope scope) => null;
 
-    /// <summary>Whether the call is to one of the dialect's set-returning functions.</summary>
-    bool IsSet(Call call) => false;
-
-    /// <summary>Compiles a call to a set-returning function.</summary>
-    /// <returns>An expression that evaluates to a sequence. Its declared type is the element type.</returns>
-    Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) =>
-        throw new InvalidOperationException($"{call.Name} returns no rows.");
-
     /// <summary>
     /// The incremental form of one of the dialect's own aggregate functions; null to compute it from all rows of a
     /// group.

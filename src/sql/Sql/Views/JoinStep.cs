@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Parsing;
 using Milena.Sql.PullQueries;
 using Milena.Streams;
@@ -119,7 +120,7 @@ internal sealed class JoinStep
 
     /// <summary>The matching pairs, and the unmatched rows of the outer sides.</summary>
     /// <param name="rightPadding">The right-side values for an unmatched left row. Defaults to all nulls.</param>
-    public ViewNode CreateJoinNode(IReadOnlyList<ScopeColumn> selectable, object?[]? rightPadding = null)
+    public ViewNode CreateJoinNode(object?[]? rightPadding = null)
     {
         var left = _left;
         var right = _right;
@@ -129,7 +130,6 @@ internal sealed class JoinStep
         return new ViewNode(
             $"{KindName} join{_explainDetail}", [.. left.Columns, .. right.Columns], left.Node, right.Node)
         {
-            Selectable = selectable,
             Facts = [.. GetColumnFacts(left, isPadded: right.IsKept), .. GetColumnFacts(right, isPadded: left.IsKept)],
             Keys = left.IsKept && right.IsKept ? [] : DeriveUniqueKeys(),
             IsAppendOnly = isInnerJoin && left.Node.IsAppendOnly && right.Node.IsAppendOnly,
@@ -149,7 +149,7 @@ internal sealed class JoinStep
     }
 
     /// <summary>The left rows, with a last column that says whether a right row matches.</summary>
-    public ViewNode CreateSemiJoinNode(IReadOnlyList<ScopeColumn> selectable)
+    public ViewNode CreateSemiJoinNode()
     {
         // Boxed once for all rows.
         object matched = true, unmatched = false;
@@ -161,7 +161,6 @@ internal sealed class JoinStep
             _left.Node,
             _right.Node)
         {
-            Selectable = selectable,
             Facts = [.. GetColumnFacts(_left, isPadded: false), default],
             Keys = [.. GetUniqueKeys(_left, 0)],
             IsAppendOnly = false,
@@ -221,7 +220,7 @@ internal sealed class JoinStep
 
     private (RowValue Left, RowValue Right)? FindJoinKey(Expression condition, ViewNode left, ViewNode right)
     {
-        if (HashJoin.SplitEquality(condition, left.Scope, right.Scope) is not { } operands)
+        if (JoinNode.SplitEquality(condition, left.Scope, right.Scope) is not { } operands)
         {
             return null;
         }

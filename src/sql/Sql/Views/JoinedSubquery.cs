@@ -1,21 +1,19 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Parsing;
-using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Views;
 
-/// <summary>
-/// A subquery in an expression of a view. The expression holds a placeholder until a join has added the subquery's
-/// value to the rows as a column.
-/// </summary>
-/// <param name="rows">The planned subquery: its result column, followed by the hidden correlation columns.</param>
+/// <summary>A subquery in an expression of a view. A join adds its value to the rows as a column.</summary>
+/// <param name="rows">The planned subquery: its result columns, followed by the hidden correlation columns.</param>
 internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlation correlation, ViewContext context)
 {
-    /// <param name="value">The left operand of IN.</param>
-    public static Computed CreatePlaceholder(
-        SubQuery query, Expression? value, ViewNode rows, Correlation correlation, ViewContext context)
+    private int ResultCount => rows.Width - correlation.CarriedColumns.Count;
+
+    /// <summary>Makes the planned subquery available to <see cref="JoinSubqueries"/>.</summary>
+    public static void Register(Subquery subquery, ViewNode rows, Correlation correlation, ViewContext context)
     {
-        if (query.Kind == SubQueryKind.Array)
+        if (subquery.Kind == SubQueryKind.Array)
         {
             // The parser also represents the subqueries of ANY, ALL and multi-column IN as arrays.
             throw ViewContext.CreateUnsupportedError(
@@ -23,24 +21,17 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
                 "Use EXISTS, or select array_agg, min or max.");
         }
 
-        var text = $"$S{context.Subqueries.Count}";
-        context.Subqueries.Add(text, new JoinedSubquery(query.Kind, rows, correlation, context));
-        var type = query.Kind == SubQueryKind.Value ? rows.Selectable[0].Type : SqlType.Boolean;
-        Expression[] operand = value is null ? [] : [value];
-        return new Computed(
-            text,
-            [.. correlation.Arguments, .. operand],
-            _ => new Compiled(
-                type,
-                _ => throw ViewContext.CreateUnsupportedError(
-                    "a subquery in this place", "Compute it in the select list of a subquery.")));
+        context.Subqueries.Add(subquery, new JoinedSubquery(subquery.Kind, rows, correlation, context));
+
+        // This runs only if an expression is evaluated without the join.
+        subquery.Execute = (_, _) => throw ViewContext.CreateUnsupportedError(
+            "a subquery in this place", "Compute it in the select list of a subquery.");
     }
 
-    public static bool OccursIn(Expression expression, ViewContext context) =>
-        context.Subqueries.Count > 0
-        && expression.All.Any(part => part is Computed computed && context.Subqueries.ContainsKey(computed.Text));
+    public static bool OccursIn(Expression expression) =>
+        expression.All.Any(part => part is SubqueryValue { Subquery.IsJoined: true });
 
-    /// <summary>Joins the subqueries of some expressions, and replaces their placeholders.</summary>
+    /// <summary>Joins the subqueries of some expressions, and replaces them by their columns.</summary>
     /// <param name="isCondition">Whether the expressions are filters, for which null is equivalent to false.</param>
     public static ViewNode JoinSubqueries(
         ViewNode input, List<Expression> expressions, ViewContext context, bool isCondition = false)
@@ -54,14 +45,14 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         for (var i = 0; i < expressions.Count; i++)
         {
             var wholeCondition = isCondition ? expressions[i] : null;
-            expressions[i] = ReplacePlaceholders(expressions[i], wholeCondition);
+            expressions[i] = ReplaceSubqueries(expressions[i], wholeCondition);
         }
 
         return input;
 
-        Expression ReplacePlaceholders(Expression expression, Expression? condition) => expression.Replace(part =>
+        Expression ReplaceSubqueries(Expression expression, Expression? condition) => expression.Replace(part =>
         {
-            if (part is not Computed computed || !context.Subqueries.TryGetValue(computed.Text, out var subquery))
+            if (part is not SubqueryValue { Subquery.IsJoined: true } computed)
             {
                 return null;
             }
@@ -69,7 +60,8 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
             var text = ExpressionText.Of(computed);
             if (!joined.TryGetValue(text, out var value))
             {
-                var arguments = computed.Arguments.Select(argument => ReplacePlaceholders(argument, null)).ToList();
+                var arguments = computed.Arguments.Select(argument => ReplaceSubqueries(argument, null)).ToList();
+                var subquery = context.Subqueries[computed.Subquery];
                 (input, value) = subquery.JoinToInput(input, arguments, ReferenceEquals(part, condition));
                 joined[text] = value;
             }
@@ -79,18 +71,18 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     }
 
     /// <summary>The rows with generated column names, so that none collides with those of the outer query.</summary>
-    private ViewNode HideResultNames(ViewNode node, int resultCount)
+    private ViewNode HideResultNames()
     {
-        var results = node.Scope.Columns.Take(resultCount)
+        var results = rows.Scope.Columns.Take(ResultCount)
             .Select(column => context.NewColumn(column.Type) with { Label = column.Name });
-        List<ScopeColumn> columns = [.. results, .. node.Scope.Columns.Skip(resultCount)];
-        return node.WithColumnNames(columns, [], [.. node.Facts.Select(fact => fact with { Rank = null })]);
+        List<ScopeColumn> columns = [.. results, .. rows.Scope.Columns.Skip(ResultCount)];
+        return rows.WithColumnNames(columns, [.. rows.Facts.Select(fact => fact with { Rank = null })]);
     }
 
     private (ViewNode, Expression) JoinToInput(ViewNode input, List<Expression> arguments, bool isCondition)
     {
         var on = correlation.GetJoinConditions(arguments);
-        var inner = HideResultNames(rows, rows.Selectable.Count);
+        var inner = HideResultNames();
         if (kind == SubQueryKind.Exists)
         {
             // A subquery with a default row, such as a global aggregation, always has a row.
@@ -102,9 +94,9 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
             var (single, column) = ReduceToSingleRow(inner);
             var defaults = new object?[single.Width];
             defaults[column] = correlation.DefaultRow?[0];
-            var result = RowSteps.ToReference(single.Scope.Columns[column]);
+            var result = single.Scope.Columns[column].ToReference();
             var node = new JoinStep(input, single, on, keepsLeft: true, keepsRight: false, context)
-                .CreateJoinNode(input.Selectable, defaults);
+                .CreateJoinNode(defaults);
             if (kind == SubQueryKind.Value)
             {
                 return (node, result);
@@ -119,7 +111,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     private (ViewNode, Expression) JoinInSubquery(
         ViewNode input, ViewNode inner, List<Expression> on, Expression operand, bool isCondition)
     {
-        var item = RowSteps.ToReference(inner.Scope.Columns[0]);
+        var item = inner.Scope.Columns[0].ToReference();
         // Remove duplicates, so that another copy of an item does not cause the outer rows to be evaluated again.
         var items = inner.Keys.Count > 0 ? inner : RemoveDuplicateRows(inner);
         (input, var found) = AddSemiJoin(input, items, [.. on, new Binary("=", operand, item)]);
@@ -165,7 +157,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     {
         var isNull = new RowValue(new Compiled(SqlType.Boolean, row => row[0] is null), [0]);
         var carried = inner.Scope.Columns.Select((column, index) => (column, inner.GetColumnValue(index))).Skip(1);
-        var flags = inner.Select([(inner.Scope.Columns[0] with { Type = SqlType.Boolean }, isNull), .. carried], []);
+        var flags = inner.Select([(inner.Scope.Columns[0] with { Type = SqlType.Boolean }, isNull), .. carried]);
         return RemoveDuplicateRows(flags);
     }
 
@@ -175,14 +167,12 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         // inner row or loses its last.
         if (kind == SubQueryKind.Exists && correlation.UsesOnlyEqualities)
         {
-            inner = new OrderSteps(context)
-                .PlanDistinct(
-                    inner, [.. Enumerable.Range(rows.Selectable.Count, correlation.CarriedColumns.Count)], "Distinct");
+            int[] key = [.. Enumerable.Range(ResultCount, correlation.CarriedColumns.Count)];
+            inner = new OrderSteps(context).PlanDistinct(inner, key, "Distinct");
         }
 
-        var node = new JoinStep(input, inner, on, keepsLeft: true, keepsRight: false, context)
-            .CreateSemiJoinNode(input.Selectable);
-        return (node, RowSteps.ToReference(node.Scope.Columns[^1]));
+        var node = new JoinStep(input, inner, on, keepsLeft: true, keepsRight: false, context).CreateSemiJoinNode();
+        return (node, node.Scope.Columns[^1].ToReference());
     }
 
     /// <returns>At most one row for each outer row, and the column of its value.</returns>
@@ -206,6 +196,6 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         var aggregator = new RowAggregator(key, calls, marker: -1, context.Codec);
         var single = GroupStep.Aggregate(
             "Single row", inner, key, calls, aggregator, context, [inner.Scope.Columns[0]]);
-        return (single.WithColumnNames([.. inner.Scope.Columns.Skip(1), inner.Scope.Columns[0]], []), key.Length);
+        return (single.WithColumnNames([.. inner.Scope.Columns.Skip(1), inner.Scope.Columns[0]]), key.Length);
     }
 }

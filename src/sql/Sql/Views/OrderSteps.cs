@@ -26,7 +26,6 @@ internal sealed class OrderSteps(ViewContext context)
 
         return new ViewNode(title, input.Scope.Columns, input)
         {
-            Selectable = input.Selectable,
             Facts = KeepFactsOfKey(input, key),
             Keys = [new UniqueKey(key, IsEnforced: true)],
             StateDescription = state,
@@ -60,7 +59,6 @@ internal sealed class OrderSteps(ViewContext context)
         var storedRows = input.IsAppendOnly ? "the first" : "all";
         return new ViewNode($"Top {limit}{detail}", [.. input.Scope.Columns, context.NewColumn(SqlType.Bigint)], input)
         {
-            Selectable = input.Selectable,
             Facts = [.. KeepFactsOfKey(input, key), default],
             Keys = [.. rankKeys, .. input.Keys.Select(unique => unique with { IsEnforced = false })],
             IsAppendOnly = false,
@@ -83,19 +81,11 @@ internal sealed class OrderSteps(ViewContext context)
     }
 
     /// <summary>Adds a column for each function with OVER.</summary>
-    /// <param name="values">
-    /// Modified in place: each window function call is replaced by a reference to its column.
-    /// </param>
+    /// <param name="names">The column of each call's result.</param>
     /// <param name="correlated">In a subquery, the correlation keys, which are added to each PARTITION BY.</param>
-    public ViewNode PlanWindowFunctions(ViewNode input, List<Expression> values, IReadOnlyList<Expression> correlated)
+    public ViewNode PlanWindowFunctions(
+        ViewNode input, List<Call> calls, IReadOnlyList<ScopeColumn> names, IReadOnlyList<Expression> correlated)
     {
-        var calls = new List<Call>();
-        Names.ExtractCalls(values, input.Scope, call => call.Over is not null, calls, "$W");
-        if (calls.Count == 0)
-        {
-            return input;
-        }
-
         var ranks = calls.ConvertAll(call => FindRanking(call) is null ? null : context.Ranks.NewColumn());
 
         // At most one ranking becomes a top-N. It discards rows, so it runs last: the other functions need all rows.
@@ -121,20 +111,15 @@ internal sealed class OrderSteps(ViewContext context)
             }
         }
 
-        return NameResultColumns(input, resultColumns, ranks, topIndex);
+        return NameResultColumns(input, resultColumns, names, ranks, topIndex);
     }
 
     /// <summary>The indexes of calls that share PARTITION BY and ORDER BY. The top-N call comes last, alone.</summary>
-    private static IEnumerable<List<int>> GroupCallsByWindow(List<Call> calls, int topIndex, Scope scope)
-    {
-        return Enumerable.Range(0, calls.Count)
+    private static IEnumerable<List<int>> GroupCallsByWindow(List<Call> calls, int topIndex, Scope scope) =>
+        Enumerable.Range(0, calls.Count)
             .OrderBy(index => index == topIndex)
-            .GroupBy(index => index == topIndex ? "" : FormatWindow(calls[index].Over!))
+            .GroupBy(index => index == topIndex ? "" : scope.GetWindowText(calls[index].Over!))
             .Select(indexes => indexes.ToList());
-
-        string FormatWindow(Over over) =>
-            scope.GetCanonicalText(new Call("", []) { Over = over with { Frame = null } });
-    }
 
     private (ViewNode Node, WindowLayout Layout) AddPartitionAndSortColumns(
         ViewNode input, Over over, IReadOnlyList<Expression> correlated)
@@ -153,7 +138,7 @@ internal sealed class OrderSteps(ViewContext context)
     /// <returns>The last step, and the column of each call's result.</returns>
     private (ViewNode Node, int[] Columns) PlanCallsOfWindow(ViewNode input, List<Call> calls, WindowLayout layout)
     {
-        var sortReferences = layout.Sorts.ConvertAll(sort => RowSteps.ToReference(input.Scope.Columns[sort.Column]));
+        var sortReferences = layout.Sorts.ConvertAll(sort => input.Scope.Columns[sort.Column].ToReference());
         var orderBy = calls[0].Over!.OrderBy.Zip(sortReferences, (ordering, column) => ordering with { Value = column })
             .ToList();
         var callsOnColumns = new List<Call>();
@@ -184,7 +169,8 @@ internal sealed class OrderSteps(ViewContext context)
     }
 
     /// <summary>Moves the results to the end, under the names that have replaced their calls.</summary>
-    private static ViewNode NameResultColumns(ViewNode node, int[] resultColumns, List<RankColumn?> ranks, int topIndex)
+    private static ViewNode NameResultColumns(
+        ViewNode node, int[] resultColumns, IReadOnlyList<ScopeColumn> names, List<RankColumn?> ranks, int topIndex)
     {
         var items = node.Scope.Columns.Select((column, index) => (column, node.GetColumnValue(index)))
             .Where((_, index) => !resultColumns.Contains(index))
@@ -193,11 +179,10 @@ internal sealed class OrderSteps(ViewContext context)
         {
             var canBeLimited = topIndex < 0 || topIndex == callIndex;
             var fact = new ColumnFact(Rank: canBeLimited ? ranks[callIndex] : null);
-            var name = new ScopeColumn(null, $"$W{callIndex}", node.Scope.Columns[column].Type);
-            items.Add((name, node.GetColumnValue(column) with { Fact = fact }));
+            items.Add((names[callIndex], node.GetColumnValue(column) with { Fact = fact }));
         }
 
-        return node.Select(items, node.Selectable);
+        return node.Select(items);
     }
 
     private static string DescribePartitionState(string storedRows, Closing? closing)
@@ -228,13 +213,13 @@ internal sealed class OrderSteps(ViewContext context)
     {
         Expression PrecomputeValue(Expression value)
         {
-            if (Names.GetColumnReferences(value).Count == 0 && !JoinedSubquery.OccursIn(value, context))
+            if (Names.GetColumnReferences(value).Count == 0 && !JoinedSubquery.OccursIn(value))
             {
                 return value;
             }
 
             (input, var columns) = input.WithColumns([value], context);
-            return RowSteps.ToReference(input.Scope.Columns[columns[0]]);
+            return input.Scope.Columns[columns[0]].ToReference();
         }
 
         var arguments = call.Arguments.Select(PrecomputeValue).ToList();
@@ -285,7 +270,6 @@ internal sealed class OrderSteps(ViewContext context)
         return new ViewNode(
             title, [.. input.Scope.Columns, .. step.Calls.Select(call => context.NewColumn(call.Type))], input)
         {
-            Selectable = input.Selectable,
             Facts = [.. facts, .. new ColumnFact[step.Calls.Count]],
             Keys = [.. input.Keys.Select(unique => unique with { IsEnforced = false })],
             IsAppendOnly = false,

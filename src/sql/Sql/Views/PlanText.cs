@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Parsing;
 using Milena.Sql.PullQueries;
 
@@ -10,14 +11,14 @@ internal static class PlanText
     private const int MaxExpressionLength = 200;
 
     /// <summary>Formats an expression, replacing generated names, which start with '$', with readable labels.</summary>
-    public static string Of(Expression expression, ViewNode node)
+    public static string Of(Expression expression, Scope scope)
     {
         var text = ExpressionText.Of(expression.ReplaceColumns(part => part switch
         {
             ColumnReference { Name: ['$', ..] } column =>
-                new ColumnReference(null, node.Scope.TryFind(column)?.Label ?? "value"),
+                new ColumnReference(null, scope.TryFind(column)?.Label ?? "value"),
             ColumnReference { Source: ['$', ..] } column => column with { Source = null },
-            Computed { Text: ['$', ..] } => new ColumnReference(null, "subquery"),
+            SubqueryValue { Subquery.IsJoined: true } => new ColumnReference(null, "subquery"),
             _ => null,
         }));
         return text.Length > MaxExpressionLength ? $"{CodePoints.Substring(text, 0, MaxExpressionLength)}…" : text;
@@ -26,7 +27,7 @@ internal static class PlanText
     /// <returns>Such as " by a, b"; empty for no expressions.</returns>
     public static string FormatClause(string word, IEnumerable<Expression> expressions, ViewNode node)
     {
-        var texts = expressions.Select(expression => Of(expression, node)).ToList();
+        var texts = expressions.Select(expression => Of(expression, node.Scope)).ToList();
         return texts.Count > 0 ? $" {word} {string.Join(", ", texts)}" : "";
     }
 

@@ -8,9 +8,9 @@ namespace Milena.Sql.Views;
 internal sealed record RankColumn(int Number, IReadOnlyList<NamedView> Through);
 
 /// <summary>A named query of WITH.</summary>
-internal sealed class NamedView(Func<ViewNode> plan)
+internal sealed class NamedView(ViewNode node)
 {
-    public ViewNode Node => field ??= plan();
+    public ViewNode Node => node;
 
     public int ReaderCount { get; set; }
 }

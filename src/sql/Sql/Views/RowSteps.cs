@@ -6,16 +6,10 @@ namespace Milena.Sql.Views;
 /// <summary>The stateless steps of a view's plan, such as projection and filtering.</summary>
 internal static class RowSteps
 {
-    public static ColumnReference ToReference(ScopeColumn column) => new(column.Source, column.Name);
-
     public static RowValue GetColumnValue(this ViewNode node, int index) =>
         new(new Compiled(node.Scope.Columns[index].Type, row => row[index]), [index], index, node.Facts[index]);
 
-    /// <param name="selectable">Null for all columns.</param>
-    public static ViewNode Select(
-        this ViewNode input,
-        IReadOnlyList<(ScopeColumn Column, RowValue Value)> items,
-        IReadOnlyList<ScopeColumn>? selectable)
+    public static ViewNode Select(this ViewNode input, IReadOnlyList<(ScopeColumn Column, RowValue Value)> items)
     {
         var columns = items.Select(item => item.Column).ToList();
         var values = items.Select(item => item.Value).ToArray();
@@ -23,13 +17,10 @@ internal static class RowSteps
         var preservedKeys = input.Keys
             .Select(key => key with { Columns = Array.ConvertAll(key.Columns, FindOutputIndex) })
             .Where(key => !key.Columns.Contains(-1));
-        var untypedValues = values.Index().Where(value => value.Item.Compiled.IsUntyped);
         return new ViewNode(null, columns, input)
         {
-            Selectable = selectable ?? columns,
             Facts = Array.ConvertAll(values, value => value.Fact),
             Keys = [.. preservedKeys],
-            Untyped = untypedValues.ToDictionary(value => value.Index, value => value.Item.Compiled),
             OnColumnNeeded = column => input.MarkNeeded(values[column].Uses),
             Build = (topology, node) =>
             {
@@ -64,7 +55,7 @@ internal static class RowSteps
         }
 
         // Always a separate step, so that a stateful step after it stores only the columns that it needs itself.
-        return (input.Select(items, input.Selectable), [.. columns]);
+        return (input.Select(items), [.. columns]);
     }
 
     /// <summary>Compiles expressions, joining any subqueries in them, and returns the column of each.</summary>
@@ -79,14 +70,14 @@ internal static class RowSteps
     public static ViewNode Where(this ViewNode input, IEnumerable<Expression> conditions, ViewContext context)
     {
         // Apply conditions without subqueries first, so that the joins for subqueries store fewer rows.
-        foreach (var condition in conditions.OrderBy(condition => JoinedSubquery.OccursIn(condition, context)))
+        foreach (var condition in conditions.OrderBy(JoinedSubquery.OccursIn))
         {
             if (!context.Ranks.TryAbsorbCondition(condition, input))
             {
                 List<Expression> joined = [condition];
                 input = JoinedSubquery.JoinSubqueries(input, joined, context, isCondition: true);
-                input = input.Where(
-                    context.Compile(joined[0], input, isCondition: true), $"Filter {PlanText.Of(condition, input)}");
+                var title = $"Filter {PlanText.Of(condition, input.Scope)}";
+                input = input.Where(context.Compile(joined[0], input, isCondition: true), title);
             }
         }
 
@@ -99,7 +90,6 @@ internal static class RowSteps
         input.MarkNeeded(condition.Uses);
         return new ViewNode(title, input.Scope.Columns, input)
         {
-            Selectable = input.Selectable,
             Facts = input.Facts,
             Keys = input.Keys,
             OnColumnNeeded = input.MarkColumnNeeded,
@@ -121,7 +111,6 @@ internal static class RowSteps
         input.MarkNeeded(uses);
         return new ViewNode(title, [.. input.Scope.Columns, .. added.Select(column => column.Column)], input)
         {
-            Selectable = input.Selectable,
             Facts = [.. input.Facts, .. added.Select(column => column.Fact)],
             OnColumnNeeded = input.MarkNeededIfPresent,
             Build = (topology, _) =>

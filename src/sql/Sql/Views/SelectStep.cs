@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.PullQueries;
@@ -6,84 +7,48 @@ using Milena.Streams;
 
 namespace Milena.Sql.Views;
 
-/// <summary>The trailing clauses of a query: ORDER BY, LIMIT and OFFSET.</summary>
-internal sealed record Ending(IReadOnlyList<Ordering> OrderBy, int? Limit, int? Offset)
-{
-    public static Ending None { get; } = new([], null, null);
-
-    /// <summary>Whether LIMIT or OFFSET can exclude rows.</summary>
-    public bool PicksRows => Limit is not null || Offset > 0;
-}
-
 /// <summary>
-/// Plans the clauses of one SELECT that follow FROM and WHERE: grouping, projection, DISTINCT and LIMIT.
+/// Chooses the steps for the clauses of one SELECT that follow FROM and WHERE: grouping, projection, DISTINCT and
+/// LIMIT.
 /// </summary>
 /// <param name="correlation">Null outside of a subquery.</param>
-internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewContext context)
+internal sealed class SelectStep(SelectNode select, Correlation? correlation, ViewContext context)
 {
     private readonly OrderSteps _orderSteps = new(context);
+    private readonly List<(Expression Value, ScopeColumn Column)> _carried = correlation?.CarriedColumns ?? [];
+
+    private bool GroupsRanksOrLimits =>
+        select is not { Grouping: null, Windows: null, IsDistinct: false, DistinctOn: [], Ending.PicksRows: false };
 
     /// <returns>A node with the result columns, followed by the hidden correlation columns.</returns>
-    public ViewNode Plan(ViewNode input, Query query, Ending ending)
+    public ViewNode Plan(ViewNode input)
     {
-        var scope = input.Scope;
-        var results = new Results(
-            query,
-            ViewPlanner.ToEmptyRelation(input),
-            expression => from.Resolve(expression, scope),
-            context.Functions);
-        var sorts = ending.OrderBy.Select(results.ResolveOrdering).ToList();
-        var distinctOn = query.DistinctOn.Select(
-            value =>
-                results.ResolveOrdering(new Ordering(value, IsDescending: false, NullsFirst: false)).Column).ToList();
-        var correlationColumns = correlation?.CarriedColumns ?? [];
-        if (correlation is { UsesOnlyEqualities: false } && GroupsRanksOrLimits(query, results, ending))
+        if (correlation is { UsesOnlyEqualities: false } && GroupsRanksOrLimits)
         {
             throw ViewContext.CreateUnsupportedError(
                 "a subquery that compares with the outer row by other than =, and groups, ranks or limits its rows",
                 "Write it as a join.");
         }
 
-        List<Expression> values =
-            [
-                .. results.Items.Select(item => item.Value),
-                .. results.ExtraSortExpressions,
-                .. correlationColumns.Select(value => value.Value),
-            ];
-        var rows = results.IsGrouped ? PlanGrouping(input, query, results, values, ending) : input;
-        rows = _orderSteps.PlanWindowFunctions(rows, values, values[^correlationColumns.Count..]);
-        rows = ExpandSetFunctions(rows, values);
-        rows = JoinedSubquery.JoinSubqueries(rows, values, context);
-
-        var resultCount = results.Items.Count;
-        var projectionInput = rows;
-        var compiled = values.ConvertAll(value => context.Compile(value, projectionInput));
-        List<ScopeColumn> visible =
-            [.. results.Items.Select((item, index) => new ScopeColumn(null, item.Name, compiled[index].Type))];
-        List<ScopeColumn> hidden = [.. correlationColumns.Select(value => value.Column)];
-        var extraSortColumns = compiled.Skip(resultCount)
-            .Take(results.ExtraSortExpressions.Count)
-            .Select(value => context.NewColumn(value.Type));
-        rows = rows.Select([.. visible.Concat(extraSortColumns).Concat(hidden).Zip(compiled)], visible);
-
-        int[] correlationKey = [.. Enumerable.Range(values.Count - hidden.Count, hidden.Count)];
-        int[] outputColumns = [.. Enumerable.Range(0, resultCount), .. correlationKey];
-        if (query.IsDistinct)
+        var rows = PlanValues(input);
+        int[] correlationKey = [.. Enumerable.Range(select.Values.Count, _carried.Count)];
+        int[] outputColumns = [.. Enumerable.Range(0, select.Columns.Count), .. correlationKey];
+        if (select.IsDistinct)
         {
             rows = _orderSteps.PlanDistinct(rows, outputColumns, "Distinct");
         }
 
-        if (distinctOn.Count > 0)
+        if (select.DistinctOn.Count > 0)
         {
-            var detail = PlanText.FormatClause("per", query.DistinctOn, input);
-            rows = _orderSteps.PlanTopN(
-                rows, [.. correlationKey, .. distinctOn], sorts, limit: 1, Ranking.RowNumber, detail);
+            var detail = PlanText.FormatClause("per", select.DistinctOn.Select(entry => entry.Written), input);
+            int[] key = [.. correlationKey, .. select.DistinctOn.Select(entry => entry.Column)];
+            rows = _orderSteps.PlanTopN(rows, key, select.Sorts, limit: 1, Ranking.RowNumber, detail);
         }
 
-        if (ending.PicksRows)
+        if (select.Ending.PicksRows)
         {
-            var detail = PlanText.FormatClause("by", ending.OrderBy.Select(ordering => ordering.Value), input);
-            rows = PlanLimit(rows, correlationKey, sorts, ending, detail);
+            var detail = PlanText.FormatClause("by", select.Ending.OrderBy.Select(ordering => ordering.Value), input);
+            rows = PlanLimit(rows, correlationKey, detail);
         }
 
         if (rows.Width == outputColumns.Length)
@@ -92,29 +57,53 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         }
 
         // Drop the columns that were added for sorting and ranking.
-        return rows.Select([.. visible.Concat(hidden).Zip(outputColumns.Select(rows.GetColumnValue))], visible);
+        return rows.Select([.. outputColumns.Select(index => (rows.Scope.Columns[index], rows.GetColumnValue(index)))]);
     }
 
-    private static bool GroupsRanksOrLimits(Query query, Results results, Ending ending)
+    /// <returns>A node with the values of the SELECT, followed by the hidden correlation columns.</returns>
+    private ViewNode PlanValues(ViewNode input)
     {
-        var hasDistinct = query.IsDistinct || query.DistinctOn.Count > 0;
-        if (results.IsGrouped || ending.PicksRows || hasDistinct)
+        var groups = select.Grouping is { } grouping ? PlanGroups(input, grouping) : null;
+        Expression Adapt(Expression value) => groups?.UseCorrelationColumns(value) ?? value;
+        var correlationKeys = _carried.ConvertAll(key => groups?.FindCorrelationKey(key.Value) ?? key.Value);
+        var ownValues = select.TableFunctions?.Values ?? select.Values;
+        List<Expression> values = [.. ownValues.Select(Adapt), .. correlationKeys];
+        var rows = groups?.Node ?? input;
+        if (select.Having is { } having)
         {
-            return true;
+            rows = rows.Where(Names.SplitConjunction(Adapt(having.Condition)), context);
         }
 
-        return results.AllExpressions.SelectMany(expression => expression.All)
-            .Any(part => part is Call { Over: not null });
+        if (select.Windows is { } windows)
+        {
+            List<Call> calls = [.. windows.Calls.Select(Adapt).Cast<Call>()];
+            rows = _orderSteps.PlanWindowFunctions(rows, calls, windows.Columns, correlationKeys);
+        }
+
+        if (select.Sets is { } sets)
+        {
+            rows = ExpandSets(rows, [.. sets.Calls.Select(Adapt)], sets.Columns);
+        }
+
+        rows = JoinedSubquery.JoinSubqueries(rows, values, context);
+        if (select.TableFunctions is not null)
+        {
+            rows = ExpandTableFunctions(rows, values);
+        }
+
+        var compiled = values.ConvertAll(value => context.Compile(value, rows));
+        var sortColumns = compiled[select.Columns.Count..select.Values.Count]
+            .Select(value => context.NewColumn(value.Type));
+        List<ScopeColumn> columns = [.. select.Columns, .. sortColumns, .. _carried.Select(key => key.Column)];
+        return rows.Select([.. columns.Zip(compiled)]);
     }
 
-    /// <param name="values">Modified in place: each expression is rewritten to refer to the grouped rows.</param>
-    private ViewNode PlanGrouping(ViewNode input, Query query, Results results, List<Expression> values, Ending ending)
+    private GroupStep PlanGroups(ViewNode input, Grouping grouping)
     {
-        var correlationValues = correlation?.CarriedColumns.ConvertAll(value => value.Value) ?? [];
-        var isCorrelated = correlation is { Arguments.Count: > 0 };
-        var isGlobal = isCorrelated && query.GroupBy.Count == 0;
-        var mayHaveNoRow = results.Having is not null || ending.Offset > 0 || ending.Limit == 0;
-        var hasCorrelatedSets = isCorrelated && query.GroupingSets is not null;
+        var isCorrelated = correlation is { HasConditions: true };
+        var isGlobal = isCorrelated && grouping.Groups.Count == 0;
+        var mayHaveNoRow = select.Having is not null || select.Ending is { Offset: > 0 } or { Limit: 0 };
+        var hasCorrelatedSets = isCorrelated && grouping.Sets is not null;
         var mayLoseGlobalRow = isGlobal && mayHaveNoRow;
         if (hasCorrelatedSets || mayLoseGlobalRow)
         {
@@ -123,61 +112,43 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
                 "Write it as a join.");
         }
 
-        var allowsDeterminedColumns = context.Functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null;
-        var keyDependentColumns = allowsDeterminedColumns ? results.FindColumnsDeterminedByKeys() : [];
-        var step =
-            new GroupStep(
-                input,
-                [.. results.Groups, .. keyDependentColumns, .. correlationValues],
-                [.. results.AllExpressions],
-                query,
-                context);
-        for (var i = 0; i < values.Count; i++)
-        {
-            values[i] = step.Rewrite(values[i]);
-        }
-
+        var step = new GroupStep(input, grouping, _carried, context);
         if (isGlobal)
         {
-            var emptyGroupRow = step.EmptyGroupRow;
-            var items = values.Take(results.Items.Count).Select(value => context.Compile(value, step.Node).Compiled);
-            correlation!.DefaultRow = [.. items.Select(item => RowValue.Evaluate(item, emptyGroupRow))];
+            correlation!.DefaultRow = EvaluateEmptyGroup(step);
         }
 
-        if (results.Having is not { } having)
+        return step;
+    }
+
+    private object?[] EvaluateEmptyGroup(GroupStep step)
+    {
+        // Only the results count here: a function that is merely sorted by cannot change the one row.
+        var results = select.Values.Take(select.Columns.Count).ToList();
+        if (!results.SelectMany(Names.GetColumnReferences).All(step.Node.Scope.HasColumn))
         {
-            return step.Node;
+            throw ViewContext.CreateUnsupportedError(
+                "a window or set-returning function over the aggregate of a subquery that names the outer row",
+                "Write it as a join.");
         }
 
-        return step.Node.Where(Names.SplitConjunction(step.Rewrite(having)), context);
+        var emptyGroupRow = step.EmptyGroupRow;
+        var items = results.Select(value => context.Compile(value, step.Node));
+        return [.. items.Select(item => RowValue.Evaluate(item.Compiled, emptyGroupRow))];
     }
 
     /// <summary>
     /// Adds a column for each set-returning function. Each input row is repeated once per element of its longest set.
     /// </summary>
-    private ViewNode ExpandSetFunctions(ViewNode input, List<Expression> values)
+    private ViewNode ExpandSets(ViewNode input, List<Expression> joined, IReadOnlyList<ScopeColumn> names)
     {
         var functions = context.Functions;
-        if (!functions.Dialect.Rules.HasOwnFunctions)
-        {
-            return ExpandTableFunctions(input, values);
-        }
-
-        var calls = new List<Call>();
-        Names.ExtractCalls(values, input.Scope, context.Dialect.IsSet, calls, "$T");
-        if (calls.Count == 0)
-        {
-            return input;
-        }
-
-        List<Expression> joined = [.. calls];
         input = JoinedSubquery.JoinSubqueries(input, joined, context);
-        calls = [.. joined.Cast<Call>()];
-        var sets = calls.ConvertAll(call => context.Dialect.CompileSet(call, input.Scope, functions));
+        List<Call> calls = [.. joined.Cast<Call>()];
+        var sets = calls.ConvertAll(call => functions.Dialect.CompileSet(call, input.Scope, functions));
         var lists = sets.ConvertAll(
             set => set with { Evaluate = row => ((IEnumerable<object?>?)set.Evaluate(row))?.ToList() });
-        var columns = calls.Select(
-            (call, index) => (new ScopeColumn(null, $"$T{index}", sets[index].Type!), GetFact(call)));
+        var columns = names.Zip(calls.Select(GetFact));
         return input.Expand(
             $"Expand {string.Join(", ", calls.Select(call => call.Name))}",
             [.. columns],
@@ -199,14 +170,8 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
     /// <summary>Expands the table functions of ksqlDB's dialect.</summary>
     private ViewNode ExpandTableFunctions(ViewNode input, List<Expression> values)
     {
-        List<ResultItem> ToResultItems() => values.ConvertAll(value => new ResultItem("", value));
-        if (!TableCalls.HasTableCall(ToResultItems(), context.Functions))
-        {
-            return input;
-        }
-
-        input = JoinedSubquery.JoinSubqueries(input, values, context);
-        var table = new TableCalls(ToResultItems(), input.Scope, context.Functions);
+        var items = values.ConvertAll(value => new ResultItem("", value));
+        var table = new TableCalls(items, input.Scope, context.Functions);
         var uses = values.SelectMany(Names.GetColumnReferences).Select(input.Scope.Find).ToList();
         values.Clear();
         values.AddRange(table.Items.Select(item => item.Value));
@@ -224,11 +189,11 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
             .Select(index => sets.Select(set => set.ElementAtOrDefault(index)).ToArray());
     }
 
-    private ViewNode PlanLimit(ViewNode input, int[] key, List<SortColumn> sorts, Ending ending, string detail)
+    private ViewNode PlanLimit(ViewNode input, int[] key, string detail)
     {
-        var offset = ending.Offset ?? 0;
+        var offset = select.Ending.Offset ?? 0;
         var top = _orderSteps.PlanTopN(
-            input, key, sorts, (long)(ending.Limit ?? int.MaxValue) + offset, Ranking.RowNumber, detail);
+            input, key, select.Sorts, (long)(select.Ending.Limit ?? int.MaxValue) + offset, Ranking.RowNumber, detail);
         var isPastOffset =
             new RowValue(new Compiled(SqlType.Boolean, row => (long)row[input.Width]! > offset), [input.Width]);
         return offset == 0 ? top : top.Where(isPastOffset, $"Skip {offset}");

@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
@@ -46,8 +47,7 @@ internal sealed record Closing(Func<RowKey, long> At);
 /// <summary>
 /// The state shared by all steps that plan one view. See <see cref="ColumnFact"/> for the term "slack".
 /// </summary>
-internal sealed class ViewContext(
-    FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options, Run run, RankLimits ranks)
+internal sealed class ViewContext(FunctionCatalog functions, ViewOptions options, Run run, RankLimits ranks)
 {
     public const string UnboundedStateText = "so its state grows without a bound";
 
@@ -64,7 +64,8 @@ internal sealed class ViewContext(
     /// <summary>The execution context for the pull query code that views reuse. It cannot read topics.</summary>
     public Run Run => run;
 
-    public QueryPlanner PullQueries { get; } = new(find, _ => true, functions, run);
+    /// <summary>Plans the parts of the query that read no table.</summary>
+    public RelationPlanner PullQueries { get; } = new(functions, run);
 
     public RankLimits Ranks => ranks;
 
@@ -83,18 +84,15 @@ internal sealed class ViewContext(
             functions.Settings.GetValueOrDefault("ksql.fail.on.deserialization.error"),
             StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The columns of the queries around the subquery that is being planned.</summary>
-    public Stack<Scope> OuterScopes { get; } = new();
-
-    /// <summary>The subqueries in expressions, by the text of their placeholders.</summary>
-    public Dictionary<string, JoinedSubquery> Subqueries { get; } = [];
+    /// <summary>The planned subqueries of expressions.</summary>
+    public Dictionary<Subquery, JoinedSubquery> Subqueries { get; } = [];
 
     public static SqlException CreateUnsupportedError(string feature, string advice) =>
         SqlError.Of(SqlError.FeatureNotSupported, $"A query cannot be kept current with {feature}. {advice}");
 
-    public Source FindSource(SourceReference reference)
+    /// <summary>Notes that the view reads a source, and returns that source.</summary>
+    public Source AddSource(Source source)
     {
-        var source = find(reference);
         if (!Sources.Exists(known => known.Name == source.Name))
         {
             Sources.Add(source);

@@ -50,15 +50,12 @@ internal sealed class ViewNode
 
     public IReadOnlyList<ViewNode> Inputs { get; }
 
-    /// <summary>The columns that a star stands for.</summary>
+    /// <summary>For a source: its own columns, which precede those of the record, such as ROWTIME.</summary>
     public IReadOnlyList<ScopeColumn> Selectable { get; init; }
 
     public IReadOnlyList<ColumnFact> Facts { get; init; }
 
     public IReadOnlyList<UniqueKey> Keys { get; init; } = [];
-
-    /// <summary>As in <see cref="PullQueries.Relation.Untyped"/>.</summary>
-    public IReadOnlyDictionary<int, Compiled>? Untyped { get; init; }
 
     public bool IsAppendOnly { get; init; }
 
@@ -108,13 +105,9 @@ internal sealed class ViewNode
     }
 
     /// <summary>The same rows with other names.</summary>
-    public ViewNode WithColumnNames(
-        IReadOnlyList<ScopeColumn> columns,
-        IReadOnlyList<ScopeColumn> selectable,
-        IReadOnlyList<ColumnFact>? facts = null) =>
+    public ViewNode WithColumnNames(IReadOnlyList<ScopeColumn> columns, IReadOnlyList<ColumnFact>? facts = null) =>
         new(null, columns, this)
         {
-            Selectable = selectable,
             Facts = facts ?? Facts,
             Keys = Keys,
             OnColumnNeeded = MarkColumnNeeded,

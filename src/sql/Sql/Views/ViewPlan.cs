@@ -1,8 +1,8 @@
 using System.Buffers;
-using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
 using Milena.Client;
+using Milena.Sql.Binding;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
 using Milena.Sql.Functions;
@@ -49,8 +49,7 @@ internal sealed class ViewPlan
             ? new OrderSteps(context).PlanDistinct(results, _keyColumns, title: null)
             : results;
         _root.MarkNeeded(Enumerable.Range(0, results.Width));
-        var columns = results.Selectable.Select(column => new Column(column.Label ?? column.Name, column.Type))
-            .ToList();
+        var columns = results.Scope.Columns.Select(column => new Column(column.Name, column.Type)).ToList();
         Keys = [.. _keyColumns.Select(index => columns[index])];
         Values = [.. _valueColumns.Select(index => columns[index])];
     }
@@ -96,18 +95,21 @@ internal sealed class ViewPlan
         var withoutPullSettings = functions.Settings.Where(
             setting => !setting.Key.Contains(".pull.", StringComparison.Ordinal));
         functions = functions.With(withoutPullSettings.ToDictionary()).With(functions.Dialect);
-        ValidateQuery(query, functions, find);
         var run = Run.Create(new NoTopics(), functions);
         var ranks = new RankLimits();
         try
         {
-            var context = new ViewContext(functions, find, options, run, ranks);
-            var results = PlanQuery(query, context);
+            var binder = new Binder(find, _ => true, functions, run);
+            var plan = binder.Bind(query, isMaintained: true);
+            RejectOuterAggregates(binder);
+            RejectChangingValues(query, functions);
+            var context = new ViewContext(functions, options, run, ranks);
+            var results = new ViewPlanner(context).Plan(plan, correlation: null);
             var needsSecondPass = ranks.CompleteFirstPass();
             if (needsSecondPass)
             {
-                context = new ViewContext(functions, find, options, run, ranks);
-                results = PlanQuery(query, context);
+                context = new ViewContext(functions, options, run, ranks);
+                results = new ViewPlanner(context).Plan(plan, correlation: null);
             }
 
             // The only startup work is to evaluate subqueries that read no topic, so this does not block.
@@ -245,34 +247,27 @@ internal sealed class ViewPlan
         }
 
         return Array.TrueForAll(
-            key.Columns, column => allowedKeyTypes.Contains(dialect.RecordTypeOf(results.Selectable[column].Type)));
+            key.Columns, column => allowedKeyTypes.Contains(dialect.RecordTypeOf(results.Scope.Columns[column].Type)));
     }
 
     private static bool IsVolatile(Call call, FunctionCatalog functions) =>
         call is { Name: "RANDOM" or "UUID" or "UNIX_DATE" or "UNIX_TIMESTAMP", Arguments: [] }
         || functions.Dialect.Views.IsVolatile(call);
 
-    /// <summary>Plans the query as a pull query first, which reports invalid SQL.</summary>
-    private static void ValidateQuery(
-        QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find)
+    /// <summary>
+    /// Release 0.4 plans such a text with other steps, so the state and rows of a stored view must not be continued.
+    /// </summary>
+    private static void RejectOuterAggregates(Binder binder)
     {
-        var run = Run.Create(new NoTopics(), functions);
-        try
+        if (binder.HasOuterAggregate)
         {
-            var planner = new QueryPlanner(find, _ => true, functions, run);
-            planner.Plan(query, new PlannerScope(ImmutableDictionary<string, SharedRows>.Empty, null));
-            if (planner.HasOuterAggregate)
-            {
-                // Release 0.4 plans such a text with other steps, so its state and its rows must not be continued.
-                throw ViewContext.CreateUnsupportedError(
-                    "an aggregate of outer columns in a subquery", "Compute the aggregate outside of the subquery.");
-            }
+            throw ViewContext.CreateUnsupportedError(
+                "an aggregate of outer columns in a subquery", "Compute the aggregate outside of the subquery.");
         }
-        finally
-        {
-            run.End();
-        }
+    }
 
+    private static void RejectChangingValues(QueryExpression query, FunctionCatalog functions)
+    {
         foreach (var part in QueryParts.Of(query))
         {
             if (part is Parameter)
@@ -286,22 +281,6 @@ internal sealed class ViewPlan
                     $"{functions.Dialect.NameOf(call.Name)}(), whose value changes without a record",
                     "Use it in the query that reads the result.");
             }
-        }
-    }
-
-    private static ViewNode PlanQuery(QueryExpression query, ViewContext context)
-    {
-        try
-        {
-            return new ViewPlanner(context).Plan(query, ImmutableDictionary<string, NamedView>.Empty, null);
-        }
-        catch (SqlException e) when (e.State is null or SqlError.UndefinedColumn or SqlError.UndefinedTable
-            && QueryParts.Of(query).Any(part => part is SubQuery or SourceReference { IsLateral: true }))
-        {
-            // The query already passed validation, so a name that cannot be resolved here belongs to an outer query.
-            throw ViewContext.CreateUnsupportedError(
-                "a subquery that names the outer row elsewhere than in its own WHERE, or in a UNION",
-                $"Write it as a join. ({e.Message})");
         }
     }
 

@@ -1,122 +1,106 @@
-using System.Collections.Immutable;
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Parsing;
-using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Views;
 
-/// <summary>Plans WITH and set operations. The query is valid: the planner of pull queries has accepted it.</summary>
+/// <summary>Chooses the steps that maintain a logical plan, and refuses what they cannot maintain.</summary>
 internal sealed class ViewPlanner(ViewContext context)
 {
-    /// <summary>
-    /// Wraps a step's columns in a relation without rows, to reuse the name resolution of pull queries.
-    /// </summary>
-    public static Relation ToEmptyRelation(ViewNode node) =>
-        new(node.Scope, node.Selectable, AsyncEnumerable.Empty<object?[]>);
+    private readonly Dictionary<NamedQuery, NamedView> _namedViews = [];
 
-    /// <param name="namedQueries">The named queries in scope.</param>
-    /// <param name="correlation">Null outside of a subquery.</param>
-    public ViewNode Plan(
-        QueryExpression query, ImmutableDictionary<string, NamedView> namedQueries, Correlation? correlation)
+    /// <param name="correlation">Takes the conditions that name outer columns; null if they are refused.</param>
+    public ViewNode Plan(LogicalNode node, Correlation? correlation) => node switch
     {
-        foreach (var (name, definition) in query.With)
+        SelectNode select => PlanSelect(select, correlation),
+        SetOperationNode operation => PlanSetOperation(operation),
+        WithNode with => Plan(with.Body, correlation),
+        NamedQueryNode reader => ReadNamedQuery(reader.Query),
+        TableNode table => SourceStep.Of(context.AddSource(table.Source), table.Name, context),
+        RecursionNode => throw ViewContext.CreateUnsupportedError("WITH RECURSIVE", "Ask such a query once."),
+        SystemTableNode table =>
+            throw ViewContext.CreateUnsupportedError($"the system table {table.Name}", "Ask such a query once."),
+        // The items that read no table are computed as a whole, and do not get here.
+        ComputedRowsNode => throw ViewContext.CreateUnsupportedError(
+            "a subquery in VALUES or in the arguments of a function in FROM", "Select from the subquery itself."),
+        _ => new FromStep(this, context).Plan(node, correlation),
+    };
+
+    public void PlanSubqueriesOf(LogicalNode node)
+    {
+        foreach (var subquery in node.Subqueries)
         {
-            if (query.IsRecursive && ReadsName(definition, name))
+            if (subquery.IsJoined)
             {
-                throw ViewContext.CreateUnsupportedError("WITH RECURSIVE", "Ask such a query once.");
+                var correlation = new Correlation(context);
+                JoinedSubquery.Register(subquery, Plan(subquery.Plan, correlation), correlation, context);
             }
-
-            var earlierQueries = namedQueries;
-            namedQueries = namedQueries.SetItem(name, new NamedView(() => Plan(definition, earlierQueries, null)));
+            else
+            {
+                context.PullQueries.PlanSubquery(subquery);
+            }
         }
-
-        var dialect = context.Functions.Dialect;
-        var limit = query.Limit ?? dialect.Count(query.LimitValue);
-        var offset = query.Offset ?? dialect.Count(query.OffsetValue);
-        var ending = new Ending(query.OrderBy, limit, offset);
-        var firstBranch = query.Branches[0];
-        var needsOuterSelect = firstBranch.Select is null && ending.PicksRows;
-        if (query.Branches.Count == 1 && !needsOuterSelect)
-        {
-            return PlanBranch(firstBranch, namedQueries, correlation, ending);
-        }
-
-        var combined = PlanBranch(firstBranch, namedQueries, correlation: null, Ending.None);
-        foreach (var branch in query.Branches.Skip(1))
-        {
-            combined = PlanSetOperation(combined, PlanBranch(branch, namedQueries, null, Ending.None), branch.Operator);
-        }
-
-        var names = ToEmptyRelation(combined);
-        if (dialect.Rules.HasStandardNames)
-        {
-            names = names.WithColumnNames([]);
-        }
-
-        if (!ending.PicksRows)
-        {
-            return combined;
-        }
-
-        var select = new SelectStep(new FromStep(this, namedQueries, context), null, context);
-        return select.Plan(
-            combined.WithColumnNames(names.Scope.Columns, names.Selectable), QueryPlanner.SelectStar, ending);
     }
 
-    private static bool ReadsName(QueryExpression query, string name) =>
-        QueryParts.Of(query).Any(part => part is SourceReference { Schema: null } source && source.Name == name);
-
-    private static Compiled CompileColumn(ViewNode node, int index) =>
-        node.Untyped?.GetValueOrDefault(index) ?? node.GetColumnValue(index).Compiled;
-
-    private ViewNode PlanBranch(
-        QueryBranch branch,
-        ImmutableDictionary<string, NamedView> namedQueries,
-        Correlation? correlation,
-        Ending ending)
+    private static ColumnFact TrackRankThrough(NamedView view, ColumnFact fact)
     {
-        if (branch.Select is not { } select)
+        if (fact.Rank is not { } rank)
         {
-            return Plan(branch.Nested!, namedQueries, correlation);
+            return fact;
         }
 
-        var from = new FromStep(this, namedQueries, context);
-        var input = from.Plan(select, correlation);
-        return new SelectStep(from, correlation, context).Plan(input, select, ending);
+        return fact with { Rank = rank with { Through = [.. rank.Through, view] } };
     }
 
-    private ViewNode PlanSetOperation(ViewNode first, ViewNode next, SetOperator operation)
+    private ViewNode PlanSelect(SelectNode select, Correlation? correlation)
     {
-        var pairs = Enumerable.Range(0, first.Width)
-            .Select(
-                index => context.Functions.Dialect.Unify(
-                    CompileColumn(first, index), CompileColumn(next, index), "UNION")!.Value)
-            .ToList();
-        List<ScopeColumn> columns =
-            [.. first.Selectable.Zip(pairs, (column, pair) => column with { Type = pair.Type })];
-        var isUnion = operation is SetOperator.UnionAll or SetOperator.Union;
+        var input = Plan(select.Input, correlation);
+        Correlation.RejectOuterValues(select.GetExpressions());
+        PlanSubqueriesOf(select);
+        return new SelectStep(select, correlation, context).Plan(input);
+    }
+
+    /// <summary>A named query is planned for its first reader, so an unused one has no steps and no sources.</summary>
+    private ViewNode ReadNamedQuery(NamedQuery query)
+    {
+        if (!_namedViews.TryGetValue(query, out var view))
+        {
+            view = new NamedView(Plan(query.Plan, correlation: null));
+            _namedViews[query] = view;
+        }
+
+        view.ReaderCount++;
+        var node = view.Node;
+        return node.WithColumnNames(node.Scope.Columns, [.. node.Facts.Select(fact => TrackRankThrough(view, fact))]);
+    }
+
+    private ViewNode PlanSetOperation(SetOperationNode node)
+    {
+        var first = Plan(node.First.Rows, correlation: null);
+        var next = Plan(node.Next.Rows, correlation: null);
+        var isUnion = node.Operator is SetOperator.UnionAll or SetOperator.Union;
         var sideColumn = context.NewColumn(SqlType.Boolean);
-        ViewNode CastSide(ViewNode rows, int index)
+        ViewNode CastSide(ViewNode rows, Compiled[] casts, bool isFirst)
         {
-            var values = pairs.Select(
-                (pair, column) => rows.GetColumnValue(column).As(pair.Values[index] with { Typed = null }));
-            var items = columns.Zip(values).ToList();
+            var values = casts.Select((cast, column) => rows.GetColumnValue(column).As(cast with { Typed = null }));
+            var items = node.Columns.Zip(values).ToList();
             if (!isUnion)
             {
-                object isFirstSide = index == 0;
+                object isFirstSide = isFirst;
                 items.Add((sideColumn, new RowValue(new Compiled(sideColumn.Type, _ => isFirstSide), [])));
             }
 
-            return rows.Select(items, null);
+            return rows.Select(items);
         }
 
-        var both = CastSide(first, 0).Concat(CastSide(next, 1));
-        int[] key = [.. Enumerable.Range(0, columns.Count)];
-        return operation switch
+        var both = CastSide(first, node.First.Casts, isFirst: true)
+            .Concat(CastSide(next, node.Next.Casts, isFirst: false));
+        int[] key = [.. Enumerable.Range(0, node.Columns.Count)];
+        return node.Operator switch
         {
             SetOperator.UnionAll => both,
             SetOperator.Union => new OrderSteps(context).PlanDistinct(both, key, "Distinct"),
-            _ => PlanIntersectOrExcept(both, key, operation),
+            _ => PlanIntersectOrExcept(both, key, node.Operator),
         };
     }
 

@@ -1,16 +1,16 @@
 using System.Runtime.CompilerServices;
 using Milena.Sql.Analysis;
-using Milena.Sql.Functions;
+using Milena.Sql.Binding;
 using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// A subquery in an expression. It runs once, or once for each combination of the values that it takes from the outer
+/// Runs a subquery of an expression: once, or once for each combination of the values that it takes from the outer
 /// rows.
 /// </summary>
 /// <remarks>Several readers may evaluate it at the same time.</remarks>
-internal sealed class SubQueries
+internal sealed class SubqueryRunner
 {
     /// <summary>The maximum number of cached results, and their bytes.</summary>
     private const int MaxCachedResults = 10_000;
@@ -24,19 +24,17 @@ internal sealed class SubQueries
     private readonly SubQueryKind _kind;
     private readonly Relation _rows;
     private readonly OuterColumns _outer;
-    private readonly FunctionCatalog _functions;
     private readonly Run _run;
     private readonly Lock _lock = new();
-    private readonly Dictionary<object?[], SubQueryResult> _cachedResults = new(RowEqualityComparer.Instance);
+    private readonly Dictionary<object?[], SubqueryResult> _cachedResults = new(RowEqualityComparer.Instance);
     private long _cachedBytes;
-    private SubQueryResult? _uncorrelatedResult;
+    private SubqueryResult? _uncorrelatedResult;
 
-    private SubQueries(SubQueryKind kind, Relation rows, OuterColumns outer, FunctionCatalog functions, Run run)
+    public SubqueryRunner(SubQueryKind kind, Relation rows, OuterColumns outer, Run run)
     {
         _kind = kind;
         _rows = rows;
         _outer = outer;
-        _functions = functions;
         _run = run;
         if (!outer.IsUsed)
         {
@@ -44,61 +42,11 @@ internal sealed class SubQueries
         }
     }
 
-    /// <param name="value">The left operand of IN.</param>
-    /// <param name="rows">The planned query.</param>
-    /// <exception cref="SqlException">The subquery has several columns.</exception>
-    public static Computed Plan(
-        SubQuery query, Expression? value, Relation rows, OuterColumns outer, FunctionCatalog functions, Run run)
-    {
-        if (query.Kind != SubQueryKind.Exists && rows.Selectable.Count != 1)
-        {
-            throw SqlError.Of(
-                SqlError.SyntaxError,
-                $"A query in the place of a value needs one column, and this has {rows.Selectable.Count}: {query.Text}");
-        }
+    /// <param name="arguments">Compute the values that the subquery reads from the outer row.</param>
+    public SubqueryResult GetResult(Compiled[] arguments, object?[] outerRow) =>
+        _uncorrelatedResult ?? GetOrComputeResult(Parts.EvaluateAll(arguments, outerRow));
 
-        var results = new SubQueries(query.Kind, rows, outer, functions, run);
-        var outerCount = outer.Arguments.Count;
-        Expression[] operand = value is null ? [] : [value];
-        return new Computed(
-            $"{query.Kind} ({query.Text})",
-            [.. outer.Arguments, .. operand],
-            arguments => results.Compile([.. arguments.Take(outerCount)], arguments.Skip(outerCount).FirstOrDefault()));
-    }
-
-    private Compiled Compile(Compiled[] arguments, Compiled? value)
-    {
-        SubQueryResult GetResult(object?[] row) =>
-            _uncorrelatedResult ?? GetOrComputeResult(Parts.EvaluateAll(arguments, row));
-        if (_kind == SubQueryKind.Exists)
-        {
-            return new Compiled(SqlType.Boolean, row => GetResult(row).Values.Count > 0);
-        }
-
-        var type = _rows.Selectable[0].Type;
-        switch (_kind)
-        {
-            case SubQueryKind.Value:
-                return new Compiled(type, row => GetResult(row).Values is [var single] ? single : null);
-            case SubQueryKind.Array:
-                return new Compiled(new ArrayType(type), row => GetResult(row).Values);
-        }
-
-        var unified = _functions.Dialect.Unify(value!, new Compiled(type, row => row[0]), "IN")?.Values
-            ?? throw new SqlException($"IN cannot compare {value!.Type} with the {type} that the query gives.");
-        var operand = unified[0];
-        var item = unified[1];
-        if (_functions.Dialect.Rules.HasThreeValuedLogic)
-        {
-            return new Compiled(SqlType.Boolean, row => GetResult(row).Contains(operand.Evaluate(row), item));
-        }
-
-        return new Compiled(
-            SqlType.Boolean,
-            row => operand.Evaluate(row) is { } wanted && GetResult(row).Contains(wanted, item) == true);
-    }
-
-    private SubQueryResult GetOrComputeResult(object?[] arguments)
+    private SubqueryResult GetOrComputeResult(object?[] arguments)
     {
         lock (_lock)
         {
@@ -142,7 +90,7 @@ internal sealed class SubQueries
     /// Runs the subquery after checking for free stack. The parser's nesting limit is not enough, because each query of
     /// a WITH clause can use the previous one as a subquery, nesting deeply at run time only.
     /// </summary>
-    private SubQueryResult ExecuteWithStackCheck(Run.Holding reservation)
+    private SubqueryResult ExecuteWithStackCheck(Run.Holding reservation)
     {
         // The first two nesting levels always fit on the stack. Deeper levels require 8 free blocks of 64 KiB. Together
         // with the runtime's own reserve, that is enough to evaluate the longest allowed expression.
@@ -181,14 +129,14 @@ internal sealed class SubQueries
     }
 
     /// <exception cref="SqlException">A scalar subquery returns more than one row.</exception>
-    private async Task<SubQueryResult> ExecuteAsync(Run.Holding reservation)
+    private async Task<SubqueryResult> ExecuteAsync(Run.Holding reservation)
     {
         var values = new List<object?>();
         await foreach (var row in _rows.Read())
         {
             if (_kind == SubQueryKind.Exists)
             {
-                return new SubQueryResult([true]);
+                return new SubqueryResult([true]);
             }
 
             if (values.Count > 0 && _kind == SubQueryKind.Value)
@@ -201,45 +149,6 @@ internal sealed class SubQueries
             values.Add(row[0]);
         }
 
-        return new SubQueryResult(values);
-    }
-
-    /// <summary>The result of one run of the subquery.</summary>
-    private sealed class SubQueryResult(List<object?> values)
-    {
-        private HashSet<object?[]>? _set;
-
-        public List<object?> Values => values;
-
-        /// <param name="cast">Casts a value, passed as a one-column row, to the type used for the comparison.</param>
-        /// <returns>Null if a NULL makes the result unknown, as in three-valued logic.</returns>
-        public bool? Contains(object? wanted, Compiled cast)
-        {
-            if (values.Count == 0)
-            {
-                return false;
-            }
-
-            if (wanted is null)
-            {
-                return null;
-            }
-
-            if (Volatile.Read(ref _set) is null)
-            {
-                lock (values)
-                {
-                    _set ??= new HashSet<object?[]>(
-                        values.Select(value => new[] { cast.Evaluate([value]) }), RowEqualityComparer.Instance);
-                }
-            }
-
-            if (_set!.Contains([wanted]))
-            {
-                return true;
-            }
-
-            return _set.Contains([null]) ? null : false;
-        }
+        return new SubqueryResult(values);
     }
 }

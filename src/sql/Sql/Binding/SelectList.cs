@@ -1,13 +1,14 @@
 using Milena.Sql.Analysis;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
 
-namespace Milena.Sql.PullQueries;
+namespace Milena.Sql.Binding;
 
 /// <summary>
 /// The result columns of a SELECT, and its GROUP BY, HAVING and ORDER BY expressions, which may refer to these columns.
 /// </summary>
-internal sealed class Results
+internal sealed class SelectList
 {
     private readonly Scope _scope;
     private readonly bool _isDistinct;
@@ -17,7 +18,7 @@ internal sealed class Results
     private readonly List<string> _groupTexts;
 
     /// <param name="resolve">Resolves subqueries and references to the outer query.</param>
-    public Results(Query query, Relation input, Func<Expression, Expression> resolve, FunctionCatalog functions)
+    public SelectList(Query query, LogicalNode input, Func<Expression, Expression> resolve, FunctionCatalog functions)
     {
         _scope = input.Scope;
         _isDistinct = query.IsDistinct;
@@ -40,7 +41,7 @@ internal sealed class Results
 
         if (functions.Dialect.Rules.HasStandardGroups)
         {
-            RejectGroupCalls(Groups, "GROUP BY", functions);
+            ExpressionBinder.RejectGroupCalls(Groups, "GROUP BY", functions);
         }
 
         var hasGroupBy = query.GroupBy.Count > 0 || query.GroupingSets is not null;
@@ -53,7 +54,7 @@ internal sealed class Results
     }
 
     /// <summary>The columns of the result.</summary>
-    public List<ResultItem> Items { get; set; }
+    public List<ResultItem> Items { get; }
 
     /// <summary>The sort expressions that are not result columns.</summary>
     public List<Expression> ExtraSortExpressions { get; } = [];
@@ -71,26 +72,6 @@ internal sealed class Results
         {
             Expression[] having = Having is null ? [] : [Having];
             return [.. Items.Select(item => item.Value), .. ExtraSortExpressions, .. having];
-        }
-    }
-
-    /// <exception cref="SqlException">An expression calls an aggregate or window function.</exception>
-    public static void RejectGroupCalls(IEnumerable<Expression> expressions, string clause, FunctionCatalog functions)
-    {
-        foreach (var call in expressions.SelectMany(expression => expression.All).OfType<Call>())
-        {
-            if (call.Over is not null)
-            {
-                throw SqlError.Of(
-                    SqlError.WindowingError, $"{clause} cannot hold a window function; compute it in a subquery");
-            }
-
-            if (functions.IsAggregate(call))
-            {
-                throw SqlError.Of(
-                    SqlError.GroupingError,
-                    $"{clause} cannot hold an aggregate; compute it in a subquery, or filter with HAVING");
-            }
         }
     }
 
@@ -147,6 +128,16 @@ internal sealed class Results
         }
     }
 
+    /// <summary>
+    /// The first column with the same value as this one. A view gives a repeated subquery a column of its own.
+    /// </summary>
+    public int FindFirstEqualColumn(int column)
+    {
+        var values = Items.Select(item => item.Value).Concat(ExtraSortExpressions);
+        var texts = values.Select(SubqueryValue.RestoreTexts).Select(_scope.GetCanonicalText).ToList();
+        return texts.IndexOf(texts[column]);
+    }
+
     /// <summary>The names of the results that are keys of the table.</summary>
     public IReadOnlyCollection<string> GetKeyNames(IReadOnlyCollection<string> keys) =>
         [
@@ -183,7 +174,8 @@ internal sealed class Results
         {
             throw SqlError.Of(
                 SqlError.InvalidColumnReference,
-                $"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(expression)}.");
+                $"With SELECT DISTINCT, ORDER BY can only name columns of the result, "
+                    + $"and not {ExpressionText.Of(expression)}.");
         }
 
         var column = Items.Count + ExtraSortExpressions.Count;

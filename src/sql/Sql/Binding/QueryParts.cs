@@ -1,6 +1,6 @@
 using Milena.Sql.Parsing;
 
-namespace Milena.Sql.Views;
+namespace Milena.Sql.Binding;
 
 /// <summary>Walks the syntax tree of a query.</summary>
 internal static class QueryParts
@@ -28,6 +28,10 @@ internal static class QueryParts
         Of(root)
             .Any(part =>
                 part is SourceReference { Query: null, Function: null, Values: null, Joined: null, IsNone: false });
+
+    /// <summary>Whether an item of FROM within a query has this unqualified name.</summary>
+    public static bool ReadsName(QueryExpression query, string name) =>
+        Of(query).Any(part => part is SourceReference { Schema: null } source && source.Name == name);
 
     private static IEnumerable<object?> GetChildren(object part) => part switch
     {

@@ -1,7 +1,18 @@
 using Milena.Sql.Analysis;
 using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
 
-namespace Milena.Sql.PullQueries;
+namespace Milena.Sql.Binding;
+
+/// <summary>A value that a subquery reads from an outer query.</summary>
+/// <param name="Index">Its position in the arguments of <paramref name="Columns"/>.</param>
+/// <param name="Argument">The expression that supplies it in the enclosing query.</param>
+internal sealed record OuterValue(OuterColumns Columns, int Index, Expression Argument, SqlType Type)
+    : Computed($"outer {ExpressionText.Of(Argument)}", [], _ => new Compiled(Type, _ => Columns.Values[Index]))
+{
+    /// <summary>The column or aggregate, as the query that has it would write it.</summary>
+    public string Name => Argument is OuterValue outer ? outer.Name : ExpressionText.Of(Argument);
+}
 
 /// <summary>
 /// The columns of the outer query that a correlated subquery uses. Their values change with each evaluation.
@@ -9,7 +20,7 @@ namespace Milena.Sql.PullQueries;
 /// <param name="parent">The outer columns of the enclosing query, if that query is itself a subquery.</param>
 internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
 {
-    private readonly List<(string Text, Expression Argument, SqlType Type)> _parameters = [];
+    private readonly List<OuterValue> _parameters = [];
 
     /// <summary>The expressions that the outer query must supply.</summary>
     public IReadOnlyList<Expression> Arguments => _parameters.ConvertAll(entry => entry.Argument);
@@ -23,8 +34,8 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
     public bool ReadsChangingRows { get; private set; }
 
     /// <summary>
-    /// The number of references to outer columns so far. A part that is planned without increasing it does not depend
-    /// on the outer query.
+    /// The number of references to outer columns so far. A part that is bound without increasing it does not depend on
+    /// the outer query.
     /// </summary>
     public int ReferenceCount { get; private set; }
 
@@ -32,11 +43,11 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
     public object?[] Values { get; set; } = [];
 
     /// <returns>Null where there is no such column.</returns>
-    public Computed? Find(ColumnReference reference)
+    public OuterValue? Find(ColumnReference reference)
     {
         if (scope.TryFind(reference) is { } column)
         {
-            return GetOrAddParameter(new ColumnReference(column.Source, column.Name), column.Type);
+            return GetOrAddParameter(column.ToReference(), column.Type);
         }
 
         if (parent?.Find(reference) is not { } outer)
@@ -44,7 +55,7 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
             return null;
         }
 
-        return GetOrAddParameter(outer, outer.Compile([]).Type!);
+        return GetOrAddParameter(outer, outer.Type);
     }
 
     public bool HasColumn(ColumnReference reference) =>
@@ -55,12 +66,12 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
     /// subquery reads the result like a column.
     /// </summary>
     /// <param name="findType">Gives the type of an aggregate over some columns.</param>
-    public Computed AddAggregate(Call call, Func<Call, Scope, SqlType> findType)
+    public OuterValue AddAggregate(Call call, Func<Call, Scope, SqlType> findType)
     {
         if (!Names.GetColumnReferences(call).Exists(scope.HasColumn))
         {
             var outer = parent!.AddAggregate(call, findType);
-            return GetOrAddParameter(outer, outer.Compile([]).Type!);
+            return GetOrAddParameter(outer, outer.Type);
         }
 
         var resolved = call.ReplaceColumns(
@@ -81,17 +92,16 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
         }
     }
 
-    private Computed GetOrAddParameter(Expression argument, SqlType type)
+    private OuterValue GetOrAddParameter(Expression argument, SqlType type)
     {
         ReferenceCount++;
-        var text = ExpressionText.Of(argument);
-        var index = _parameters.FindIndex(entry => entry.Text == text);
-        if (index < 0)
+        var value = new OuterValue(this, _parameters.Count, argument, type);
+        if (_parameters.Find(parameter => parameter.Text == value.Text) is { } known)
         {
-            index = _parameters.Count;
-            _parameters.Add((text, argument, type));
+            return known;
         }
 
-        return new Computed($"outer {text}", [], _ => new Compiled(type, _ => Values[index]));
+        _parameters.Add(value);
+        return value;
     }
 }
