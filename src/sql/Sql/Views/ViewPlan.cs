@@ -22,6 +22,8 @@ internal sealed record ViewOptions(Func<string, int> Partitions, TimeSpan? Grace
     /// key.
     /// </summary>
     public bool MovesKeys { get; init; }
+
+    public ViewLayout Layout { get; init; }
 }
 
 /// <summary>
