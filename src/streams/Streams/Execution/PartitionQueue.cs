@@ -31,6 +31,11 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// <summary>Null unless the partition belongs to a <see cref="TimedTopic"/>.</summary>
     public Watermark? Watermark { get; set; }
 
+    /// <summary>Records from this offset on must wait; null for no limit. See <see cref="InputGate"/>.</summary>
+    public long? LimitOffset { get; set; }
+
+    public bool HasReadyRecord => Count > 0 && (LimitOffset is null || HeadOffset < LimitOffset);
+
     /// <summary>The time of the next record.</summary>
     public abstract long HeadTimestampMs { get; }
 

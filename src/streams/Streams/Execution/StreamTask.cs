@@ -126,6 +126,7 @@ internal sealed class StreamTask
             _queues.Add(partition, source.CreateQueue(_sources[source], partition, Context, _errors));
             _queues[partition].Watermark = Context.Watermarks.Add(source, partition);
             _queueArray = [.. _queues.Values];
+            Context.Queues = _queueArray;
         }
     }
 
@@ -134,6 +135,7 @@ internal sealed class StreamTask
     {
         _queues.Remove(partition);
         _queueArray = [.. _queues.Values];
+        Context.Queues = _queueArray;
     }
 
     public PartitionQueue GetQueue(TopicPartition partition) => _queues[partition];
@@ -187,7 +189,7 @@ internal sealed class StreamTask
         PartitionQueue? next = null;
         foreach (var queue in _queueArray)
         {
-            if (queue.Count > 0 && (next is null || queue.HeadTimestampMs < next.HeadTimestampMs))
+            if (queue.HasReadyRecord && (next is null || queue.HeadTimestampMs < next.HeadTimestampMs))
             {
                 next = queue;
             }

@@ -79,6 +79,12 @@ internal sealed class TaskContext(
     /// <summary>The partition and offset of the current record; null within a punctuation.</summary>
     public (TopicPartition Partition, long Offset)? Source { get; set; }
 
+    /// <summary>The timestamp that the current record has in its topic, whatever its event time is.</summary>
+    public long SourceTimestampMs => (_borrowedRecord?.Timestamp ?? _currentRecord!.Timestamp).ToUnixTimeMilliseconds();
+
+    /// <summary>The queues of the partitions that the task reads.</summary>
+    public PartitionQueue[] Queues { get; set; } = [];
+
     /// <summary>True while a table step evaluates the old value, which the current record replaces.</summary>
     public bool IsOnOldValue { get; set; }
 

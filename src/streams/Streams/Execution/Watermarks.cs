@@ -61,7 +61,9 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     {
         foreach (var watermark in _all)
         {
-            watermark.Restore(times.Restore(watermark.Topic.Name, () => watermark.TimeMs));
+            // A single task has several partitions of a topic, and commits the lowest of their watermarks.
+            HashSet<int> topic = [watermark.Topic.Number];
+            watermark.Restore(times.Restore(watermark.Topic.Name, () => GetLowestTimeMs(topic)));
         }
     }
 

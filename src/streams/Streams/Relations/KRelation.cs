@@ -77,6 +77,17 @@ public sealed class KRelation<T>
         return new(node, _rows, isAppendOnly: true);
     }
 
+    /// <summary>As <see cref="WithWatermark"/>, for the rows of a topic that one task reads as a whole.</summary>
+    internal KRelation<T> WithPartitionWatermarks(int partitions, Func<T, long> timeMs, TimeSpan grace)
+    {
+        var graceMs = (long)grace.TotalMilliseconds;
+        var node = Node.AddStatefulStep<T>(
+            "WATERMARK",
+            (output, store) => new PartitionWatermarkRows<T>(output, store, partitions, timeMs, graceMs),
+            hasWatermark: true);
+        return new(node, _rows, isAppendOnly: true);
+    }
+
     /// <summary>Groups the rows for an aggregation, a ranking, a window function or a join.</summary>
     /// <param name="keys">The key serde; null for the builder's default. Keys are compared by their bytes.</param>
     /// <param name="closesAtMs">
@@ -128,11 +139,12 @@ internal sealed record RelationNode(
         this with { Definition = AddProcessor(kind, () => create(new RowOutput<TResult>(Partitions))) };
 
     /// <param name="create">Gets the name of the step's store too.</param>
+    /// <param name="store">The name of the store; null to generate it.</param>
     public RelationNode AddStatefulStep<TResult>(
-        string kind, Func<RowOutput<TResult>, string, Node> create, bool hasWatermark = false)
+        string kind, Func<RowOutput<TResult>, string, Node> create, bool hasWatermark = false, string? store = null)
     {
         // Number the store by the count of stores, not of steps, so that adding a stateless step renames no store.
-        var store = $"KRELATION-{kind}-STORE-{Builder.Topology.Stores.Count}";
+        store ??= $"KRELATION-{kind}-STORE-{Builder.Topology.Stores.Count}";
         var next = AddStep<TResult>(kind, output => create(output, store));
         Builder.Topology.AddStore(RelationStore.Define(store, hasWatermark), next.Definition);
         return next;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Security.Cryptography;
 using Milena.Client;
 
@@ -20,12 +21,15 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     private const int ChunkBytes = 256 << 10;
 
     /// <summary>Longer parts of a key are replaced by their SHA-256.</summary>
-    private const int MaxKeyPartBytes = 128;
+    public const int MaxKeyPartBytes = 128;
 
     private readonly ByteMap _entries;
     private readonly Changelog? _changelog;
     private readonly TaskContext _context;
     private readonly ArrayBufferWriter<byte> _chunkKeyBuffer = new();
+
+    /// <summary>Precedes all keys of a part of a store; empty for a whole store.</summary>
+    private byte[] _keyPrefix = [];
 
     private RelationStore(string name, ByteMap entries, TaskContext context, Changelog? changelog)
         : base(name, entries, Serdes.For<byte[]>(), Serdes.For<byte[]>(), context, changelog)
@@ -88,9 +92,34 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
         }
     }
 
+    /// <summary>Reads what <see cref="WriteKeyPart"/> has written: a part, or the hash of a long one.</summary>
+    public static ReadOnlySpan<byte> ReadKeyPart(scoped ref ReadOnlySpan<byte> source)
+    {
+        var length = (int)StateBytes.ReadNumber(ref source);
+        var part = source[..(length <= MaxKeyPartBytes ? length : SHA256.HashSizeInBytes)];
+        source = source[part.Length..];
+        return part;
+    }
+
+    /// <summary>The name under which <see cref="AddPart"/> registers a part.</summary>
+    public static string GetPartName(string store, int number) =>
+        string.Create(CultureInfo.InvariantCulture, $"{store}.{number}");
+
+    /// <summary>Lets a step use a range of this store's keys as a store of its own, but not scan it.</summary>
+    /// <returns>The name by which the step opens the part.</returns>
+    public string AddPart(int number)
+    {
+        var prefix = new ArrayBufferWriter<byte>();
+        StateBytes.WriteNumber(prefix, number);
+        var name = GetPartName(Name, number);
+        var part = new RelationStore(name, _entries, _context, _changelog) { _keyPrefix = [.. prefix.WrittenSpan] };
+        _context.Add(name, part);
+        return name;
+    }
+
     public bool TryRead(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        if (_entries.Get(key) is not { } entry)
+        if (_entries.Get(_keyPrefix.Length == 0 ? key : BuildChunkKey(key, chunk: 0).Span) is not { } entry)
         {
             value = default;
             return false;
@@ -169,6 +198,7 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     private ReadOnlyMemory<byte> BuildChunkKey(ReadOnlySpan<byte> key, int chunk)
     {
         _chunkKeyBuffer.ResetWrittenCount();
+        _chunkKeyBuffer.Write(_keyPrefix);
         _chunkKeyBuffer.Write(key);
         if (chunk > 0)
         {

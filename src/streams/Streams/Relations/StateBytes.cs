@@ -10,7 +10,7 @@ internal static class StateBytes
     private const int PayloadMask = 0x7F;
     private const int ContinuationBit = 0x80;
 
-    public static void WriteNumber(ArrayBufferWriter<byte> destination, long number)
+    public static void WriteNumber(IBufferWriter<byte> destination, long number)
     {
         var length = 0;
         var span = destination.GetSpan(MaxNumberBytes);
@@ -25,13 +25,13 @@ internal static class StateBytes
         destination.Advance(length + 1);
     }
 
-    public static void WriteBytes(ArrayBufferWriter<byte> destination, ReadOnlySpan<byte> bytes)
+    public static void WriteBytes(IBufferWriter<byte> destination, ReadOnlySpan<byte> bytes)
     {
         WriteNumber(destination, bytes.Length);
         destination.Write(bytes);
     }
 
-    public static long ReadNumber(ref ReadOnlySpan<byte> source)
+    public static long ReadNumber(scoped ref ReadOnlySpan<byte> source)
     {
         var zigzag = 0UL;
         var length = 0;

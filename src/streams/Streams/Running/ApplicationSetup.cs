@@ -63,6 +63,14 @@ internal sealed class ApplicationSetup(
 
     public Retries Retries { get; } = options.Retries ?? new();
 
+    public RepairAttempts RepairAttempts { get; } = new();
+
+    /// <summary>
+    /// The topics of <see cref="StreamsOptions.TopicsCommittedPastMarkers"/>, and those in which a task must tell
+    /// whether it has reached an offset. Null for none.
+    /// </summary>
+    public IReadOnlySet<string>? TopicsReadPastMarkers { get; } = FindTopicsReadPastMarkers(topology, options);
+
     /// <summary>The subtopologies that run as tasks: all except the global ones.</summary>
     public IEnumerable<Subtopology> Subtopologies => _subtopologies.Where(subtopology => !subtopology.IsGlobal);
 
@@ -106,7 +114,7 @@ internal sealed class ApplicationSetup(
     /// <summary>The task that reads a partition.</summary>
     /// <exception cref="StreamsException">Several sources read the partition's topic.</exception>
     public TaskId GetTaskId(TopicPartition partition) =>
-        new(_subtopologyIds.GetOrAdd(partition.Topic, FindSubtopologyId), partition.Partition);
+        new(_subtopologyIds.GetOrAdd(partition.Topic, FindSubtopologyId), topology.GetTaskNumber(partition.Partition));
 
     /// <exception cref="StreamsException">Several sources read one of the topics.</exception>
     public void CheckSources(IEnumerable<string> topics)
@@ -123,6 +131,18 @@ internal sealed class ApplicationSetup(
                         + "Choose patterns that no topic matches twice, or read it once and use the result for both.");
             }
         }
+    }
+
+    private static HashSet<string>? FindTopicsReadPastMarkers(Topology topology, StreamsOptions options)
+    {
+        var topics = options.TopicsCommittedPastMarkers?.ToHashSet() ?? [];
+        topics.UnionWith(options.Tables?.Select(table => table.Key) ?? []);
+        if (topology.SingleTask is not null)
+        {
+            topics.UnionWith(topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics));
+        }
+
+        return topics.Count > 0 ? topics : null;
     }
 
     private static string DescribeSource(SourceDefinition source) =>

@@ -288,10 +288,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
     private IEnumerable<NewTopic> DefineChangelogTopics(Subtopology subtopology, Dictionary<string, int> partitions)
     {
-        var taskCount = setup.GetSourceTopics(subtopology, partitions.Keys)
-            .Select(topic => partitions[topic])
-            .DefaultIfEmpty(0)
-            .Max();
+        var taskCount = setup.Topology.CountTasks(
+            setup.GetSourceTopics(subtopology, partitions.Keys).Select(topic => partitions[topic]));
         if (taskCount == 0)
         {
             yield break;
@@ -313,6 +311,11 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     /// </exception>
     private void CheckStatefulSourcesUnchanged(Dictionary<string, int> partitions)
     {
+        if (setup.Topology.SingleTask is not null)
+        {
+            return;
+        }
+
         foreach (var topic in setup.Subtopologies.Where(setup.HasState)
             .SelectMany(subtopology => setup.GetSourceTopics(subtopology, partitions.Keys)))
         {

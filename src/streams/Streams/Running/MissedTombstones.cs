@@ -22,11 +22,15 @@ internal sealed class MissedTombstonesException(TopicPartition partition)
 /// Before the task opens, a tombstone is queued for each stored key that is no longer in the topic. These tombstones
 /// precede all other records, so no offset is committed without the repair. Before each commit, the purged offset is
 /// checked again. A false positive costs a restart and a full read of the partition, and also deletes rows whose
-/// records have expired from the topic.
+/// records have expired from the topic. Where no leader reports that offset, a <see cref="TombstoneDeadline"/> decides.
 /// </remarks>
 internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTask task)
 {
     private const int BytesPerHash = 64;
+
+    /// <summary>This instance marks a record that stands for a removed tombstone, whose time is unknown.</summary>
+    public static readonly IReadOnlyList<KeyValuePair<string, byte[]?>> PurgeHeaders =
+        new List<KeyValuePair<string, byte[]?>>();
 
     /// <summary>
     /// For each partition, the offset below which the task needs no more tombstones. A partition has no entry if its
@@ -35,18 +39,44 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
     private readonly Dictionary<TopicPartition, long> _verifiedOffsets = [];
     private readonly List<(TopicPartition Partition, long Committed, List<byte[]> Keys)> _missed = [];
 
+    /// <summary>The offsets at which the task would continue after a restart.</summary>
+    private Dictionary<TopicPartition, long> _committed = [];
+    private readonly List<TombstoneDeadline> _deadlines = [];
+
     /// <summary>
     /// Checks that no tombstone was missed. Call it after the records were fetched, and before they are committed.
     /// That order is safe, because a broker raises the purged offset before it removes a tombstone.
     /// </summary>
-    /// <exception cref="MissedTombstonesException">The work must not be committed.</exception>
+    /// <param name="tasks">The open tasks of a thread, also if they have nothing to commit.</param>
+    /// <exception cref="StreamsException">The work must not be committed.</exception>
     public static async Task CheckAsync(
         ApplicationSetup setup,
         IEnumerable<RunningTask> tasks,
         IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {
+        var checks = tasks.Select(running => running.Tombstones).OfType<MissedTombstones>().ToList();
+        foreach (var check in checks)
+        {
+            await check.CheckDeadlinesAsync();
+        }
+
+        await CheckPurgedOffsetsAsync(setup, checks, positions);
+        foreach (var check in checks)
+        {
+            foreach (var partition in check._committed.Keys.Where(positions.ContainsKey).ToList())
+            {
+                check._committed[partition] = positions[partition].Offset;
+            }
+        }
+    }
+
+    private static async Task CheckPurgedOffsetsAsync(
+        ApplicationSetup setup,
+        List<MissedTombstones> checks,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
+    {
         var owners = new Dictionary<TopicPartition, MissedTombstones>();
-        foreach (var owner in tasks.Select(running => running.Tombstones).OfType<MissedTombstones>())
+        foreach (var owner in checks)
         {
             foreach (var partition in owner._verifiedOffsets.Keys.Where(positions.ContainsKey))
             {
@@ -67,7 +97,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
             var verified = owners[partition]._verifiedOffsets;
             if (purged > verified[partition])
             {
-                throw new MissedTombstonesException(partition);
+                throw setup.RepairAttempts.CountFailure(partition, owners[partition]._committed[partition]);
             }
 
             verified[partition] = Math.Max(verified[partition], positions[partition].Offset);
@@ -85,6 +115,8 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         var tables = setup.Options.Tables!;
         var partitions = committed.Keys.Where(partition => tables.Contains(partition.Topic)).ToList();
         var purgedOffsets = await PurgedOffsets.FindAsync(setup.Client, partitions, cancellation);
+        _committed = partitions.ToDictionary(partition => partition, partition => committed[partition]);
+        AddDeadlines(partitions.Except(purgedOffsets.Keys));
         foreach (var partition in partitions)
         {
             var offset = committed[partition];
@@ -102,8 +134,8 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
             var mayHaveMissed = hasPurgedOffset ? purged > offset : await MayBeCompactedAsync(partition, cancellation);
             if (mayHaveMissed)
             {
-                var stores = tables[partition.Topic].Select(name => (IRawKeys)task.Stores[name]);
-                var deletedKeys = await FindDeletedKeysAsync(partition, offset, purged, stores, cancellation);
+                var storedKeys = tables[partition.Topic].SelectMany(store => ListKeys(store, partition));
+                var deletedKeys = await FindDeletedKeysAsync(partition, offset, purged, storedKeys, cancellation);
                 _missed.Add((partition, offset, deletedKeys));
             }
         }
@@ -126,7 +158,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
             var time = DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, queue.MaxProcessedTimeMs));
             foreach (var key in keys)
             {
-                queue.Add(new(partition.Topic, partition.Partition, committed - 1, time, key, null, []));
+                queue.Add(new(partition.Topic, partition.Partition, committed - 1, time, key, null, PurgeHeaders));
             }
 
             Repaired(setup.Logger, setup.ApplicationId, keys.Count, partition);
@@ -134,6 +166,36 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
 
         _missed.Clear();
     }
+
+    private void AddDeadlines(IEnumerable<TopicPartition> partitions) =>
+        _deadlines.AddRange(TombstoneDeadline.CreateAll(setup.Client.Admin, setup.Options.Time, partitions));
+
+    private async Task CheckDeadlinesAsync()
+    {
+        // A single task also gets the partitions that are added to its topics while it runs.
+        var added = task.Partitions.Where(partition => setup.Options.Tables!.Contains(partition.Topic))
+            .Except(_committed.Keys)
+            .ToList();
+        added.ForEach(partition => _committed[partition] = 0);
+        AddDeadlines(added);
+        _deadlines.RemoveAll(deadline => !deadline.Partitions.All(task.Partitions.Contains));
+        foreach (var deadline in _deadlines)
+        {
+            if (await deadline.HasPassedAsync(GetFetchedOffset, CancellationToken.None))
+            {
+                var committed = deadline.Partitions.Sum(partition => _committed[partition]);
+                throw setup.RepairAttempts.CountFailure(deadline.Partitions[0], committed);
+            }
+        }
+    }
+
+    private long GetFetchedOffset(TopicPartition partition) =>
+        task.GetQueue(partition).ReadEndOffset ?? _committed[partition];
+
+    private IEnumerable<byte[]> ListKeys(string store, TopicPartition partition) =>
+        task.Stores[store] is RelationStore rows
+            ? KeyEntry.ListRecordKeys(rows, partition.Partition)
+            : ((IRawKeys)task.Stores[store]).RawKeys;
 
     private async Task<bool> MayBeCompactedAsync(TopicPartition partition, CancellationToken cancellation)
     {
@@ -169,7 +231,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         TopicPartition partition,
         long committed,
         long purged,
-        IEnumerable<IRawKeys> stores,
+        IEnumerable<byte[]> storedKeys,
         CancellationToken cancellation)
     {
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
@@ -209,7 +271,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
             }
 
             var deletedKeys = new List<byte[]>();
-            foreach (var key in stores.SelectMany(store => store.RawKeys))
+            foreach (var key in storedKeys)
             {
                 // Adding the hash keeps a second store of the topic from reporting the key again.
                 if (liveKeyHashes.Add(XxHash128.HashToUInt128(key)))

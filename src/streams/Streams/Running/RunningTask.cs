@@ -42,6 +42,9 @@ internal sealed class RunningTask
     /// <summary>Null if the application does not check its state.</summary>
     public TaskMarks? Marks { get; init; }
 
+    /// <summary>Null unless this is a <see cref="SingleTask"/>.</summary>
+    public TaskCuts? Cuts { get; init; }
+
     /// <summary>The partitions that are currently paused in the consumer.</summary>
     public HashSet<TopicPartition> PausedPartitions { get; } = [];
 
@@ -86,10 +89,18 @@ internal sealed class RunningTask
             Tombstones.Repair();
         }
 
+        if (Cuts is not null)
+        {
+            await Cuts.OpenAsync(_closing.Token);
+        }
+
         Task.Open();
         _isOpen = true;
         return true;
     }
+
+    /// <inheritdoc cref="InputGate.UpdateLimitsAsync"/>
+    public ValueTask UpdateLimitsAsync() => Cuts?.Gate?.UpdateLimitsAsync(_closing.Token) ?? ValueTask.CompletedTask;
 
     /// <summary>
     /// The positions that have changed since the last commit. With a watermark or marks, the metadata counts too,

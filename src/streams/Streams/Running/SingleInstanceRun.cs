@@ -22,6 +22,9 @@ internal sealed class SingleInstanceRun(
     /// <summary>Null until the run has begun.</summary>
     public TaskContext? Context { get; private set; }
 
+    /// <summary>The topics of tables. The run fails if it may have missed a tombstone in one of them.</summary>
+    public IReadOnlyCollection<string> Tables { get; init; } = [];
+
     /// <summary>Finds the start offsets. Leaves no resources open.</summary>
     /// <param name="getOffsetReset">Earliest or latest, for each topic.</param>
     /// <exception cref="StreamsException">A topic is missing.</exception>
@@ -90,6 +93,8 @@ internal sealed class SingleInstanceRun(
             task.GetQueue(partition).BeginAt(offset);
         }
 
+        var deadlines = TombstoneDeadline.CreateAll(
+            client.Admin, options.Time, startOffsets.Keys.Where(partition => Tables.Contains(partition.Topic)));
         var queueReservation = context.Memory.CreateSize();
         var readRecords = 0L;
         var readBytes = 0L;
@@ -140,6 +145,11 @@ internal sealed class SingleInstanceRun(
                 }
 
                 var records = await consumer.NextBatchAsync(MaxWait, cancellation);
+                foreach (var deadline in deadlines)
+                {
+                    await deadline.ThrowIfPassedAsync(partition => consumer.Position(partition) ?? 0, cancellation);
+                }
+
                 foreach (var (topic, count) in records.CountBy(record => record.Topic))
                 {
                     options.OnRead?.Invoke(topic, count);

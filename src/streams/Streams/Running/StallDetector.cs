@@ -106,7 +106,7 @@ internal sealed class StallDetector(
                 foreach (var partition in topic.Partitions.Where(partition => partition.Leader is not null))
                 {
                     tasks[new TopicPartition(topic.Name, partition.Partition)] = new TaskId(
-                        subtopology.Id, partition.Partition);
+                        subtopology.Id, topology.GetTaskNumber(partition.Partition));
                 }
             }
         }

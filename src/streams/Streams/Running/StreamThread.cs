@@ -280,7 +280,7 @@ internal sealed class StreamThread(
             if (_pendingRead is null)
             {
                 _bytes.Reuse();
-                _pendingRead = setup.Options.TopicsCommittedPastMarkers is null
+                _pendingRead = setup.TopicsReadPastMarkers is null
                     ? _consumer!.NextBatchAsync(reading).AsTask()
                     : _consumer!.PollAsync(reading).AsTask();
             }

@@ -202,6 +202,11 @@ public sealed record StreamsOptions
     /// </summary>
     internal ILookup<string, string>? Tables { get; init; }
 
+    /// <summary>
+    /// Returns the group of the <see cref="SingleTask"/> that writes a topic; null if no such task does. Thread-safe.
+    /// </summary>
+    internal Func<string, string?> FindCutGroup { get; init; } = _ => null;
+
     /// <summary>Whether <see cref="StateCheck"/> runs. False for a host that checks state itself.</summary>
     internal bool ChecksState { get; init; } = true;
 

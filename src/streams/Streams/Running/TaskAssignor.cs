@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.IO.Hashing;
+using System.Text;
 using Milena.Client;
 using Milena.Model;
 
@@ -55,8 +57,9 @@ internal sealed class TaskAssignor(
             subtopology => setup.GetSourceTopics(subtopology, topics.Keys).ToList());
         var subtopologies = sourceTopics.ToDictionary(
             sources => sources.Key, sources => new AssignableTopic(CountTasks(sources.Value)));
-        var taskOwners = members.Select(
-            member => member with { Topics = [.. subtopologies.Keys], Owned = [.. ToTasks(member.Owned)] }).ToList();
+        IReadOnlyList<MemberSubscription> candidates =
+            setup.Topology.SingleTask is null ? members : [ChooseMember(setup.ApplicationId, members)];
+        var taskOwners = members.Select(ToTaskOwner).ToList();
 
         var assignment = CooperativeSticky.Assign(taskOwners, subtopologies);
         if (setup.Options.StandbyReplicas > 0)
@@ -71,17 +74,34 @@ internal sealed class TaskAssignor(
         return assignment.ToDictionary(member => member.Key, member => member.Value.SelectMany(ToPartitions).ToList());
 
         int CountTasks(List<string> sources) =>
-            sources.Select(topic => topics[topic].Partitions).DefaultIfEmpty(0).Max();
+            setup.Topology.CountTasks(sources.Select(topic => topics[topic].Partitions));
+
+        MemberSubscription ToTaskOwner(MemberSubscription member) => member with
+        {
+            Topics = candidates.Contains(member) ? [.. subtopologies.Keys] : [],
+            Owned = [.. ToTasks(member.Owned)],
+        };
 
         IEnumerable<TopicPartition> ToTasks(IEnumerable<TopicPartition> partitions) => partitions
             .SelectMany(partition => sourceTopics.Where(sources => sources.Value.Contains(partition.Topic))
-                .Select(sources => new TopicPartition(sources.Key, partition.Partition)))
+                .Select(sources => new TopicPartition(sources.Key, setup.Topology.GetTaskNumber(partition.Partition))))
             .Distinct();
 
         IEnumerable<TopicPartition> ToPartitions(TopicPartition task) => sourceTopics[task.Topic]
-            .Where(topic => task.Partition < topics[topic].Partitions)
-            .Select(topic => new TopicPartition(topic, task.Partition));
+            .SelectMany(
+                topic => Enumerable.Range(0, topics[topic].Partitions),
+                (topic, partition) => new TopicPartition(topic, partition))
+            .Where(partition => setup.Topology.GetTaskNumber(partition.Partition) == task.Partition);
     }
+
+    /// <summary>
+    /// Chooses the member for a <see cref="SingleTask"/> by rendezvous hashing. A sticky choice would gather the tasks
+    /// of all such applications on the instance that starts first.
+    /// </summary>
+    internal static MemberSubscription ChooseMember(string applicationId, IEnumerable<MemberSubscription> members) =>
+        members.MaxBy(
+            member => XxHash3.HashToUInt64(
+                Encoding.UTF8.GetBytes($"{applicationId} {member.InstanceId ?? member.MemberId}")))!;
 
     /// <summary>
     /// Lets a stateful task move only to an instance that has its state, because the task would stall during a restore.

@@ -47,7 +47,7 @@ internal sealed partial class TaskExecutor(
             queue.ReceivedCount++;
         }
 
-        if (setup.Options.TopicsCommittedPastMarkers is { } topics)
+        if (setup.TopicsReadPastMarkers is { } topics)
         {
             RecordReadEnds(topics);
         }
@@ -74,6 +74,7 @@ internal sealed partial class TaskExecutor(
                 changed();
             }
 
+            await running.UpdateLimitsAsync();
             TaskContext.Current = running.Task.Context;
             // Handle finished service calls even while the task may not take a record.
             running.Task.CompleteCalls();

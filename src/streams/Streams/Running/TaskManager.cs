@@ -75,6 +75,7 @@ internal sealed partial class TaskManager(
         ResumeAtCommitted(committed);
         var committedByTask = committed.ToLookup(offset => setup.GetTaskId(offset.Key), offset => offset.Value);
         newTaskIds.ForEach(id => _tasks[id].Marks?.ResumeAt(committedByTask[id]));
+        newTaskIds.ForEach(id => _tasks[id].Cuts?.ResumeAt(committedByTask[id]));
         await SeekUncommittedAsync([.. partitions.Where(partition => !committed.ContainsKey(partition))]);
     }
 
@@ -130,6 +131,7 @@ internal sealed partial class TaskManager(
             task, new EmptyPartitions(setup.Options.MaxTaskIdle, setup.Options.Time), restorer, wake, ending)
         {
             Marks = stateCheck.CheckedForkId is { } forkId ? new TaskMarks(setup, task, forkId) : null,
+            Cuts = setup.Topology.SingleTask is null ? null : new TaskCuts(setup, task, wake),
             Tombstones = setup.Options.Tables is null ? null : new MissedTombstones(setup, task.Task),
         };
     }
@@ -143,10 +145,9 @@ internal sealed partial class TaskManager(
             var queue = running.Task.GetQueue(partition);
             running.SetStartOffset(partition, position.Offset);
             queue.Restore(TaskTimes.Read(position.Metadata, running.Task.Context));
-            if (queue.Watermark is not null)
+            if (queue.Watermark is not null || running.Cuts is not null)
             {
-                // Set the position now: windows may close before the next record arrives, and the new times are
-                // committed with this offset.
+                // Set the position now: new times and cuts are committed with this offset, also before the next record.
                 queue.BeginAt(position.Offset);
             }
         }

@@ -90,7 +90,14 @@ internal sealed class TransactionalCommits(
         // it restores only what is written by then.
         await producer.FlushAsync(CancellationToken.None);
         var positions = all.SelectMany(running => running.GetUncommittedOffsets()).ToDictionary();
-        if (positions.Count == 0 && !_output.HasWritten)
+        var cuts = openTasks.Select(running => running.Cuts).OfType<TaskCuts>().SingleOrDefault();
+        var hasNewCut = cuts?.TryNameCut() == true;
+        if (_options.Tables is not null)
+        {
+            await MissedTombstones.CheckAsync(_setup, openTasks, positions);
+        }
+
+        if (positions.Count == 0 && !_output.HasWritten && !hasNewCut)
         {
             timeouts.UncommittedWork = TimeSpan.Zero;
             ResumePurging();
@@ -103,18 +110,13 @@ internal sealed class TransactionalCommits(
             positions = all.SelectMany(running => running.GetOffsets()).Take(1).ToDictionary();
         }
 
-        if (_options.Tables is not null)
-        {
-            await MissedTombstones.CheckAsync(_setup, all, positions);
-        }
-
         var sentAt = Moment.Now(_options.Time);
         if (positions.Count == 0)
         {
             await membership.EnsureMembershipAsync();
         }
 
-        await _transaction!.AddPositionsAsync(consumer, positions, CancellationToken.None);
+        await _transaction!.AddPositionsAsync(consumer, cuts?.AddTo(positions) ?? positions, CancellationToken.None);
         await _transaction.CommitAsync(CancellationToken.None);
         timeouts.UncommittedWork = TimeSpan.Zero;
         if (positions.Count > 0)

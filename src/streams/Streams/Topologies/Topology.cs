@@ -21,6 +21,9 @@ public sealed partial class Topology
     /// <summary>Groups of source names. The topics of each group must have the same partition count.</summary>
     internal IReadOnlyList<IReadOnlySet<string>> Copartitioned => _copartitioned;
 
+    /// <summary>Null if each partition number has its own task.</summary>
+    internal SingleTask? SingleTask { get; set; }
+
     /// <summary>Sources, steps and sinks, in the text form of Kafka Streams.</summary>
     public string Describe() => TopologyDescription.Describe(this);
 
@@ -102,6 +105,13 @@ public sealed partial class Topology
             _copartitioned.Add([.. sources]);
         }
     }
+
+    /// <summary>The number of the task that reads a partition, within its subtopology.</summary>
+    internal int GetTaskNumber(int partition) => SingleTask is null ? partition : 0;
+
+    /// <summary>The number of tasks of a subtopology whose topics have these partition counts.</summary>
+    internal int CountTasks(IEnumerable<int> partitionCounts) =>
+        partitionCounts.Select(count => GetTaskNumber(count - 1) + 1).DefaultIfEmpty(0).Max();
 
     internal TopicNames CreateTopicNames(string applicationId) => new(applicationId, _internalTopics.Keys.ToHashSet());
 
