@@ -117,6 +117,9 @@ internal sealed partial class QueryGuard(
         return topics.Count > 0 ? topics : null;
     }
 
+    /// <inheritdoc cref="SharedCatalog.FindCutGroup"/>
+    public string? FindCutGroup(string topic) => catalog.FindCutGroup(topic, options);
+
     /// <summary>Called before the query's consumer skips records that were deleted.</summary>
     /// <exception cref="SqlException">The results would lack those records for ever.</exception>
     public void CheckSkip(TopicPartition partition, long offset, long nextOffset)
@@ -290,7 +293,18 @@ internal sealed partial class QueryGuard(
         }
 
         var check = await StateCheck.ReadAsync(client, query, _group, cancellation);
+        await RefreshGrownInputsAsync(check, cancellation);
         return FindFileQueryError(check) is not null || await check.FindMismatchAsync(cancellation) is not null;
+    }
+
+    /// <summary>A consumer would take minutes to notice new partitions by itself.</summary>
+    private async Task RefreshGrownInputsAsync(StateCheck check, CancellationToken cancellation)
+    {
+        var known = client.Cluster.View.Topics;
+        if (check.Inputs.Any(log => log.Topic.Partitions.Count > known.GetValueOrDefault(log.Name)?.Partitions.Length))
+        {
+            await client.Cluster.RefreshAsync(cancellation);
+        }
     }
 
     private SqlException? FindFileQueryError(StateCheck check) =>

@@ -148,7 +148,7 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
         return mayHaveForeignRows && log.Mark.Starts.Count == 0 ? mark with { Starts = [] } : mark;
     }
 
-    /// <summary>No rebuild helps if a key has rows in two partitions, because those have no order.</summary>
+    /// <summary>No rebuild helps a query for which a key in two partitions counts as two.</summary>
     private string? FindGrownTableObstacle()
     {
         if (check.HasSinkGrown)
@@ -157,7 +157,8 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
         }
 
         var tables = _query.Sources.Where(source => source.IsTable).Select(source => source.Topic);
-        if (_query.IsCumulative && GrownInputs.Any(log => tables.Contains(log.Name)))
+        var hasOneRowPerKey = _query.View is { Version: > SavedView.FirstVersion };
+        if (_query.IsCumulative && !hasOneRowPerKey && GrownInputs.Any(log => tables.Contains(log.Name)))
         {
             return "a table that it reads has got more partitions, so a key could count twice. "
                 + "That table's topic must first be created and filled again";

@@ -21,6 +21,10 @@ internal sealed class SharedCatalog(Func<Catalog> getCatalog, SharedTopic? comma
 
     public IEnumerable<Plan> FindReaders(string topic) => Queries.Where(query => query.Reads(topic));
 
+    /// <inheritdoc cref="Streams.StreamsOptions.FindCutGroup"/>
+    public string? FindCutGroup(string topic, SqlOptions options) =>
+        FindWriters(topic).ToList() is [{ Topology.SingleTask: not null } view] ? options.GroupOf(view) : null;
+
     /// <summary>The queries that feed a query through any chain; in a loop, also the query itself.</summary>
     public List<Plan> FindUpstream(Plan query)
     {

@@ -142,8 +142,9 @@ internal sealed class StateCheck(
             return false;
         }
 
-        // State behind a repartition topic takes rows from any partitions, but watermarks only from the planned ones.
-        return view.Grace is not null || ListChangelogsOf(input).Any();
+        // A single task, and state behind a repartition topic, take rows from any partitions. But a watermark that has
+        // not waited for a partition would drop its first rows.
+        return view.Grace is not null || (query.Topology.SingleTask is null && ListChangelogsOf(input).Any());
     }
 
     /// <summary>Lists the changelogs of the tasks that read an input.</summary>

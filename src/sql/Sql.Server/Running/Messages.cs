@@ -30,15 +30,16 @@ internal static class Messages
     };
 
     /// <summary>
-    /// Returns a warning if a view's state can grow without bound, or if an INSERT INTO creates a cycle. As in ksqlDB,
-    /// a cycle is still accepted.
+    /// Returns the warnings of a new view, or a warning if an INSERT INTO creates a cycle. As in ksqlDB, a cycle is
+    /// still accepted.
     /// </summary>
     /// <returns>Null if there is no warning.</returns>
     public static string? FindWarning(Change change, Catalog before)
     {
-        if (change is AddQuery { PlannedView.View.Plan.Warnings: { Count: > 0 } warnings })
+        if (change is AddQuery { PlannedView.View: { } view })
         {
-            return string.Join('\n', warnings);
+            var warnings = view.Warnings.Concat(new ViewConsistency(before).FindWarnings(view)).ToList();
+            return warnings.Count > 0 ? string.Join('\n', warnings) : null;
         }
 
         if (change is not AddQuery { CreatesSink: false } insert)

@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Execution;
+using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
@@ -46,16 +47,19 @@ internal sealed class QueryProgress(
         while (mayContinue())
         {
             var committed = await client.Admin.ListGroupOffsetsAsync(group, cancellation);
+
+            // Readers see a view's results only up to its latest cut, which may be behind its offsets.
+            var cut = plan.Topology.SingleTask is null ? null : ResultCut.FindLatest(committed.Values);
             var unread = new Dictionary<TopicPartition, (long From, long End)>();
             foreach (var (partition, range) in ranges)
             {
                 var committedOffset = committed.TryGetValue(partition, out var position) ? position.Offset : 0;
-                unread[partition] = (Math.Max(range.From, committedOffset), range.End);
+                unread[partition] = (Math.Max(range.From, cut?.FindEnd(partition) ?? committedOffset), range.End);
             }
 
             // No committed offsets means that the query has not run yet. Keep waiting even if the input is empty,
             // because the query must still create its internal topics and initial rows, such as a count of 0.
-            var hasRun = ranges.Count == 0 || committed.Count > 0;
+            var hasRun = ranges.Count == 0 || (committed.Count > 0 && cut is not { HasInputs: false });
             if (hasRun && !await _topics.HasRecordsAsync(unread, cancellation))
             {
                 return true;

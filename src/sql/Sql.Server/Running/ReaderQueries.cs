@@ -89,7 +89,11 @@ internal sealed class ReaderQueries(
             Upstream = upstream,
         };
         var drops = new QueryDrops(plan, processingLog, logs.CreateLogger("Milena.Sql")) { IsPush = true };
-        var run = new SingleInstanceRun(plan.Topology, client, id, drops.AddHandlers(options));
+        var tables = plan.Sources.Where(source => source.IsTable).Select(table => table.Topic);
+        var run = new SingleInstanceRun(plan.Topology, client, id, drops.AddHandlers(options))
+        {
+            Tables = plan.View is null ? [] : [.. tables],
+        };
         var topicsReadFromEnd = plan.Sources
             .Where(source => QueryOptions.BeginsAtEnd(source, settings))
             .Where(source => plan.View is null || !source.IsTable)

@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
+using Milena.Sql.Views;
 using Milena.TextFiles;
 
 namespace Milena.Sql.Server.Running;
@@ -131,15 +132,32 @@ internal sealed partial class StatementsFile(
             return await host.AssignIdAndStartOffsetsAsync(query, number, cancellation);
         }
 
-        // Statements from a file are planned again at every start, so include a hash of the plan in the query ID. If
-        // the plan changes, the view gets a new consumer group and does not reuse incompatible state.
-        var sources = $"{string.Join(' ', query.Expected!.Values)} {string.Join(' ', view.Partitions.Values)}";
-        var plan = $"{view.Version} {view.Grace} {view.Query.TimeZone} {sources} {view.Query.Text}";
-        var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(plan)), 0, 4);
-        query = query with { Id = $"{query.IdAt(number)}_{hash}" };
+        // A file saves no plans. So a view that an earlier release has started is known only by its group.
+        var earlier = WithId(query with { View = view with { Version = SavedView.FirstVersion } }, number);
+        var keepsLayout = !view.IsParallel && await views.HasOffsetsAsync(GetGroup(earlier), cancellation);
+        query = keepsLayout ? earlier : WithId(query, number);
         query = await host.AssignIdAndStartOffsetsAsync(query, number, cancellation);
         return await views.AssignStartOffsetsAsync(query, cancellation);
     }
+
+    /// <summary>
+    /// Statements from a file are planned again at every start, so a view's id includes a hash of its plan. If the plan
+    /// changes, the view gets a new consumer group and does not reuse incompatible state.
+    /// </summary>
+    private static AddQuery WithId(AddQuery query, int number)
+    {
+        var view = query.View!;
+        var takesAnyPartitions = view is { Layout: ViewLayout.SingleTask, Grace: null };
+        var partitions = takesAnyPartitions ? "" : string.Join(' ', view.Partitions.Values);
+        var sources = $"{string.Join(' ', query.Expected!.Values)} {partitions}";
+        var version = view.IsParallel ? $"{view.Version} parallel" : $"{view.Version}";
+        var plan = $"{version} {view.Grace} {view.Query.TimeZone} {sources} {view.Query.Text}";
+        var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(plan)), 0, 4);
+        return query with { Id = $"{query.IdAt(number)}_{hash}" };
+    }
+
+    private string GetGroup(AddQuery view) =>
+        host.GroupOf(new Plan(view.Id!, new Streams.Topology(), view.Sink, []) { Query = view.Query });
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{File}: {Notice}")]
     private static partial void HasNotice(ILogger log, string file, string notice);

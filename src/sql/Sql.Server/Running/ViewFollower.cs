@@ -4,6 +4,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
+using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
@@ -34,9 +35,10 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
         await using var consumer = client.CreateConsumer<byte[], byte[]>(
             null, options with { OffsetReset = OffsetReset.Earliest });
         consumer.Assign(ranges.ToDictionary(range => range.Key, range => range.Value.From));
+        var deadline = new TombstoneDeadline(client.Admin, TimeProvider.System, [.. ranges.Keys]);
         while (ranges.Any(range => (consumer.Position(range.Key) ?? range.Value.From) < range.Value.End))
         {
-            foreach (var record in await consumer.PollAsync(cancellation))
+            foreach (var record in await PollAsync())
             {
                 ReplaceRow(record.Key ?? [], record.Value);
             }
@@ -57,7 +59,7 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
 
         while (true)
         {
-            foreach (var record in await consumer.NextBatchAsync(cancellation))
+            foreach (var record in await PollAsync())
             {
                 var key = record.Key ?? [];
                 if (hasKeys)
@@ -78,6 +80,13 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
                     yield return DecodeRow(key, record.Value, copies: 1);
                 }
             }
+        }
+
+        async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> PollAsync()
+        {
+            var records = await consumer.PollAsync(cancellation);
+            await deadline.ThrowIfPassedAsync(partition => consumer.Position(partition) ?? 0, cancellation);
+            return records;
         }
     }
 

@@ -97,6 +97,9 @@ internal sealed class ViewTopics(MilenaClient client)
         return false;
     }
 
+    public async Task<bool> HasOffsetsAsync(string group, CancellationToken cancellation) =>
+        (await client.Admin.ListGroupOffsetsAsync(group, cancellation)).Count > 0;
+
     /// <summary>Fetches the start and end offsets of each partition of the topics.</summary>
     /// <param name="isStable">
     /// Whether each range ends at the last stable offset rather than at the high watermark.

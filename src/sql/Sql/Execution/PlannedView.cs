@@ -26,15 +26,28 @@ internal sealed record SavedView(
     /// Increment this when the planner changes a query's stores, internal topics or formats. Views saved with an
     /// earlier version must keep their original layout.
     /// </summary>
-    public const int CurrentVersion = 1;
+    public const int CurrentVersion = 2;
+
+    /// <summary>The version that release 0.4.0 writes and reads.</summary>
+    public const int FirstVersion = 1;
 
     public int Version { get; init; } = CurrentVersion;
+
+    /// <summary>Whether the statement has asked for <see cref="ViewLayout.Parallel"/>.</summary>
+    public bool IsParallel { get; init; }
+
+    public ViewLayout Layout => this switch
+    {
+        { Version: FirstVersion } => ViewLayout.Partitioned,
+        { IsParallel: true } => ViewLayout.Parallel,
+        _ => ViewLayout.SingleTask,
+    };
 
     /// <summary>The id of the sink's topic; null if it is not known.</summary>
     public Guid? TopicId { get; init; }
 
     public ViewOptions ToOptions() =>
-        new(topic => Partitions.GetValueOrDefault(topic, 1), Grace) { MovesKeys = MovesKeys };
+        new(topic => Partitions.GetValueOrDefault(topic, 1), Grace) { MovesKeys = MovesKeys, Layout = Layout };
 }
 
 /// <summary>
@@ -42,8 +55,11 @@ internal sealed record SavedView(
 /// </summary>
 internal sealed class PlannedView
 {
-    private PlannedView(QueryExpression query, ViewPlan plan, IPostgresViews? dialect)
+    private readonly ViewLayout _layout;
+
+    private PlannedView(QueryExpression query, ViewPlan plan, IPostgresViews? dialect, ViewLayout layout)
     {
+        _layout = layout;
         Query = query;
         Plan = plan;
         Dialect = dialect;
@@ -59,9 +75,21 @@ internal sealed class PlannedView
     /// <summary>The streams and tables that the view reads, with the column types of the query's dialect.</summary>
     public IReadOnlyList<Source> Sources => [.. Plan.Sources.DistinctBy(source => source.Name)];
 
+    /// <summary>The warnings of the plan, and what its layout gives up.</summary>
+    public IReadOnlyList<string> Warnings => _layout switch
+    {
+        ViewLayout.Parallel => [.. Plan.Warnings, "The view runs in parallel, so a read can show half of an update."],
+        ViewLayout.Partitioned =>
+        [
+            .. Plan.Warnings,
+            "The view comes from an earlier release, so a read can show half of an update, and a key that is in two "
+                + "partitions counts twice. Create it again.",
+        ],
+        _ => Plan.Warnings,
+    };
+
     /// <summary>The lines of EXPLAIN.</summary>
-    public IReadOnlyList<string> Steps =>
-        [.. Plan.Explain(), .. Plan.Warnings.Select(warning => $"Warning: {warning}")];
+    public IReadOnlyList<string> Steps => [.. Plan.Explain(), .. Warnings.Select(warning => $"Warning: {warning}")];
 
     /// <param name="check">Called for each source before its columns are used, and throws to deny access.</param>
     /// <exception cref="SqlException">The query is invalid, or cannot be maintained incrementally.</exception>
@@ -80,8 +108,8 @@ internal sealed class PlannedView
         // The plan may retain the callback below. The callback captures a catalog with only the sources, because the
         // full catalog would keep earlier queries from being garbage collected.
         var sources = new Catalog { Sources = catalog.Sources, MaySuggest = _ => false };
-        return new PlannedView(
-            expression, ViewPlan.Of(expression, functions.With(dialect), FindAndCheckSource, options), postgres);
+        var plan = ViewPlan.Of(expression, functions.With(dialect), FindAndCheckSource, options);
+        return new PlannedView(expression, plan, postgres, options.Layout);
 
         Source FindAndCheckSource(SourceReference reference)
         {
@@ -152,6 +180,14 @@ internal sealed class PlannedView
 
         var builder = new StreamsBuilder();
         var results = Plan.Build(builder);
+        List<string> upstreamViews =
+            [.. Sources.Where(source => source.IsMaintained).Select(source => source.Topic).Distinct()];
+        var onlyMapsStreams = builder.Topology.Stores.Count == 0 && upstreamViews.Count == 0;
+        if (_layout == ViewLayout.SingleTask && !onlyMapsStreams)
+        {
+            builder.Topology.SingleTask = new SingleTask(sink.Topic, upstreamViews);
+        }
+
         if (sink.IsTable)
         {
             ISerde<SqlKey> keySerde = sink.Keys.Count == 0 ? new RowIds() : new KeyFormat(exactSink.CreateKeyFormat());
@@ -159,8 +195,10 @@ internal sealed class PlannedView
         }
         else
         {
+            var keepsPartitions = _layout == ViewLayout.SingleTask && onlyMapsStreams;
+            StreamPartitioner<SqlKey?, object?[]>? partitioner = keepsPartitions ? GetTaskPartition : null;
             results.SelectKey<SqlKey?>((_, _) => null)
-                .To(sink.Topic, PlannedQuery.NoKey, exactSink.CreateValueFormat());
+                .To(sink.Topic, PlannedQuery.NoKey, exactSink.CreateValueFormat(), partitioner);
         }
 
         return builder.Build();
@@ -168,6 +206,10 @@ internal sealed class PlannedView
         static bool HaveSameTypes(IReadOnlyList<Column> saved, IReadOnlyList<Column> planned) =>
             saved.Select(column => column.Type).SequenceEqual(planned.Select(column => column.Type));
     }
+
+    /// <summary>Keeps a task's commits in one partition, where readers see them whole and in order.</summary>
+    private static int? GetTaskPartition(string topic, SqlKey? key, object?[] row, int partitions) =>
+        TaskContext.Current?.Id.Partition % partitions;
 
     private static QueryExpression ParseKsqlQuery(string text, Catalog catalog)
     {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Milena.Sql.Parsing;
+using Milena.Sql.Views;
 
 namespace Milena.Sql.Execution;
 
@@ -10,11 +11,12 @@ internal sealed partial class ViewProperties
     public const string GracePeriod = "GRACE_PERIOD";
     public const string TimeZone = "TIME_ZONE";
 
+    private const string Parallel = "PARALLEL";
     private const string Retention = "RETENTION_MS";
     private const long MaxGraceMs = 36_500 * TimeSpan.MillisecondsPerDay;
 
     private static readonly string[] MaterializedViewProperties =
-        [GracePeriod, "KAFKA_TOPIC", "PARTITIONS", "REPLICAS", Retention, TimeZone];
+        [GracePeriod, "KAFKA_TOPIC", Parallel, "PARTITIONS", "REPLICAS", Retention, TimeZone];
     private static readonly string[] StreamAndTableProperties =
         [.. MaterializedViewProperties, "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "VALUE_SCHEMA_FULL_NAME"];
 
@@ -35,7 +37,8 @@ internal sealed partial class ViewProperties
         }
 
         Common = new SourceProperties(
-            create.Properties.Where(property => property.Key.ToUpperInvariant() is not (GracePeriod or TimeZone))
+            create.Properties
+                .Where(property => property.Key.ToUpperInvariant() is not (GracePeriod or Parallel or TimeZone))
                 .ToDictionary(StringComparer.OrdinalIgnoreCase));
     }
 
@@ -66,6 +69,15 @@ internal sealed partial class ViewProperties
             return TimeSpan.FromMilliseconds(counts.Zip(units, ToMilliseconds).Sum());
         }
     }
+
+    /// <exception cref="SqlException">The value of PARALLEL is no truth value.</exception>
+    public ViewLayout Layout => GetText(Parallel)?.ToUpperInvariant() switch
+    {
+        null or "FALSE" or "OFF" => ViewLayout.SingleTask,
+        "TRUE" or "ON" => ViewLayout.Parallel,
+        _ => throw SqlError.Of(
+            SqlError.InvalidParameterValue, $"{Parallel} takes true or false, and not '{GetText(Parallel)}'."),
+    };
 
     /// <summary>The statement's query, with the TIME_ZONE property applied.</summary>
     /// <exception cref="SqlException">The query's dialect has no time zone.</exception>

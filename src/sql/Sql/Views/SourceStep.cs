@@ -72,9 +72,19 @@ internal static class SourceStep
         ViewTopology topology, ViewNode node, Source source, ViewContext context)
     {
         var format = topology.CreateRowCodec(node);
-        var partitions = context.Options.Partitions(source.Topic);
+        var partitions = topology.CountTasks(source);
         var (records, index) = topology.ReadSource(source);
         var decoded = records.ProcessValues(() => new RowReader(source, index, node, context.FailsOnUnreadable));
+        if (source.IsTable && context.Options.Layout != ViewLayout.Partitioned)
+        {
+            var table = new TableLayout<object?[]>(source.Topic, partitions, topology.NewTableName(), format)
+            {
+                CreateKeyNormalizer = () => new TableKeys(source, context.Codec).Normalize,
+                HasOneWriter = source.IsMaintained,
+            };
+            return decoded.ToLatestRows(table);
+        }
+
         if (source.IsTable)
         {
             var store = new Materialized<byte[], object?[]>
@@ -93,7 +103,10 @@ internal static class SourceStep
         }
 
         var rowTimeIndex = node.Selectable.Count;
-        return appended.WithWatermark(row => (long)row[rowTimeIndex]!, grace);
+        Func<object?[], long> getTimeMs = row => (long)row[rowTimeIndex]!;
+        return context.Options.Layout == ViewLayout.SingleTask
+            ? appended.WithPartitionWatermarks(context.Options.Partitions(source.Topic), getTimeMs, grace)
+            : appended.WithWatermark(getTimeMs, grace);
     }
 
     /// <summary>

@@ -8,7 +8,7 @@ namespace Milena.Sql.Views;
 internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 {
     /// <summary>
-    /// The name prefix of the state stores that hold the rows of source tables, keyed by record key.
+    /// The name prefix of the state stores that know the record keys of source tables.
     /// </summary>
     public const string TablePrefix = "TABLE-STORE-";
 
@@ -20,6 +20,10 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 
     /// <summary>Returns a stable store name. An automatic name would depend on the number of preceding steps.</summary>
     public string NewTableName() => $"{TablePrefix}{_tableCount++}";
+
+    /// <summary>The number of tasks over which the rows of a source are spread.</summary>
+    public int CountTasks(Source source) =>
+        context.Options.Layout == ViewLayout.SingleTask ? 1 : context.Options.Partitions(source.Topic);
 
     public KRelation<object?[]> GetOrBuild(ViewNode node)
     {
@@ -59,7 +63,7 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
     public KRelation<object?[]> CreateConstantRelation(IReadOnlyList<object?[]> rows)
     {
         var source = context.Sources[0];
-        var sourceRows = ReadSource(source).Records.ToRelation(context.Options.Partitions(source.Topic));
+        var sourceRows = ReadSource(source).Records.ToRelation(CountTasks(source));
         var empty = sourceRows.FlatMap<object?[]>(_ => []);
         return empty.Concat(rows);
     }
