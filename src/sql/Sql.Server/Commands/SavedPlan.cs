@@ -128,6 +128,7 @@ internal sealed record SavedPlan(
     public static short? FindRequiredRelease(Change change) => change switch
     {
         RecoverQuery => Model.ReleaseLevels.Release05,
+        AddQuery { View.Version: > SavedView.FirstVersion } => Model.ReleaseLevels.Release05,
         AddQuery { View: not null } or PauseOrResume { NewGroups: not null } => Model.ReleaseLevels.Release04,
         _ => null,
     };
