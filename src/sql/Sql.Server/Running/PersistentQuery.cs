@@ -159,6 +159,7 @@ internal sealed partial class PersistentQuery(
             ReleasesMembership = true,
             Retries = _retries,
             Upstream = upstream,
+            FindCutGroup = guard.FindCutGroup,
             ReserveMemory = budget.Add,
             CommitsAtFailure = !baseOptions.ExactlyOnce,
             StateDirectory = options.StateDirectory,
