@@ -32,6 +32,9 @@ internal sealed record FollowOptions<TKey>(string Topic, Action<ConsumedRecord<T
     /// <summary>Whether only partition 0 is read and written, because the records need a single order.</summary>
     public bool IsOrdered { get; init; }
 
+    /// <summary>Where the follower waits; null to apply each record as it arrives.</summary>
+    public FollowLimit? Limit { get; init; }
+
     /// <summary>A loop that logs its errors and tries again.</summary>
     public SupervisedLoop Retrying =>
         SupervisedLoop.Restarts(Failed!).WithBackoff(TimeSpan.FromMilliseconds(100), MaxBackoff);

@@ -15,6 +15,10 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     /// <summary>Batches are large, because each one costs a request for the topic's id.</summary>
     private static readonly ConsumerOptions ReaderOptions = new() { ReadCommitted = true, MaxBatchRecords = 10_000 };
 
+    /// <summary>A fetch that waits for one partition delays the next one, whose limit has moved meanwhile.</summary>
+    private static readonly ConsumerOptions LimitedReaderOptions =
+        ReaderOptions with { MaxWait = TimeSpan.FromMilliseconds(10) };
+
     private readonly MilenaClient _client;
     private readonly FollowOptions<TKey> _options;
     private readonly Guid? _formerId;
@@ -43,7 +47,8 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
         _options = following;
         TopicId = topicId;
         _formerId = formerId;
-        _consumer = client.CreateConsumer<TKey, byte[]>(options: ReaderOptions);
+        _consumer = client.CreateConsumer<TKey, byte[]>(
+            options: following.Limit is null ? ReaderOptions : LimitedReaderOptions);
         EnsurePartitionCount(partitions);
         _running = CreateLoop().On(following.Scheduler).Start(FollowTopicAsync, _ending.Token);
     }
@@ -197,6 +202,9 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
 
     private async Task<(IReadOnlyList<ConsumedRecord<TKey, byte[]>>, Dictionary<TopicPartition, long>)> ReadBatchAsync()
     {
+        var limitMoved = _options.Limit?.NextChange();
+        var ends = _options.Limit?.Ends;
+        EnsurePartitionCount(ends?.Count ?? 0);
         if (_positions.Count < _partitionCount)
         {
             var startOffsets = await _consumer.BeginningOffsetsAsync(Partitions.Except(_positions.Keys), _ending.Token)
@@ -206,10 +214,43 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
             return ([], positions);
         }
 
+        if (ends is not null)
+        {
+            return await ReadBatchBelowAsync(ends, limitMoved!).ConfigureAwait(false);
+        }
+
         var records = await _consumer.PollAsync(_ending.Token).ConfigureAwait(false);
         return (records,
             _positions.ToDictionary(
                 position => position.Key, position => _consumer.Position(position.Key) ?? position.Value));
+    }
+
+    private async Task<(IReadOnlyList<ConsumedRecord<TKey, byte[]>>, Dictionary<TopicPartition, long>)>
+        ReadBatchBelowAsync(IReadOnlyDictionary<TopicPartition, long> ends, Task limitMoved)
+    {
+        var positions = _positions.ToDictionary();
+        var behind = positions.Keys.Where(partition => positions[partition] < ends.GetValueOrDefault(partition))
+            .ToList();
+        _consumer.Pause(positions.Keys.Except(behind));
+        if (behind.Count == 0)
+        {
+            await limitMoved.WaitAsync(_ending.Token).ConfigureAwait(false);
+            return ([], positions);
+        }
+
+        _consumer.Resume(behind);
+        var records = await _consumer.PollAsync(_ending.Token).ConfigureAwait(false);
+        foreach (var partition in behind)
+        {
+            positions[partition] = _consumer.Position(partition) ?? positions[partition];
+            if (positions[partition] > ends[partition])
+            {
+                positions[partition] = ends[partition];
+                _consumer.Seek(partition, ends[partition]);
+            }
+        }
+
+        return ([.. records.Where(record => record.Offset < ends[record.TopicPartition])], positions);
     }
 
     /// <summary>
