@@ -41,8 +41,11 @@ internal sealed class FollowedTable : IAsyncDisposable
     /// <param name="memory">
     /// The memory budget. If the table exceeds it, the copy stops updating and lookups fail.
     /// </param>
-    public FollowedTable(MilenaClient client, string topic, WindowClause? window, ServiceMemory memory)
+    /// <param name="cuts">Null unless the topic is a view's. All lookups must then run through it.</param>
+    public FollowedTable(
+        MilenaClient client, string topic, WindowClause? window, ServiceMemory memory, CutReads? cuts = null)
     {
+        Cuts = cuts;
         _memory = new MemoryAccount(memory, $"To be queried, the table in the topic {topic}") { IsLongLived = true };
         _windowLength = window switch
         {
@@ -64,6 +67,8 @@ internal sealed class FollowedTable : IAsyncDisposable
     /// there are none.
     /// </summary>
     public KeylessRecords? Keyless { get; private set; }
+
+    public CutReads? Cuts { get; }
 
     /// <summary>The time since the last lookup.</summary>
     public TimeSpan IdleFor
@@ -173,7 +178,11 @@ internal sealed class FollowedTable : IAsyncDisposable
     private async Task<TopicFollower<byte[]>> OpenFollowerAsync(MilenaClient client, string topic)
     {
         var found = await client.Admin.DescribeTopicAsync(topic, cancellation: _stopping.Token);
-        var following = new FollowOptions<byte[]>(topic, ApplyRecord) { Scheduler = ServiceThreads.Scheduler };
+        var following = new FollowOptions<byte[]>(topic, ApplyRecord)
+        {
+            Scheduler = ServiceThreads.Scheduler,
+            Limit = Cuts?.Limit,
+        };
         return new TopicFollower<byte[]>(client, following, found.Id, found.Partitions.Count);
     }
 
@@ -218,7 +227,8 @@ internal sealed class FollowedTable : IAsyncDisposable
         }
 
         await follower.VerifyTopicIdAsync(_stopping.Token);
-        return await follower.GetEndOffsetsAsync(pastOpenTransactions: false, _stopping.Token);
+        return Cuts?.Limit.Ends
+            ?? await follower.GetEndOffsetsAsync(pastOpenTransactions: false, _stopping.Token);
     }
 
     private void ApplyRecord(ConsumedRecord<byte[], byte[]> record)

@@ -5,6 +5,7 @@ using Milena.Model;
 using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;
+using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
@@ -31,6 +32,9 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             ref field, () => new ColumnCache(Memory, MaxCacheBytes ?? Memory.MaxBytes / 8));
 
     public ILogReader Logs => this;
+
+    /// <summary>Tells up to where the topics of views are read.</summary>
+    public CutFinder Cuts { get; init; } = new(client.Admin, findGroup: _ => null);
 
     /// <summary>How long in-memory tables and cached columns are kept after their last query.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(10);
@@ -90,6 +94,18 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         {
             yield return record;
         }
+    }
+
+    public async IAsyncEnumerable<StoredRecord> ReadViewKeysAsync(
+        Source view, IReadOnlyList<byte[]> keys, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        foreach (var record in await QueryTableAsync(view, FindKeysAsync, cancellation))
+        {
+            yield return record;
+        }
+
+        async Task<IEnumerable<StoredRecord>> FindKeysAsync(FollowedTable table) =>
+            (await Task.WhenAll(keys.Select(key => table.FindAsync(key, cancellation)))).SelectMany(found => found);
     }
 
     public async Task<IReadOnlyList<IAsyncEnumerable<StoredRecord>>> SplitAsync(
@@ -190,10 +206,12 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         {
             var table = _tables.GetOrAdd(
                 name,
-                _ => new Lazy<FollowedTable>(() => new FollowedTable(client, source.Topic, source.Window, Memory)));
+                _ => new Lazy<FollowedTable>(
+                    () => new FollowedTable(client, source.Topic, source.Window, Memory, CreateCutReads(source))));
             try
             {
-                return await query(table.Value);
+                var copy = table.Value;
+                return await (copy.Cuts?.RunAsync(() => query(copy), cancellation) ?? query(copy));
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
@@ -210,6 +228,9 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             }
         }
     }
+
+    private CutReads? CreateCutReads(Source table) =>
+        table.IsMaintained || Cuts.HasCuts(table.Topic) ? new CutReads(Cuts, table.Topic) : null;
 
     private async ValueTask DropIdleTablesAsync()
     {
@@ -289,7 +310,9 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
         // Fetch the end offsets first. If the timestamp lookup then finds nothing, no matching record can exist below
         // those offsets.
-        var ends = await consumer.EndOffsetsAsync(partitions, cancellation);
+        var ends = Cuts.HasCuts(topic)
+            ? await Cuts.FindEndsAsync(topic, cancellation)
+            : await consumer.EndOffsetsAsync(partitions, cancellation);
         var starts = range.FromTimeMs switch
         {
             > 0 => await consumer.QueryOffsetsAsync(partitions, range.FromTimeMs, readCommitted: true, cancellation),

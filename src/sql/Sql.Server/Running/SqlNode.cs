@@ -97,7 +97,12 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _results = new ResultStatus(_catalog, _host.Queries, options.ResponseTimeout);
         Engine = new Engine(_host, options.Settings, LoadFunctions(options, _logger), PostgresViews.Instance);
         Readers = new ReaderQueries(client, _host.Writers, _processingLog, _catalog.Changes.Notify, logs);
-        _reader = new PullQueryReader(client) { Memory = options.Memory, MaxCacheBytes = options.MaxColumnCacheBytes };
+        _reader = new PullQueryReader(client)
+        {
+            Memory = options.Memory,
+            MaxCacheBytes = options.MaxColumnCacheBytes,
+            Cuts = new Streams.CutFinder(client.Admin, topic => _catalog.FindCutGroup(topic, options)),
+        };
         // Evict cached columns whenever a topic's settings change. Checking at query time is not enough, because
         // compaction may be turned on and off again between two queries.
         options.ObserveTopicSettings(_reader.Cache.Forget);

@@ -24,6 +24,12 @@ internal interface ITopicReader
     /// </param>
     IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation);
 
+    /// <summary>As <see cref="ReadAsync"/> for several keys of a view that is a table, all at one moment.</summary>
+    IAsyncEnumerable<StoredRecord> ReadViewKeysAsync(
+        Source view, IReadOnlyList<byte[]> keys, CancellationToken cancellation) =>
+        keys.ToAsyncEnumerable().SelectMany(
+            key => ReadAsync(view, key, cancellation).Where(record => record.Key.AsSpan().SequenceEqual(key)));
+
     /// <summary>As <see cref="ReadAsync"/> for all keys, in parts that can be read at the same time.</summary>
     /// <param name="range">The records of a stream that the query needs. Others may be returned too.</param>
     /// <param name="keepsPartitions">As in <see cref="Split"/>.</param>

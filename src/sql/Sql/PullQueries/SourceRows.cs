@@ -199,7 +199,11 @@ internal sealed partial class SourceRows
         var pruner = CreatePruner();
         var range = GetRecordRange(pruner);
         IReadOnlyList<IAsyncEnumerable<StoredRecord>> parts;
-        if (_keys.Value is { } keys)
+        if (_keys.Value is { } viewKeys && _source is { IsMaintained: true, IsTable: true })
+        {
+            parts = [_run.Topics.ReadViewKeysAsync(_source, viewKeys, cancellation)];
+        }
+        else if (_keys.Value is { } keys)
         {
             parts = [keys.ToAsyncEnumerable().SelectMany(key => ReadRecordsOfKey(key, cancellation))];
         }
