@@ -12,6 +12,7 @@ internal sealed class SimulatedTasks
 
     private readonly Topology _topology;
     private readonly Random _random;
+    private readonly TimeProvider _time;
     private readonly Dictionary<string, int> _partitions;
     private readonly Dictionary<TopicPartition, List<WrittenRecord>> _logs = [];
     private readonly List<Instance> _tasks = [];
@@ -19,8 +20,10 @@ internal sealed class SimulatedTasks
     /// <param name="inputs">
     /// The partition count of each input topic. Other topics that are not internal have one partition.
     /// </param>
-    public SimulatedTasks(Topology topology, IReadOnlyDictionary<string, int> inputs, Random random)
+    public SimulatedTasks(
+        Topology topology, IReadOnlyDictionary<string, int> inputs, Random random, TimeProvider? time = null)
     {
+        _time = time ?? TimeProvider.System;
         _topology = topology;
         _random = random;
         _partitions = inputs.ToDictionary();
@@ -33,14 +36,11 @@ internal sealed class SimulatedTasks
         foreach (var part in Subtopology.SplitTopology(topology))
         {
             var topics = part.Sources.SelectMany(source => source.Topics).Select(names.ResolveTopic).ToList();
-            _tasks.AddRange(Enumerable.Range(0, topics.Max(topic => _partitions[topic])).Select(number => new Instance(
-                this,
-                part,
-                number,
-                [
-                    .. topics.Where(topic => number < _partitions[topic])
-                        .Select(topic => new TopicPartition(topic, number)),
-                ])));
+            var partitionsByTask =
+                from topic in topics
+                from number in Enumerable.Range(0, _partitions[topic])
+                group new TopicPartition(topic, number) by topology.GetTaskNumber(number);
+            _tasks.AddRange(partitionsByTask.Select(task => new Instance(this, part, task.Key, [.. task])));
         }
     }
 
@@ -129,7 +129,7 @@ internal sealed class SimulatedTasks
                 Application,
                 new(_part.Id, _number),
                 this,
-                TimeProvider.System,
+                _cluster._time,
                 new Dictionary<string, IStateStore>(),
                 _dropped)
             {
@@ -155,11 +155,11 @@ internal sealed class SimulatedTasks
             {
                 var input = ready[_cluster._random.Next(ready.Count)];
                 var offset = _positions[input]++;
-                var log = _cluster.GetOrCreateLog(input.Topic, _number);
+                var log = _cluster.GetOrCreateLog(input.Topic, input.Partition);
                 var time = DateTimeOffset.FromUnixTimeMilliseconds(log[offset].TimestampMs);
                 _task.Add(
                     new ConsumedRecord<byte[], byte[]>(
-                        input.Topic, _number, offset, time, log[offset].Key, log[offset].Value, []));
+                        input.Topic, input.Partition, offset, time, log[offset].Key, log[offset].Value, []));
                 _task.Process();
             }
 
@@ -195,6 +195,6 @@ internal sealed class SimulatedTasks
                 _uncommitted.Log(topic, partition, key, value, timestampMs, headers);
 
         private bool HasMore(TopicPartition input) =>
-            _positions[input] < _cluster.GetOrCreateLog(input.Topic, _number).Count;
+            _positions[input] < _cluster.GetOrCreateLog(input.Topic, input.Partition).Count;
     }
 }

@@ -40,7 +40,14 @@ internal sealed class SimulatedView : IDisposable
     private readonly Dictionary<string, int> _partitions;
 
     /// <param name="partitions">The partition counts of s, r and u.</param>
-    public SimulatedView(string sql, int[] partitions, TimeSpan? grace, Random random, bool isPostgres = true)
+    public SimulatedView(
+        string sql,
+        int[] partitions,
+        TimeSpan? grace,
+        Random random,
+        bool isPostgres = true,
+        ViewLayout layout = ViewLayout.Partitioned,
+        TimeProvider? time = null)
     {
         _engine = new Engine(_host, new Dictionary<string, string>());
         _partitions = new() { ["s"] = partitions[0], ["r"] = partitions[1], ["u"] = partitions[2] };
@@ -58,13 +65,14 @@ internal sealed class SimulatedView : IDisposable
             _query.Expression!,
             FunctionCatalog.Standard.With(_dialect),
             reference => _dialect.FindSource(reference, _engine.Catalog),
-            new ViewOptions(topic => _partitions[topic], grace));
+            new ViewOptions(topic => _partitions[topic], grace) { Layout = layout });
         var builder = new StreamsBuilder();
         Plan.Build(builder)
             .Map((key, row) => (FormatKey(key?.Values), FormatResult(key?.Values, row)!))
             .To(Output, Serdes.For<string>(), Serdes.For<string>());
         Topology = builder.Build();
-        Tasks = new SimulatedTasks(Topology, _partitions, random);
+        Topology.SingleTask = layout == ViewLayout.SingleTask ? new SingleTask(Output, []) : null;
+        Tasks = new SimulatedTasks(Topology, _partitions, random, time);
     }
 
     public ViewPlan Plan { get; }
@@ -75,13 +83,13 @@ internal sealed class SimulatedView : IDisposable
 
     public void Write(InputRow row) => Write(row.Source, row.Id, row.IsDeletion ? null : row.Json, row.TimeMs);
 
-    public void Write(string source, int id, string? value, long timeMs)
+    public void Write(string source, int id, string? value, long timeMs, int? partition = null)
     {
         var key = new byte[sizeof(int)];
         BinaryPrimitives.WriteInt32BigEndian(key, id);
         var bytes = value is null ? null : Encoding.UTF8.GetBytes(value);
         _host.Write(source, key, bytes, timeMs);
-        Tasks.GetOrCreateLog(source, id % _partitions[source])
+        Tasks.GetOrCreateLog(source, partition ?? id % _partitions[source])
             .Add(new WrittenRecord(source, null, key, bytes, timeMs, []));
     }
 
@@ -89,6 +97,11 @@ internal sealed class SimulatedView : IDisposable
     public List<string> ProcessAndGetRows()
     {
         Tasks.RunUntilIdle();
+        return GetCommittedRows();
+    }
+
+    public List<string> GetCommittedRows()
+    {
         var records = Tasks.GetOrCreateLog(Output).AsEnumerable();
         records = Plan.IsTable
             ? records.GroupBy(record => Convert.ToHexString(record.Key!)).Select(same => same.Last())

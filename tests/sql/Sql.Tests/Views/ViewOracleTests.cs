@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
+using Milena.Sql.Views;
 using Milena.Support;
 
 namespace Milena.Sql.Tests.Views;
@@ -14,6 +15,8 @@ public sealed class ViewOracleTests
     private const int QueriesPerSeed = 25;
     private const int InputRows = 70;
     private const string Separator = "end of result";
+
+    private static readonly ViewLayout[] Layouts = Enum.GetValues<ViewLayout>();
 
     public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 6, nightly: 200)];
 
@@ -96,10 +99,11 @@ public sealed class ViewOracleTests
                 ? [1, 1, 1]
                 : [random.Next(1, 4), random.Next(1, 4), random.Next(1, 4)];
             TimeSpan? grace = random.Next(2) == 0 ? TimeSpan.FromMilliseconds(RandomViews.MaxLateMs) : null;
-            var description = $"Seed {seed}, partitions {string.Join(' ', partitions)}, grace {grace}: {sql}";
+            var layout = Layouts[(seed + results.Count) % Layouts.Length];
+            var description = $"Seed {seed}, {layout}, partitions {string.Join(' ', partitions)}, grace {grace}: {sql}";
             try
             {
-                using var view = new SimulatedView(sql, partitions, grace, random, isPostgres);
+                using var view = new SimulatedView(sql, partitions, grace, random, isPostgres, layout);
                 foreach (var (index, row) in inputs.Index())
                 {
                     view.Write(row);

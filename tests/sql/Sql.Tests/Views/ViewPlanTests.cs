@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Milena.Sql.Views;
 
 namespace Milena.Sql.Tests.Views;
 
@@ -24,7 +25,13 @@ public sealed class ViewPlanTests
     [MemberData(nameof(Windowed))]
     public void With_a_grace_period_the_state_of_past_windows_is_deleted(string sql)
     {
-        using var view = new SimulatedView(sql, [2, 3, 1], Grace, new Random(1));
+        AssertPastWindowsAreDeleted(sql, ViewLayout.Partitioned);
+        AssertPastWindowsAreDeleted(sql, ViewLayout.SingleTask);
+    }
+
+    private static void AssertPastWindowsAreDeleted(string sql, ViewLayout layout)
+    {
+        using var view = new SimulatedView(sql, [2, 3, 1], Grace, new Random(1), layout: layout);
         Assert.Empty(view.Plan.Warnings);
         WriteSeconds(view, 0, 30);
         view.ProcessAndGetRows();

@@ -19,7 +19,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 /// </remarks>
 public sealed class SavedViewTests
 {
-    private const string NewestPlanFile = "1.jsonl";
+    private const string NewestPlanFile = "2.jsonl";
 
     private static readonly string Folder = Checkout.PathOf("tests/sql/Sql.Integration.Tests/ServerApi/Plans/Views");
     private static readonly JsonSerializerOptions Readable = new()
@@ -34,6 +34,9 @@ public sealed class SavedViewTests
             + "SELECT city::varchar, avg(amount) AS mean, max(rowtime)::time AS last FROM sales GROUP BY 1",
         "CREATE MATERIALIZED VIEW largest AS SELECT amount FROM sales ORDER BY amount DESC LIMIT 1",
         "CREATE TABLE cities AS SELECT COUNT(*) AS n, amount FROM (SELECT DISTINCT city, amount FROM sales) GROUP BY amount",
+        "CREATE TABLE shops (city STRING PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='shops', FORMAT='JSON', PARTITIONS=2)",
+        "CREATE MATERIALIZED VIEW staff AS SELECT sum(n) AS n FROM shops",
+        "CREATE MATERIALIZED VIEW spread WITH (parallel = true) AS SELECT sum(n) AS n FROM shops",
     ];
 
     public static TheoryData<string> Files => [.. Directory.GetFiles(Folder).Select(path => Path.GetFileName(path)!)];

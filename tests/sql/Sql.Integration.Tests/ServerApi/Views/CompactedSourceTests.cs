@@ -44,23 +44,27 @@ public sealed class CompactedSourceTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(AclPermission.Allow)]
-    [InlineData(AclPermission.Deny)]
+    [InlineData(AclPermission.Allow, false)]
+    [InlineData(AclPermission.Deny, false)]
+    [InlineData(AclPermission.Allow, true)]
     public async Task A_paused_view_deletes_a_row_whose_tombstone_was_already_compacted_away(
-        AclPermission toPurgedOffsets)
+        AclPermission toPurgedOffsets, bool isParallel)
     {
         // The view must recover with and without ClusterAction, the permission needed to query the purged offsets.
         var all = new AclRule(AclResourceType.Cluster, "kafka-cluster", "Service:sql", AclOperation.All);
         (await _client.Admin.CreateAclsAsync(
             [all, all with { Operation = AclOperation.ClusterAction, Permission = toPurgedOffsets }]))
             .ThrowIfFailed();
-        await CreateTopicAsync("compact");
-        await WriteAsync("tea", 1);
+        await CreateTopicAsync("compact", partitions: 2);
+
+        // The repair of one partition must leave the keys of the other.
+        await WriteAsync("tea", 1, partition: 1);
         await WriteAsync("milk", 10);
         await WriteAsync("rice", 100);
-        await _sql.ExecuteAsync("""
+        await _sql.ExecuteAsync($"""
             CREATE TABLE stock (item STRING PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='stock', VALUE_FORMAT='JSON');
-            CREATE MATERIALIZED VIEW total AS SELECT sum(a.n) AS n FROM stock a JOIN stock b USING (item);
+            CREATE MATERIALIZED VIEW total WITH (parallel = {isParallel}) AS
+              SELECT sum(a.n) AS n FROM stock a JOIN stock b USING (item);
             REFRESH MATERIALIZED VIEW total;
             PAUSE ALL;
             """);
@@ -151,8 +155,8 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         return records;
     }
 
-    private Task CreateTopicAsync(string policy) =>
-        _client.Admin.CreateTopicAsync(Topic, 1, configs: new Dictionary<string, string>
+    private Task CreateTopicAsync(string policy, int partitions = 1) =>
+        _client.Admin.CreateTopicAsync(Topic, partitions, configs: new Dictionary<string, string>
         {
             ["cleanup.policy"] = policy,
             ["delete.retention.ms"] = "0",
@@ -164,11 +168,11 @@ public sealed class CompactedSourceTests : IAsyncLifetime
     /// Each record is more than <c>segment.ms</c> later than the one before, so it closes a segment and gives the
     /// cleaner work.
     /// </summary>
-    private async Task<long> WriteAsync(string key, int? number)
+    private async Task<long> WriteAsync(string key, int? number, int partition = 0)
     {
         _time = _time.AddMilliseconds(2);
-        return (await _client.SendAsync(Topic, key, number is null ? null : $$"""{"n":{{number}}}""", timestamp: _time))
-            .Offset;
+        var value = number is null ? null : $$"""{"n":{{number}}}""";
+        return (await _client.SendAsync(Topic, key, value, partition: partition, timestamp: _time)).Offset;
     }
 
     private Task UntilRemovedAsync(string key) => Wait.UntilAsync(async () =>

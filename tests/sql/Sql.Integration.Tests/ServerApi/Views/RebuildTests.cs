@@ -65,7 +65,12 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
             await SellAsync(random.GetItems<string>(["a", "b", "c", "d"], 20));
             await sql.RunAsync("RESUME ALL;");
 
-            await WhenRebuiltAsync(sql, before);
+            var continues = statement == View && happened == Event.AddedPartition;
+            if (!continues)
+            {
+                await WhenRebuiltAsync(sql, before);
+            }
+
             await AssertTotalsAsync(sql);
             Assert.DoesNotContain("UNVERIFIED", await ShowQueriesAsync(sql), StringComparison.Ordinal);
             await sql.RunAsync("REFRESH MATERIALIZED VIEW overall;");
@@ -324,7 +329,7 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
     }
 
     [Fact]
-    public async Task A_view_that_repartitions_keeps_its_totals_when_its_stream_grows()
+    public async Task A_view_keeps_its_totals_when_its_stream_grows()
     {
         _partitions = 2;
         await using var sql = await CreateAsync(View);
@@ -341,13 +346,14 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
     }
 
     [Fact]
-    public async Task A_view_of_a_table_that_has_grown_refuses_a_rebuild()
+    public async Task An_aggregate_of_a_table_that_has_grown_refuses_a_rebuild()
     {
         await using var sql = await CreateAsync($"""
             CREATE TABLE shops (shop STRING PRIMARY KEY, price INT) WITH (KAFKA_TOPIC='{Input}', VALUE_FORMAT='JSON');
-            CREATE MATERIALIZED VIEW totals AS SELECT price, count(*) AS n FROM shops GROUP BY price;
-            REFRESH MATERIALIZED VIEW totals;
+            CREATE TABLE totals AS SELECT price, COUNT(*) AS n FROM shops GROUP BY price;
             """);
+        await broker.Client.SendAsync(Input, "a", """{"price":1}""");
+        await sql.WhenCommittedAsync(GetGroup(await FindQueryAsync(sql)), Input);
         var query = await PauseAsync(sql);
         await CauseAsync(Event.AddedPartition, query);
 
