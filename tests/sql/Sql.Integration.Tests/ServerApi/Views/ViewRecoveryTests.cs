@@ -87,6 +87,34 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
         }
     }
 
+    [Fact]
+    public async Task A_view_from_a_queries_file_keeps_the_group_and_layout_of_release_0_4()
+    {
+        // That release has given the view this id.
+        const string Id = "CTAS_V_1_E48288D6";
+        await broker.Client.Admin.CreateTopicAsync("earlier_in", 12);
+        var offsets = new Dictionary<Model.TopicPartition, CommittedOffset> { [new("earlier_in", 0)] = new(0, "") };
+        await broker.Client.Admin.AlterGroupOffsetsAsync($"_confluent-ksql-earlier_query_{Id}", offsets);
+        var file = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(file, """
+                CREATE TABLE t (id INT PRIMARY KEY, g INT, n INT) WITH (KAFKA_TOPIC='earlier_in', VALUE_FORMAT='JSON');
+                CREATE MATERIALIZED VIEW v WITH (kafka_topic = 'earlier') AS SELECT g, sum(n) AS n FROM t GROUP BY g;
+                """);
+            await using var sql =
+                await SqlInTest.StartAsync(broker, "earlier_", SqlInTest.Defaults with { QueriesFile = file });
+            await sql.RunAsync("SHOW QUERIES;");
+
+            var view = Assert.Single((await sql.NodeAsync()).Engine.Queries);
+            Assert.Equal((Id, 1), (view.Id, view.View!.Version));
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
     /// <summary>
     /// The rows that a client has after these changes, whether they are upserts by game and place, or have ROWDIFF.
     /// </summary>
