@@ -1,3 +1,4 @@
+using Milena.Sql.Binding;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Functions;

@@ -25,9 +25,15 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     /// <param name="copy">Empty. It is disposed with this object.</param>
     /// <param name="select">Returns what to keep of a record, or null to skip it. By default, all is kept.</param>
+    /// <param name="cuts">Null unless the topic is a view's. All lookups must then run through it.</param>
     public FollowedTable(
-        MilenaClient client, string topic, TableCopy copy, Func<StoredRecord, StoredRecord?>? select = null)
+        MilenaClient client,
+        string topic,
+        TableCopy copy,
+        Func<StoredRecord, StoredRecord?>? select = null,
+        CutReads? cuts = null)
     {
+        Cuts = cuts;
         _copy = copy;
         _select = select ?? (record => record);
         _opening = OpenFollowerAsync(client, topic);
@@ -38,6 +44,8 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     /// <inheritdoc cref="TableCopy.Keyless"/>
     public KeylessRecords? Keyless => _copy.Keyless;
+
+    public CutReads? Cuts { get; }
 
     /// <summary>The time since the last lookup.</summary>
     public TimeSpan IdleFor
@@ -105,7 +113,11 @@ internal sealed class FollowedTable : IAsyncDisposable
     private async Task<TopicFollower<byte[]>> OpenFollowerAsync(MilenaClient client, string topic)
     {
         var found = await client.Admin.DescribeTopicAsync(topic, cancellation: _stopping.Token);
-        var following = new FollowOptions<byte[]>(topic, ApplyRecord) { Scheduler = ServiceThreads.Scheduler };
+        var following = new FollowOptions<byte[]>(topic, ApplyRecord)
+        {
+            Scheduler = ServiceThreads.Scheduler,
+            Limit = Cuts?.Limit,
+        };
         return new TopicFollower<byte[]>(client, following, found.Id, found.Partitions.Count);
     }
 
@@ -152,7 +164,7 @@ internal sealed class FollowedTable : IAsyncDisposable
         // The start offsets come first: a row below them must not vanish before its replacement is read.
         var starts = follower.GetStartOffsetsAsync(_stopping.Token);
         await Task.WhenAll(VerifyOrEndAsync(follower), starts);
-        var ends = await follower.GetEndOffsetsAsync(pastOpenTransactions: false, _stopping.Token);
+        var ends = Cuts?.Limit.Ends ?? await follower.GetEndOffsetsAsync(pastOpenTransactions: false, _stopping.Token);
         return new LogBounds(await starts, ends);
     }
 

@@ -161,6 +161,7 @@ internal sealed partial class PersistentQuery(
             ReleasesMembership = true,
             Retries = _retries,
             Upstream = upstream,
+            FindCutGroup = guard.FindCutGroup,
             ReserveMemory = budget.Add,
             SharedState = options.SharedState,
             CommitsAtFailure = !baseOptions.ExactlyOnce,

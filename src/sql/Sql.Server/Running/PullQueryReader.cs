@@ -44,6 +44,9 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
     public ILogReader Logs => this;
 
+    /// <summary>Tells up to where the topics of views are read.</summary>
+    public CutFinder Cuts { get; init; } = new(client.Admin, findGroup: _ => null);
+
     /// <summary>How long copies of tables and cached columns are kept after their last query.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(10);
 
@@ -122,6 +125,18 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         {
             yield return record;
         }
+    }
+
+    public async IAsyncEnumerable<StoredRecord> ReadViewKeysAsync(
+        Source view, IReadOnlyList<byte[]> keys, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        foreach (var record in await QueryTableAsync(view, FindKeysAsync, cancellation))
+        {
+            yield return record;
+        }
+
+        async Task<IEnumerable<StoredRecord>> FindKeysAsync(FollowedTable table) =>
+            (await Task.WhenAll(keys.Select(key => table.FindAsync(key, cancellation)))).SelectMany(found => found);
     }
 
     public async Task<IReadOnlyList<IAsyncEnumerable<StoredRecord>>> SplitAsync(
@@ -247,7 +262,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             // Only the view writes to its topic, and it may delete as many keys as it writes.
             KeepsTombstones = !source.IsMaintained,
         };
-        return new FollowedTable(client, source.Topic, copy);
+        return new FollowedTable(client, source.Topic, copy, cuts: CreateCutReads(source));
     }
 
     private Task<T> QueryTableAsync<T>(
@@ -263,7 +278,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             var table = _tables.GetOrAdd(name, _ => new Lazy<FollowedTable>(follow));
             try
             {
-                return await query(table.Value);
+                var copy = table.Value;
+                return await (copy.Cuts?.RunAsync(() => query(copy), cancellation) ?? query(copy));
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
@@ -280,6 +296,9 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             }
         }
     }
+
+    private CutReads? CreateCutReads(Source table) =>
+        table.IsMaintained || Cuts.HasCuts(table.Topic) ? new CutReads(Cuts, table.Topic) : null;
 
     private async ValueTask DropIdleTablesAsync()
     {
@@ -334,7 +353,9 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
         // Fetch the end offsets first. If the timestamp lookup then finds nothing, no matching record can exist below
         // those offsets.
-        var ends = await consumer.EndOffsetsAsync(partitions, cancellation);
+        var ends = Cuts.HasCuts(topic)
+            ? await Cuts.FindEndsAsync(topic, cancellation)
+            : await consumer.EndOffsetsAsync(partitions, cancellation);
         var starts = range.FromTimeMs switch
         {
             > 0 => await consumer.QueryOffsetsAsync(partitions, range.FromTimeMs, readCommitted: true, cancellation),

@@ -108,6 +108,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             MaxCacheBytes = options.MaxColumnCacheBytes,
             SharedState = options.SharedState,
             PollsCompaction = !options.ReportsTopicSettings,
+            Cuts = new Streams.CutFinder(client.Admin, topic => _catalog.FindCutGroup(topic, options)),
         };
         Rivals = new RivalFinder(client, _reader, options.ResponseTimeout, _logger, _stopping.Token);
         _tableWriter = new TableWriter(client, Rivals);

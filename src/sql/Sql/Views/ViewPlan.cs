@@ -22,6 +22,8 @@ internal sealed record ViewOptions(Func<string, int> Partitions, TimeSpan? Grace
     /// key.
     /// </summary>
     public bool MovesKeys { get; init; }
+
+    public ViewLayout Layout { get; init; }
 }
 
 /// <summary>
@@ -101,7 +103,7 @@ internal sealed class ViewPlan
         {
             var binder = new Binder(find, _ => true, functions, run);
             var plan = binder.Bind(query, isMaintained: true);
-            RejectOuterAggregates(binder);
+            RejectOuterAggregates(binder, options);
             RejectChangingValues(query, functions);
             var context = new ViewContext(functions, options, run, ranks);
             var results = new ViewPlanner(context).Plan(plan, correlation: null);
@@ -257,12 +259,12 @@ internal sealed class ViewPlan
     /// <summary>
     /// Release 0.4 plans such a text with other steps, so the state and rows of a stored view must not be continued.
     /// </summary>
-    private static void RejectOuterAggregates(Binder binder)
+    private static void RejectOuterAggregates(Binder binder, ViewOptions options)
     {
-        if (binder.HasOuterAggregate)
+        if (binder.HasOuterAggregate && options.Layout == ViewLayout.Partitioned)
         {
             throw ViewContext.CreateUnsupportedError(
-                "an aggregate of outer columns in a subquery", "Compute the aggregate outside of the subquery.");
+                "an aggregate of outer columns in a subquery", "Create the view again once all nodes are upgraded.");
         }
     }
 
