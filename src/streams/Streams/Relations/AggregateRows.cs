@@ -37,6 +37,9 @@ internal sealed class AggregateRows<T, TState, TResult>(
         var length = stored.Length;
         var rows = StateBytes.ReadNumber(ref stored);
         var group = new Group(prefix, values) { StoredLength = length, RowCount = rows, State = _states.Read(stored) };
+
+        // The old result counts as removed, and Save adds the next one.
+        RowCopies.Current = -1;
         group.Emitted = new Maybe<TResult>(aggregator.Result(group.State, values));
         return group;
     }
@@ -49,11 +52,13 @@ internal sealed class AggregateRows<T, TState, TResult>(
         }
 
         group.RowCount += count;
+        RowCopies.Current = count;
         group.State = aggregator.Add(group.State, row, count, group.Values);
     }
 
     protected override void Save(Group group)
     {
+        RowCopies.Current = 1;
         var result = group.RowCount > 0 ? new Maybe<TResult>(aggregator.Result(group.State, group.Values)) : default;
         group.Values.Save();
         if (result.Has)

@@ -109,6 +109,7 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
         foreach (var partner in other.Tree.ScanFrom())
         {
             var partnerRow = other.Tree.GetRow(partner);
+            RowCopies.Current = count * partner.Count;
             if (isMatch is not null && !isMatch(row, partnerRow))
             {
                 continue;

@@ -30,6 +30,7 @@ internal sealed class RowOutput<T>(int partitions) : IRowReceiver<T>
     {
         foreach (var child in _children)
         {
+            RowCopies.Current = count;
             child.Change(row, count);
         }
     }

@@ -25,6 +25,7 @@ internal sealed class FlatMapRows<T, TResult>(RowOutput<TResult> output, Func<T,
         foreach (var result in map(row))
         {
             Output.Change(result, count);
+            RowCopies.Current = count;
         }
     }
 }

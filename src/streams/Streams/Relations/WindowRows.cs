@@ -210,6 +210,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
                 tree.MarkChanged(row);
                 for (var i = 0; i < row.Count; i++)
                 {
+                    RowCopies.Current = 1;
                     Output.Change(select(tree.GetRow(row), values[valueIndex + i]), 1);
                 }
             }
@@ -222,6 +223,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
     {
         foreach (var value in DecodeValues(emitted))
         {
+            RowCopies.Current = count;
             Output.Change(select(row, value), count);
         }
     }
