@@ -23,6 +23,20 @@ internal sealed partial class DroppedRecords(
 
     public const string NoKeyOrValue = "a join needs keys and values";
 
+    public const string NoTableKey = "a table needs keys";
+
+    public const string WindowClosed = "its window is closed";
+
+    public const string PartnersExpired = "it is late for its join, and has found no partner among those that are left";
+
+    public const string AfterGrace = "it is later than the grace period allows";
+
+    public const string AfterIdleTimeout = "its partition was idle, and the other partitions have closed its window";
+
+    public const string BehindFutureTime = "a time far in the future has closed its window";
+
+    public const string TooFarAhead = "its time is too far ahead of the clock";
+
     private readonly ConcurrentDictionary<string, long> _counts = new();
 
     /// <summary>The number of dropped records for each reason.</summary>
@@ -42,6 +56,10 @@ internal sealed partial class DroppedRecords(
 
         tell?.Invoke(reason, source);
     }
+
+    /// <summary>Reports a loss only to the callback, because Kafka Streams does not count it.</summary>
+    public void ReportLoss(string reason, (TopicPartition Partition, long Offset)? source) =>
+        tell?.Invoke(reason, source);
 
     [LoggerMessage(
         Level = LogLevel.Warning,

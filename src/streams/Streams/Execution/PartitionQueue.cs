@@ -158,13 +158,18 @@ internal sealed class PartitionQueue<TKey, TValue>(
 
     public override void Process()
     {
-        var (record, error, origin) = Head;
+        var (record, error, origin, isTooFarAhead) = Head;
         var raw = HeadQueue.Dequeue();
         _head = default;
         _hasHead = false;
         context.SetBorrowedRecord(raw);
         context.Source = (Partition, raw.Offset);
         LastAttemptedOffset = raw.Offset;
+        if (context.Note is { } note && raw.Key.Array is not null)
+        {
+            note.BeginRecord(raw.Topic, raw.Key);
+        }
+
         if (error is not null)
         {
             var failed = new FailedRecord(context.CurrentRecord!, error) { IsOfKey = _isKeyUnreadable };
@@ -175,6 +180,10 @@ internal sealed class PartitionQueue<TKey, TValue>(
             }
 
             context.Drop(DroppedRecords.Unreadable);
+        }
+        else if (isTooFarAhead)
+        {
+            context.Drop(DroppedRecords.TooFarAhead);
         }
         else if (record.TimestampMs < 0)
         {
@@ -237,13 +246,20 @@ internal sealed class PartitionQueue<TKey, TValue>(
         {
             // Keep the error, so that earlier records of other partitions are processed first. It is handled when this
             // record's turn comes.
-            var placeholder = new Record<TKey, TValue>(default, default, Math.Max(0, MaxDecodedTimeMs), []);
-            return new Decoded(placeholder, Error: e, Origin: null);
+            return new Decoded(CreatePlaceholder(), Error: e, Origin: null);
+        }
+
+        if (context.MaxTimeAheadMs is { } maxAheadMs && FutureTimes.IsAhead(decoded.TimestampMs, maxAheadMs))
+        {
+            return new Decoded(CreatePlaceholder(), Error: null, Origin: null, IsTooFarAhead: true);
         }
 
         MaxDecodedTimeMs = Math.Max(MaxDecodedTimeMs, decoded.TimestampMs);
         return new Decoded(decoded, Error: null, origin);
     }
 
-    private readonly record struct Decoded(Record<TKey, TValue> Record, Exception? Error, Origin? Origin);
+    private Record<TKey, TValue> CreatePlaceholder() => new(default, default, Math.Max(0, MaxDecodedTimeMs), []);
+
+    private readonly record struct Decoded(
+        Record<TKey, TValue> Record, Exception? Error, Origin? Origin, bool IsTooFarAhead = false);
 }

@@ -236,14 +236,22 @@ internal sealed class StreamTask
     /// <returns>Whether there were any.</returns>
     public bool EmitHeldUpdates()
     {
-        // Repeat, because a forwarded update may be held back again by a downstream table.
-        var hasEmitted = false;
-        while (FlushNodes())
+        if (Context.Note is null)
         {
-            hasEmitted = true;
+            return FlushUntilEmpty();
         }
 
-        return hasEmitted;
+        // A commit calls this outside of the task's turn, and the host finds the note through the current task.
+        var previous = TaskContext.Current;
+        TaskContext.Current = Context;
+        try
+        {
+            return FlushUntilEmpty();
+        }
+        finally
+        {
+            TaskContext.Current = previous;
+        }
     }
 
     /// <summary>Writes the buffered changes of all stores to their changelogs.</summary>
@@ -316,6 +324,18 @@ internal sealed class StreamTask
             queue.ProcessedEndOffset!.Value,
             TaskTimes.Write(Context, queue.MaxProcessedTimeMs),
             queue.ProcessedLeaderEpoch);
+    }
+
+    private bool FlushUntilEmpty()
+    {
+        // Repeat, because a forwarded update may be held back again by a downstream table.
+        var hasEmitted = false;
+        while (FlushNodes())
+        {
+            hasEmitted = true;
+        }
+
+        return hasEmitted;
     }
 
     /// <returns>Whether any step has forwarded an update.</returns>

@@ -119,6 +119,14 @@ internal sealed class TaskContext(
 
     public Watermarks Watermarks { get; init; } = new([]);
 
+    public RowTimes RowTimes { get; } = new();
+
+    /// <summary>Null unless the host has set <see cref="StreamsOptions.CreateNote"/>.</summary>
+    public ITaskNote? Note { get; init; }
+
+    /// <summary><see cref="StreamsOptions.MaxTimeAhead"/>; null for no limit.</summary>
+    public long? MaxTimeAheadMs { get; init; }
+
     /// <summary>Decides about records whose processing fails. The task sets it.</summary>
     public ErrorHandling Errors { get; set; } = ErrorHandling.AlwaysFail;
 
@@ -160,6 +168,9 @@ internal sealed class TaskContext(
 
     /// <summary>Counts a dropped record.</summary>
     public void Drop(string reason) => dropped.CountDrop(reason, Source);
+
+    /// <inheritdoc cref="DroppedRecords.ReportLoss"/>
+    public void ReportLoss(string reason) => dropped.ReportLoss(reason, Source);
 
     public void Add(string name, IStateStore store) => _stores.Add(name, store);
 

@@ -14,9 +14,11 @@ namespace Milena.Streams;
 /// partition          the time of the offset's partition
 /// STEP:time          the time of a step; a watermark is written like a step that has its topic's name
 /// STORE:closed       the time up to which the store's closed windows were emitted
+/// STORE:rows         the time that the watermark step of a relation has reached
 /// TOPIC.WRITER:sent  the time of one writer of a timed topic, both by number; only if it is ahead of the watermark
 /// </code>
-/// Omitted values equal the task's stream time. Other content, such as metadata of another library, is ignored.
+/// Omitted values equal the task's stream time. Other content, such as an <see cref="ITaskNote"/> or metadata of
+/// another library, is ignored.
 /// </remarks>
 internal static class TaskTimes
 {
@@ -24,6 +26,7 @@ internal static class TaskTimes
     private const string PartitionTime = "partition";
     private const string StepSuffix = ":time";
     private const string ClosedSuffix = ":closed";
+    private const string RowsSuffix = ":rows";
     private const string SentSuffix = ":sent";
 
     /// <summary>
@@ -40,11 +43,17 @@ internal static class TaskTimes
             text.Append(' ').Append(FormatEntry(PartitionTime, partitionTimeMs));
         }
 
+        if (context.Note?.Entry is { Length: > 0 } note)
+        {
+            text.Append(' ').Append(note);
+        }
+
         var steps = context.StepTimes.GetTimesOtherThan(context.StreamTimeMs)
             .Select(step => FormatEntry(step.Key + StepSuffix, step.Value));
         var stores = context.EmittedUntilMs.Select(store => FormatEntry(store.Key + ClosedSuffix, store.Value));
+        var rows = context.RowTimes.ReachedMs.Select(store => FormatEntry(store.Key + RowsSuffix, store.Value));
         var writers = context.Watermarks.All.SelectMany(FormatWriterTimes);
-        foreach (var entry in steps.Concat(stores).Concat(writers))
+        foreach (var entry in steps.Concat(stores).Concat(rows).Concat(writers))
         {
             if (text.Length + 1 + entry.Length <= MaxLength)
             {
@@ -103,6 +112,11 @@ internal static class TaskTimes
         var name = topic is null ? PartitionTime : Uri.EscapeDataString(topic) + StepSuffix;
         return (times.GetValueOrDefault(name, latestMs), latestMs);
     }
+
+    /// <returns>The time that another task has committed for a relation's watermark step; null for none.</returns>
+    public static long? ReadRowTime(string text, string store) => ParseEntries(text)
+        .Where(entry => entry.Name == store + RowsSuffix)
+        .Max(entry => (long?)entry.Value);
 
     private static IEnumerable<string> FormatWriterTimes(Watermark watermark) =>
         watermark.WritersAhead.Select(

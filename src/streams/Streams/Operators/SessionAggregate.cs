@@ -97,7 +97,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(
 
         if (session.EndMs < Math.Max(closedUntilMs, _expiredBeforeMs))
         {
-            _context.Drop("its window is closed");
+            _context.Drop(DroppedRecords.WindowClosed);
             return;
         }
 

@@ -11,8 +11,6 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
     WindowedAggregation<TKey, TValue, TResult> aggregation, long differenceMs, long graceMs)
     : WindowedAggregate<TKey, TValue, TResult>(aggregation, differenceMs, graceMs)
 {
-    private const string WindowClosedReason = "its window is closed";
-
     // Reused, to avoid allocating them for each record.
     private readonly List<Step> _steps = [];
     private readonly HashSet<long> _storedStarts = [];
@@ -48,7 +46,7 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
     {
         if (IsWindowClosed(record.TimestampMs))
         {
-            Context.Drop(WindowClosedReason);
+            Context.Drop(DroppedRecords.WindowClosed);
             return;
         }
 
@@ -63,7 +61,7 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
             }
             else if (IsWindowClosed(startMs))
             {
-                Context.Drop(WindowClosedReason);
+                Context.Drop(DroppedRecords.WindowClosed);
             }
             else
             {

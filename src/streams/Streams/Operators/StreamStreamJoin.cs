@@ -146,6 +146,11 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
             Forward(record.With(Maybe.Of(join(record.Key, record.Value, partner)), Math.Max(timeMs, partnerMs)));
         }
 
+        if (outcome != Outcome.Paired && fromMs > firstMs)
+        {
+            _context.ReportLoss(DroppedRecords.PartnersExpired);
+        }
+
         return outcome;
     }
 

@@ -17,7 +17,7 @@ internal sealed class TableSource<TKey, TValue>(SourceView<TKey, TValue> view)
     {
         if (!record.HasKey)
         {
-            _context.Drop("a table needs keys");
+            _context.Drop(DroppedRecords.NoTableKey);
             return;
         }
 
@@ -55,7 +55,7 @@ internal sealed class GlobalTableSource<TKey, TValue>(string store) : Receiver<T
         }
         else
         {
-            _context.Drop("a table needs keys");
+            _context.Drop(DroppedRecords.NoTableKey);
         }
     }
 }

@@ -71,7 +71,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
     {
         if (startMs < _expiredBeforeMs)
         {
-            Context.Drop("its window is closed");
+            Context.Drop(DroppedRecords.WindowClosed);
             return;
         }
 
@@ -172,7 +172,7 @@ internal sealed class WindowAggregate<TKey, TValue, TResult>(
         {
             if (Milliseconds.Add(start, SizeMs) <= ClosedUntilMs)
             {
-                Context.Drop("its window is closed");
+                Context.Drop(DroppedRecords.WindowClosed);
             }
             else
             {

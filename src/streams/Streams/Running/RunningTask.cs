@@ -92,8 +92,8 @@ internal sealed class RunningTask
     }
 
     /// <summary>
-    /// The positions that have changed since the last commit. With a watermark or marks, the metadata counts too,
-    /// because windows can close and stores can change without a new record.
+    /// The positions that have changed since the last commit. With a watermark, marks or a note, the metadata counts
+    /// too, because windows can close and stores can change without a new record.
     /// </summary>
     public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> GetUncommittedOffsets() =>
         _isOpen ? GetOffsets().Where(position => !IsCommitted(position.Key, position.Value)) : [];
@@ -190,7 +190,8 @@ internal sealed class RunningTask
             return false;
         }
 
-        var ignoresMetadata = Marks is null && Task.GetQueue(partition).Watermark is null;
+        var hasOtherEntries = Task.Context.Note?.Entry.Length > 0 || Task.Context.RowTimes.ReachedMs.Count > 0;
+        var ignoresMetadata = Marks is null && !hasOtherEntries && Task.GetQueue(partition).Watermark is null;
         return ignoresMetadata || lastCommit.Metadata == position.Metadata;
     }
 }

@@ -182,6 +182,7 @@ internal sealed class SingleInstanceRun(
         {
             Memory = new StateMemory(disk: null, maxBytes: 0, options.ReserveMemory),
             Watermarks = new Watermarks([.. upstreamTopics]),
+            MaxTimeAheadMs = (long?)options.MaxTimeAhead?.TotalMilliseconds,
         };
     }
 

@@ -15,15 +15,6 @@ namespace Milena.Streams;
 internal sealed class StallDetector(
     MilenaClient client, Topology topology, string applicationId, StreamsOptions options)
 {
-    private static readonly ConsumerOptions ProbeOptions = new()
-    {
-        ReadCommitted = true,
-        OffsetReset = OffsetReset.Earliest,
-        MaxBatchRecords = 1,
-        MaxPartitionBytes = 32 << 10,
-        MaxWaitingBytes = 64 << 10,
-    };
-
     /// <summary>For each partition, the last range that held only transaction markers and aborted records.</summary>
     private readonly Dictionary<TopicPartition, Input> _emptyRanges = [];
     private Dictionary<TaskId, TaskState> _tasks = [];
@@ -127,7 +118,7 @@ internal sealed class StallDetector(
                 continue;
             }
 
-            await using var consumer = client.CreateConsumer<byte[], byte[]>(options: ProbeOptions);
+            await using var consumer = client.CreateConsumer<byte[], byte[]>(options: UnreadRecords.ProbeOptions);
             var starts = await client.Admin.ListOffsetsAsync(
                 new Dictionary<TopicPartition, OffsetSpec> { [input.Partition] = OffsetSpec.Earliest },
                 cancellation: cancellation);

@@ -395,6 +395,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             new WriterMonitor(_setup, () => GetWatermarks().Where(watermark => watermark.Topic.Sink is not null));
         var upstreamMonitor =
             new UpstreamMonitor(_setup, () => GetWatermarks().Where(watermark => watermark.Topic.Sink is null));
+        var idleMonitor = new IdlePartitionMonitor(
+            _setup, () => _threads.SelectMany(thread => thread.Tasks).Select(task => task.Task.Context));
         await Task.WhenAll(
         [
             RunThreadsAsync(
@@ -402,6 +404,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             RunWithRetriesAsync(() => standbys.RunAsync(stopping), IsUnreachable, NotCopying),
             RunWithRetriesAsync(() => writerMonitor.RunAsync(stopping), canRetry: _ => true, NotWatching),
             RunWithRetriesAsync(() => upstreamMonitor.RunAsync(stopping), canRetry: _ => true, NotWatching),
+            RunWithRetriesAsync(() => idleMonitor.RunAsync(stopping), canRetry: _ => true, NotWatching),
             RunWithRetriesAsync(
                 () => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, stopping),
                 canRetry: _ => true,

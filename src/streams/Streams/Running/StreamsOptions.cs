@@ -57,6 +57,12 @@ public sealed record StreamsOptions
     public TimeSpan MaxTaskIdle { get; init; }
 
     /// <summary>
+    /// Drops and counts each record whose time is further ahead of the system's clock than this, so that it cannot
+    /// close windows. Null for no limit, as in Kafka Streams.
+    /// </summary>
+    public TimeSpan? MaxTimeAhead { get; init; }
+
+    /// <summary>
     /// The number of buffered records at which a task pauses a partition (<c>buffered.records.per.partition</c>).
     /// </summary>
     public int MaxWaitingRecords { get; init; } = 1000;
@@ -208,6 +214,15 @@ public sealed record StreamsOptions
     /// <summary>The other applications that windows and joins wait for; null for none.</summary>
     internal Upstream? Upstream { get; init; }
 
+    /// <summary>
+    /// How long a partition without records holds back the watermark of a relation; null for ever. See
+    /// <see cref="IdlePartitionMonitor"/>.
+    /// </summary>
+    internal TimeSpan? IdlePartitionTimeout { get; init; }
+
+    /// <summary>Creates what the host commits with a task's offsets; null for nothing.</summary>
+    internal Func<TaskId, ITaskNote>? CreateNote { get; init; }
+
     /// <summary>Called on the task's thread with the reason and the source of each dropped record.</summary>
     internal Action<string, (Model.TopicPartition Partition, long Offset)?>? OnDropped { get; init; }
 
@@ -284,6 +299,11 @@ public sealed record StreamsOptions
         if (Threads < 1)
         {
             throw new ArgumentException($"{nameof(Threads)} is {Threads}, and an application needs at least one.");
+        }
+
+        if (MaxTimeAhead < TimeSpan.Zero)
+        {
+            throw new ArgumentException($"{nameof(MaxTimeAhead)} is {MaxTimeAhead}, and cannot be negative.");
         }
 
         if (ExactlyOnce && Producer.TransactionTimeout <= CommitInterval)

@@ -17,6 +17,8 @@ internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<st
             HoldsUpdates = !setup.Options.EmitsEagerly && setup.Options.CacheBytes > 0,
             IsAtLeastOnce = !setup.Options.ExactlyOnce,
             CanUndo = setup.Options.CommitsAtFailure,
+            Note = setup.Options.CreateNote?.Invoke(id),
+            MaxTimeAheadMs = (long?)setup.Options.MaxTimeAhead?.TotalMilliseconds,
         };
         var errors = new ErrorHandling(
             setup.Options.OnUnreadable,

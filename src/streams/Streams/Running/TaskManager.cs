@@ -142,6 +142,7 @@ internal sealed partial class TaskManager(
             var running = GetTask(partition);
             var queue = running.Task.GetQueue(partition);
             running.SetStartOffset(partition, position.Offset);
+            running.Task.Context.Note?.Restore(position.Metadata);
             queue.Restore(TaskTimes.Read(position.Metadata, running.Task.Context));
             if (queue.Watermark is not null)
             {

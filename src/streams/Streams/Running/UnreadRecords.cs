@@ -18,6 +18,32 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
     /// <summary>Each partition's position at the last call, and what is known about the offsets after it.</summary>
     private readonly Dictionary<TopicPartition, Known> _knownRanges = [];
 
+    /// <summary>The options of a consumer that only looks for one committed record.</summary>
+    public static ConsumerOptions ProbeOptions { get; } = new()
+    {
+        ReadCommitted = true,
+        OffsetReset = OffsetReset.Earliest,
+        MaxBatchRecords = 1,
+        MaxPartitionBytes = 32 << 10,
+        MaxWaitingBytes = 64 << 10,
+    };
+
+    /// <summary>Finds the partitions without a record in their range, with a consumer of its own.</summary>
+    public static async Task<HashSet<TopicPartition>> ProbeOnceAsync(
+        MilenaClient client,
+        IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges,
+        CancellationToken cancellation)
+    {
+        await using var probing = client.CreateConsumer<byte[], byte[]>(group: null, ProbeOptions);
+        var probe = new UnreadRecords(probing);
+        foreach (var (partition, range) in ranges)
+        {
+            probe._knownRanges[partition] = new Known(range.From, range.From, HasRecord: false);
+        }
+
+        return await probe.FindDrainedPartitionsAsync(ranges, cancellation);
+    }
+
     /// <summary>Reads a partition only if its position has not moved since the last call.</summary>
     /// <returns>The partitions that are known to have no record in their range.</returns>
     public async Task<HashSet<TopicPartition>> FindDrainedPartitionsAsync(
