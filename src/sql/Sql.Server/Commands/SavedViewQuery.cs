@@ -28,7 +28,8 @@ internal sealed record SavedViewQuery(
     bool MovesKeys = false,
     long? GraceMs = null,
     IReadOnlyList<string>? ExactTypes = null,
-    Guid? TopicId = null)
+    Guid? TopicId = null,
+    long? IdleTimeoutMs = null)
 {
     private const string Postgres = "postgres";
 
@@ -45,7 +46,8 @@ internal sealed record SavedViewQuery(
         view.MovesKeys,
         (long?)view.Grace?.TotalMilliseconds,
         sink.Exact?.Keys.Concat(sink.Exact.Values).Select(column => FormatType(column.Type)).ToList(),
-        view.TopicId);
+        view.TopicId,
+        (long?)view.IdleTimeout?.TotalMilliseconds);
 
     /// <param name="query">The change built from the plan members that all kinds of query share.</param>
     /// <exception cref="LaterVersionException">A newer version of the view planner created the view.</exception>
@@ -62,7 +64,12 @@ internal sealed record SavedViewQuery(
         var grace = GraceMs is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
         return query with
         {
-            View = new SavedView(text, grace, MovesKeys, Partitions, Sources) { Version = Version, TopicId = TopicId },
+            View = new SavedView(text, grace, MovesKeys, Partitions, Sources)
+            {
+                Version = Version,
+                TopicId = TopicId,
+                IdleTimeout = IdleTimeoutMs is { } idleMs ? TimeSpan.FromMilliseconds(idleMs) : null,
+            },
             Sink = sink with
             {
                 IsMaintained = true,

@@ -72,8 +72,7 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
             .Where(topic => topic.Sink is null))
         {
             // Skip topics that this query itself feeds, because queries in a cycle would wait for each other forever.
-            if (!IsFedBy(topic.Name, plan.Sink.Topic, [])
-                && await HasInterleavedWritersAsync(topic.Name, [], cancellation))
+            if (!IsFedBy(topic.Name, plan.Sink.Topic, []) && await MustWaitAsync(plan, topic.Name, cancellation))
             {
                 // Store whether this query's event time equals the record timestamp. It does if the stream has no
                 // TIMESTAMP column, or if every writer takes its record timestamps from that same column.
@@ -101,6 +100,13 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
 
             await changed.WaitAsync(cancellation);
         }
+    }
+
+    private async Task<bool> MustWaitAsync(Plan plan, string topic, CancellationToken cancellation)
+    {
+        // A partition must not count as idle only because its records wait in the input of a single task.
+        var mayTakeForIdle = plan.View?.IdleTimeout is not null && ListWriters(topic).Count > 0;
+        return mayTakeForIdle || await HasInterleavedWritersAsync(topic, [], cancellation);
     }
 
     private List<Writer> ListWriters(string topic) =>

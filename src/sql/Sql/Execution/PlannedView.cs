@@ -33,6 +33,9 @@ internal sealed record SavedView(
     /// <summary>The id of the sink's topic; null if it is not known.</summary>
     public Guid? TopicId { get; init; }
 
+    /// <summary>How long a partition without records keeps windows open; null for ever, as up to 0.4.0.</summary>
+    public TimeSpan? IdleTimeout { get; init; }
+
     public ViewOptions ToOptions() =>
         new(topic => Partitions.GetValueOrDefault(topic, 1), Grace) { MovesKeys = MovesKeys };
 }

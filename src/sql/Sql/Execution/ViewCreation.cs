@@ -24,6 +24,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         create = create with { Query = properties.Query };
         var partitions = new Dictionary<string, int>();
         var options = new ViewOptions(GetPartitionCount, properties.Grace) { MovesKeys = !create.IsMaterializedView };
+        var idleTimeout = properties.IdleTimeout;
         var planned = PlanView(create, options);
         if (create.IsTable is { } isTable && isTable != planned.Plan.IsTable)
         {
@@ -58,7 +59,10 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         return new AddQuery(null, QueryPlanner.SelectStar, sink, CreatesSink: true, OrReplace: false, settings)
         {
             View = new SavedView(
-                create.Query, options.Grace, options.MovesKeys, partitions, sources.ConvertAll(source => source.Name)),
+                create.Query, options.Grace, options.MovesKeys, partitions, sources.ConvertAll(source => source.Name))
+            {
+                IdleTimeout = idleTimeout,
+            },
             PlannedView = (planned, topology),
             Expected = sources.ToDictionary(source => source.Name, source => source.Schema),
             AdoptedSettings = isNewTopic ? null : topicSettings,

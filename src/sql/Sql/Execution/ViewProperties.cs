@@ -10,11 +10,14 @@ internal sealed partial class ViewProperties
     public const string GracePeriod = "GRACE_PERIOD";
     public const string TimeZone = "TIME_ZONE";
 
+    private const string Idle = "IDLE_TIMEOUT";
     private const string Retention = "RETENTION_MS";
     private const long MaxGraceMs = 36_500 * TimeSpan.MillisecondsPerDay;
 
+    private static readonly TimeSpan DefaultIdleTimeout = TimeSpan.FromMinutes(5);
+
     private static readonly string[] MaterializedViewProperties =
-        [GracePeriod, "KAFKA_TOPIC", "PARTITIONS", "REPLICAS", Retention, TimeZone];
+        [GracePeriod, Idle, "KAFKA_TOPIC", "PARTITIONS", "REPLICAS", Retention, TimeZone];
     private static readonly string[] StreamAndTableProperties =
         [.. MaterializedViewProperties, "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "VALUE_SCHEMA_FULL_NAME"];
 
@@ -35,7 +38,8 @@ internal sealed partial class ViewProperties
         }
 
         Common = new SourceProperties(
-            create.Properties.Where(property => property.Key.ToUpperInvariant() is not (GracePeriod or TimeZone))
+            create.Properties
+                .Where(property => property.Key.ToUpperInvariant() is not (GracePeriod or Idle or TimeZone))
                 .ToDictionary(StringComparer.OrdinalIgnoreCase));
     }
 
@@ -44,26 +48,26 @@ internal sealed partial class ViewProperties
 
     /// <summary>The grace period for late records; null for no limit.</summary>
     /// <exception cref="SqlException">The value is not a duration.</exception>
-    public TimeSpan? Grace
+    public TimeSpan? Grace => GetDuration(GracePeriod);
+
+    /// <summary>How long a partition without records keeps windows open; null for ever.</summary>
+    /// <exception cref="SqlException">The value is not a duration, or the view has no grace period.</exception>
+    public TimeSpan? IdleTimeout
     {
         get
         {
-            if (GetText(GracePeriod) is not { } text)
+            if (Grace is null && GetText(Idle) is not null)
+            {
+                throw SqlError.Of(
+                    SqlError.InvalidParameterValue, $"{Idle} needs a {GracePeriod}, without which no window closes.");
+            }
+
+            if (Grace is null || "never".Equals(GetText(Idle), StringComparison.OrdinalIgnoreCase))
             {
                 return null;
             }
 
-            var match = Duration().Match(text);
-            if (!match.Success)
-            {
-                throw SqlError.Of(
-                    SqlError.InvalidParameterValue,
-                    $"{GracePeriod} takes a duration such as '10 seconds', and not '{text}'.");
-            }
-
-            var counts = match.Groups["count"].Captures;
-            var units = match.Groups["unit"].Captures;
-            return TimeSpan.FromMilliseconds(counts.Zip(units, ToMilliseconds).Sum());
+            return GetDuration(Idle) ?? DefaultIdleTimeout;
         }
     }
 
@@ -151,7 +155,7 @@ internal sealed partial class ViewProperties
         return sink with { ValueFormat = valueFormat, ValueSchema = Common.ValueSchema };
     }
 
-    private static long ToMilliseconds(Capture count, Capture unit)
+    private static long ToMilliseconds(string name, Capture count, Capture unit)
     {
         var unitMs = unit.Value.ToUpperInvariant().TrimEnd('S') switch
         {
@@ -164,11 +168,29 @@ internal sealed partial class ViewProperties
         var durationMs = int.Parse(count.ValueSpan, CultureInfo.InvariantCulture) * unitMs;
         if (durationMs > MaxGraceMs)
         {
-            throw SqlError.Of(
-                SqlError.InvalidParameterValue, $"{GracePeriod} is at most 36500 days. Leave it out for no limit.");
+            throw SqlError.Of(SqlError.InvalidParameterValue, $"{name} is at most 36500 days.");
         }
 
         return durationMs;
+    }
+
+    private TimeSpan? GetDuration(string name)
+    {
+        if (GetText(name) is not { } text)
+        {
+            return null;
+        }
+
+        var match = Duration().Match(text);
+        if (!match.Success)
+        {
+            throw SqlError.Of(
+                SqlError.InvalidParameterValue, $"{name} takes a duration such as '10 seconds', and not '{text}'.");
+        }
+
+        var counts = match.Groups["count"].Captures;
+        var units = match.Groups["unit"].Captures;
+        return TimeSpan.FromMilliseconds(counts.Zip(units, (count, unit) => ToMilliseconds(name, count, unit)).Sum());
     }
 
     private string? GetText(string name) =>

@@ -19,7 +19,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 /// </remarks>
 public sealed class SavedViewTests
 {
-    private const string NewestPlanFile = "1.jsonl";
+    private const string NewestPlanFile = "2.jsonl";
 
     private static readonly string Folder = Checkout.PathOf("tests/sql/Sql.Integration.Tests/ServerApi/Plans/Views");
     private static readonly JsonSerializerOptions Readable = new()
