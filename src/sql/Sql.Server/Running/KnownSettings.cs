@@ -71,6 +71,7 @@ internal static class KnownSettings
         "ksql.query.pull.max.rows.held",
         "ksql.query.pull.range.scan.enabled",
         "ksql.query.pull.table.scan.enabled",
+        "ksql.timestamp.after.max.ms",
         "ksql.timestamp.throw.on.invalid",
     ];
 

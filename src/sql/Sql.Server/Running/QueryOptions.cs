@@ -53,6 +53,7 @@ internal static class QueryOptions
             return Of(WithViewGuarantee(plan.Settings), logs) with
             {
                 EmitsEagerly = false,
+                IdlePartitionTimeout = plan.View.IdleTimeout,
                 Tables = FindTableStoresByTopic(plan.Topology),
             };
         }
@@ -91,6 +92,7 @@ internal static class QueryOptions
         Producer = GetProducerOptions(settings),
         HasGivenTransactionTimeout = FindPositiveInteger(settings, "transaction.timeout.ms") is not null,
         MaxTaskIdle = GetMaxTaskIdle(settings),
+        MaxTimeAhead = FindPositiveInteger(settings, "ksql.timestamp.after.max.ms") * TimeSpan.FromMilliseconds(1),
         ReplicationFactor = FindPositiveInteger(settings, "replication.factor"),
         PurgeInterval = FindInterval(settings, Purge, MaxPurgeInterval) ?? Defaults.PurgeInterval,
         // Read only committed records. Otherwise another query's uncommitted results would count twice if that query
