@@ -84,7 +84,22 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
             return null;
         }
 
-        return _timeColumn.Read(new Record<SqlKey, object?[]>(null, columns, record.Timestamp), partitionTime);
+        var time = _timeColumn.Read(new Record<SqlKey, object?[]>(null, columns, record.Timestamp), partitionTime);
+
+        // Brokers reject such a timestamp, so one row would stop the view. The row itself keeps its time.
+        return IsFutureOutlier(time, partitionTime) ? null : time;
+    }
+
+    /// <summary>Whether a time is more than an hour ahead of the clock, unlike the earlier ones.</summary>
+    private static bool IsFutureOutlier(DateTimeOffset time, DateTimeOffset partitionTime)
+    {
+        if (time <= partitionTime || partitionTime < DateTimeOffset.UnixEpoch)
+        {
+            return false;
+        }
+
+        var latestAccepted = DateTimeOffset.UtcNow.AddHours(1);
+        return time > latestAccepted && partitionTime <= latestAccepted;
     }
 
     private static RowFormat CreateValueFormat(Source source, ViewContext context)
