@@ -21,4 +21,7 @@ internal interface ICatalogHost
     /// </summary>
     /// <returns>Only the topics that exist and are visible to the user.</returns>
     Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(IReadOnlyCollection<string> topics);
+
+    /// <summary>The persistent queries that are visible to the user. A host that runs none has none.</summary>
+    Task<IReadOnlyList<QuerySummary>> ListQueriesAsync() => Task.FromResult<IReadOnlyList<QuerySummary>>([]);
 }

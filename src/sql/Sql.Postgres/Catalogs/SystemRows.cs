@@ -39,6 +39,7 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
             "pg_description" => RelationRows.Descriptions(catalog, await catalog.ListAsync()),
             "pg_views" => RelationRows.Views(await catalog.ListAsync()),
             "pg_tables" => RelationRows.Tables(await catalog.ListAsync()),
+            "milena_queries" => (await catalog.Host.ListQueriesAsync()).Select(query => query.ToCells()),
             "columns" =>
                 InformationRows.Columns(catalog, await catalog.DescribeAsync(await ListMatchingRelationsAsync())),
             "tables" => InformationRows.Tables(catalog, await catalog.ListAsync()),
