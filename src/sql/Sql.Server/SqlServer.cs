@@ -75,6 +75,10 @@ public sealed class SqlServer : IAsyncDisposable
     /// <summary>The number of entries that the processing log could not write.</summary>
     public long CountLostLogEntries() => _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result.LostLogEntries : 0;
 
+    /// <summary>Says in a clause which statement this server cannot apply, and why; null if there is none.</summary>
+    public string? FindHeldStatement() =>
+        _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result.HeldStatement?.ToString() : null;
+
     /// <summary>
     /// Adds the listener of another protocol. The server stops it together with the HTTP interface, before the queries.
     /// </summary>

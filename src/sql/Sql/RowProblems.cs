@@ -6,7 +6,14 @@ namespace Milena.Sql;
 /// <summary>What went wrong with one row.</summary>
 /// <param name="Drop">Why the row is dropped, without any of its values; null if the row is kept.</param>
 /// <param name="Error">The failure of an expression, if there is one. It may quote values.</param>
-internal sealed record RowProblem(DropCause? Drop, Exception? Error, object?[]? Row);
+internal sealed record RowProblem(DropCause? Drop, Exception? Error, object?[]? Row)
+{
+    /// <summary>Whether the record was read, and one of the query's expressions has failed or is null.</summary>
+    public bool IsOfExpression { get; init; }
+
+    /// <summary>The expression that has failed; null if it is not known.</summary>
+    public Expression? Expression { get; init; }
+}
 
 /// <summary>Reports what goes wrong with single rows, such as an expression that fails and becomes null.</summary>
 /// <remarks>
@@ -29,7 +36,7 @@ internal static class RowProblems
     public static void ReportFailure(Exception error, object?[] row, Expression? expression)
     {
         _failure = new Failure(error, row, expression);
-        Report(new RowProblem(null, error, row));
+        Report(new RowProblem(null, error, row) { IsOfExpression = true, Expression = expression });
     }
 
     /// <summary>
@@ -50,17 +57,20 @@ internal static class RowProblems
         }
 
         _failure = null;
-        var cause =
-            new DropCause("an expression cannot be computed", FormatColumnNames(failure.Expression ?? expression));
-        return new RowProblem(cause, failure.Error, row);
+        var cause = DescribeFailure(failure.Expression ?? expression);
+        return new RowProblem(cause, failure.Error, row) { IsOfExpression = true };
     }
+
+    /// <param name="expression">Null if it is not known.</param>
+    public static DropCause DescribeFailure(Expression? expression) =>
+        new("an expression cannot be computed", FormatColumnNames(expression));
 
     /// <summary>Reports a row that is left out because an expression has no value for it.</summary>
     public static void ReportDroppedRow(string cause, Expression expression, object?[]? row)
     {
         var drop = new DropCause(cause, FormatColumnNames(expression));
         var failure = TakeFailure(row, expression);
-        Report(new RowProblem(drop, failure?.Error, row));
+        Report(new RowProblem(drop, failure?.Error, row) { IsOfExpression = true });
     }
 
     /// <summary>Passes a problem to the listener. Does nothing for null.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Milena.Platform;
@@ -7,7 +8,7 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>Warns an HTTP client that its query has dropped records, or reads outdated rows.</summary>
+/// <summary>Warns an HTTP client that its query has dropped records, or reads wrong or outdated rows.</summary>
 /// <remarks>
 /// ksqlDB's Java client treats any unknown object in the row stream as an error. Warnings are therefore written into
 /// the stream only if the client opts in with a request header.
@@ -18,22 +19,40 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped, Rea
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private const string RequestHeader = "Milena-Warnings";
+    private const string WarningHeader = "Milena-Warning";
     private const string CountHeader = "Milena-Dropped-Records";
 
+    private string? _sentWarning;
     private long _sentTotal;
     private long _sentAt;
 
     /// <summary>Whether the client has opted in to warnings in the row stream.</summary>
-    public bool AreEnabled { get; } = context.Request.Headers[RequestHeader] == "true";
+    /// <remarks>A browser cannot set the headers of a WebSocket, so a parameter does the same.</remarks>
+    public bool AreEnabled { get; } =
+        context.Request.Headers[RequestHeader] == "true" || context.Request.Query["warnings"] == "true";
 
     /// <summary>
-    /// Whether a warning should be written now, because more records were dropped since the last warning.
+    /// Whether a warning should be written now, because there is news since the last warning.
     /// </summary>
     /// <param name="isLast">Whether the query has ended.</param>
     public bool IsDue(bool isLast)
     {
-        var hasNews = dropped.Total > _sentTotal || (access.Warning is not null && _sentAt == 0);
-        if (!AreEnabled || !hasNews)
+        if (!AreEnabled)
+        {
+            return false;
+        }
+
+        if (access.Warning is not { } warning)
+        {
+            // A problem that returns is news again.
+            _sentWarning = null;
+        }
+        else if (warning != _sentWarning)
+        {
+            return true;
+        }
+
+        if (dropped.Total <= _sentTotal)
         {
             return false;
         }
@@ -46,26 +65,88 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped, Rea
     public void Write(Utf8JsonWriter writer)
     {
         var report = dropped.Report();
+        _sentWarning = access.Warning;
         _sentTotal = report.Total;
         _sentAt = Stopwatch.GetTimestamp();
         writer.WriteStartObject();
-        writer.WriteString("warning", access.FormatWarnings(report));
+        writer.WriteString("warning", access.FormatWarnings(report) ?? "The earlier warning no longer holds.");
         writer.WriteNumber(DropJson.Member, report.Total);
         writer.WriteEndObject();
     }
 
-    /// <summary>Puts the count so far into a header, or into a trailer if the response has begun.</summary>
+    /// <summary>Passes the rows on, and sends the warnings that are due before a row or while it is awaited.</summary>
+    public async IAsyncEnumerable<ResultRow> InterleaveAsync(
+        IAsyncEnumerable<ResultRow> rows,
+        Func<Action<Utf8JsonWriter>, ValueTask> send,
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        await using var source = rows.GetAsyncEnumerator(ending.Token);
+        var next = source.MoveNextAsync().AsTask();
+        try
+        {
+            while (await AwaitRowAsync(next, send))
+            {
+                yield return source.Current;
+                next = source.MoveNextAsync().AsTask();
+            }
+        }
+        finally
+        {
+            // The enumerator can be disposed only when no row is being computed.
+            await ending.CancelAsync();
+            await ((Task)next).ConfigureAwait(ServiceThreads.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Puts the count and the warning into headers, or into trailers if the response has begun.</summary>
     public void WriteCount()
     {
-        var response = context.Response;
-        var total = dropped.Total;
-        if (total > 0 && !response.HasStarted)
+        if (dropped.Total > 0)
         {
-            response.Headers[CountHeader] = total.ToString(CultureInfo.InvariantCulture);
+            WriteHeader(CountHeader, dropped.Total.ToString(CultureInfo.InvariantCulture));
         }
-        else if (total > 0 && response.SupportsTrailers())
+
+        if (access.Warning is { } warning)
         {
-            response.AppendTrailer(CountHeader, total.ToString(CultureInfo.InvariantCulture));
+            // A header takes only printable ASCII, and names may have any character.
+            WriteHeader(WarningHeader, string.Concat(warning.Select(ToPrintable)));
+        }
+    }
+
+    private static char ToPrintable(char letter) => letter is >= ' ' and <= '~' ? letter : '?';
+
+    private async ValueTask<bool> AwaitRowAsync(Task<bool> next, Func<Action<Utf8JsonWriter>, ValueTask> send)
+    {
+        while (AreEnabled)
+        {
+            await ((Task)next).WaitAsync(Interval, CancellationToken.None)
+                .ConfigureAwait(ServiceThreads.SuppressThrowing);
+            if (IsDue(isLast: false))
+            {
+                access.Check();
+                await send(Write);
+            }
+
+            if (next.IsCompleted)
+            {
+                break;
+            }
+        }
+
+        return await next;
+    }
+
+    private void WriteHeader(string name, string value)
+    {
+        var response = context.Response;
+        if (!response.HasStarted)
+        {
+            response.Headers[name] = value;
+        }
+        else if (response.SupportsTrailers())
+        {
+            response.AppendTrailer(name, value);
         }
     }
 }

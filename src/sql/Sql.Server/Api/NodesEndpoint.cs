@@ -87,6 +87,7 @@ internal static class NodesEndpoint
         var host = report.Host ?? throw CreateMissingHostError("ksqlHost");
         var lags = report.Lags ?? throw new ApiException(
             ApiException.BadRequest, "The request has no lags. They are the member \"hostStoreLags\" of the body.");
+        node.Notices.StoreNotices(report.FailedQueries ?? []);
         await node.Lags.StoreReportAsync(host, lags, context.RequestAborted);
         await RespondOkAsync(context);
     }

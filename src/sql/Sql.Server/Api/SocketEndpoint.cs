@@ -49,7 +49,7 @@ internal static class SocketEndpoint
                 () => QueryEndpoint.StartQueryAsync(
                     node, request?.Text, request?.Settings ?? [], context.Rights(), ending.Token),
                 ending.Token);
-            await SendRowsAsync(socket, stream, ending.Token);
+            await SendRowsAsync(socket, stream, new DropWarnings(context, stream.Dropped, stream.Access), ending.Token);
             await SendCloseFrameAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
@@ -74,12 +74,15 @@ internal static class SocketEndpoint
         await AwaitCloseHandshakeAsync(listening, ending);
     }
 
-    private static async Task SendRowsAsync(WebSocket socket, RowStream stream, CancellationToken cancellation)
+    private static async Task SendRowsAsync(
+        WebSocket socket, RowStream stream, DropWarnings warnings, CancellationToken cancellation)
     {
         await SendJsonAsync(socket, writer => WriteColumns(writer, stream), cancellation);
         var encoding = new RowEncoding(stream.Columns.Select(column => column.Type));
         var count = 0L;
-        await foreach (var row in stream.Rows.WithCancellation(cancellation))
+        var rows =
+            warnings.InterleaveAsync(stream.Rows, write => SendJsonAsync(socket, write, cancellation), cancellation);
+        await foreach (var row in rows)
         {
             encoding.Reserve(row.Values);
             await SendJsonAsync(socket, writer => ResponseFormat.Objects.WriteRow(writer, stream, row), cancellation);
@@ -90,7 +93,7 @@ internal static class SocketEndpoint
             }
         }
 
-        if (stream.FinalWarning is { } warning)
+        if ((stream.FinalWarning ?? stream.Access.Warning) is { } warning)
         {
             await SendJsonAsync(socket, ResponseFormat.Objects.FinalMessage(warning)!, cancellation);
         }

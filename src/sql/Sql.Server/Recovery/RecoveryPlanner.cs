@@ -92,7 +92,8 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
     /// <exception cref="SqlException">The step would not continue the query.</exception>
     public async Task<RecoverQuery> CreateStepAsync(RecoveryChoice choice, CancellationToken cancellation)
     {
-        if (_query.Problem is null && !_query.IsRebuildable)
+        var acceptsDrops = choice != RecoveryChoice.Rebuild && check.Drops.AreResultsWrong;
+        if (_query.Problem is null && !_query.IsRebuildable && !acceptsDrops)
         {
             throw new SqlException($"The query {_query.Id} has no state. Use RESUME without REBUILD or KEEP STATE.");
         }
@@ -131,7 +132,7 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
         };
     }
 
-    private static string FormatResume(Plan query) =>
+    public static string FormatResume(Plan query) =>
         $"RESUME `{query.Id.Replace("`", "``", StringComparison.Ordinal)}`";
 
     private LogMark CreateKeptMark(MarkedLog log)

@@ -1,32 +1,64 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Running;
+using Milena.Sql.Server.Status;
 
 namespace Milena.Sql.Server.Recovery;
 
-/// <summary>Tells the reader of a view or table that its rows are incomplete or out of date.</summary>
-/// <remarks>Messages name only what the statement reads, because the user may not see what feeds it.</remarks>
-/// <param name="checkTimeout">How long a reader waits for a starting query to check its state.</param>
+/// <summary>Tells the reader of a view or table that its rows are incomplete, wrong or out of date.</summary>
+/// <param name="checkTimeout">How long a reader waits for a starting query to check its state, and to catch up.</param>
 internal sealed class ResultStatus(
-    SharedCatalog catalog, IReadOnlyDictionary<string, PersistentQuery> running, TimeSpan checkTimeout)
+    SharedCatalog catalog,
+    IReadOnlyDictionary<string, PersistentQuery> running,
+    QueryHealth health,
+    TimeSpan checkTimeout)
 {
+    private static readonly TimeSpan FollowInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Whether a source has the rows of a view or table whose query was terminated.</summary>
+    public static bool IsAbandoned(Source source, Catalog catalog)
+    {
+        var isComputed = source.IsMaintained || (source.IsTable && catalog.MadeOf.ContainsKey(source.Name));
+        return isComputed && !catalog.Queries.Any(query => query.Sink.Topic == source.Topic);
+    }
+
     /// <summary>Makes a pull query fail if it overlaps a rebuild, and sets <see cref="ReadAccess.Warning"/>.</summary>
     public IAsyncEnumerable<T> Guard<T>(IAsyncEnumerable<T> rows, ReadAccess access) =>
-        FindWriters(access).Count == 0 ? rows : GuardRowsAsync(rows, access);
+        ReadsResults(access) ? GuardRowsAsync(rows, access) : rows;
 
-    /// <returns>Null if nothing is known against the rows.</returns>
-    public string? FindWarning(ReadAccess access)
+    /// <summary>Sets <see cref="ReadAccess.Warning"/> of a push query, and updates it while the query runs.</summary>
+    public async Task<RowStream> FollowAsync(RowStream changes, CancellationToken cancellation)
     {
-        if (FindWriters(access).Find(writer => ListInstances(writer).Any(IsHalted)) is not { } halted)
+        var access = changes.Access;
+        if (!ReadsResults(access))
+        {
+            return changes;
+        }
+
+        var warnings = await FindWarningsAsync(access, waitsSince: null, cancellation);
+        access.Warning = warnings.Text;
+        return changes with { Rows = FollowRowsAsync(changes.Rows, access, warnings, CancellationToken.None) };
+    }
+
+    /// <summary>Notes that a view and the views that it reads have just caught up.</summary>
+    /// <returns>What is still wrong with the view; null for nothing.</returns>
+    public async Task<string?> CheckRefreshedAsync(string view, UserPermissions rights, CancellationToken cancellation)
+    {
+        if (catalog.Queries.FirstOrDefault(query => query.Sink.Name == view) is not { } writer)
         {
             return null;
         }
 
-        return $"The rows of {halted.Sink.Name} may be out of date: its query, or one that feeds it, has failed or "
-            + "waits. SHOW QUERIES EXTENDED has the details.";
-    }
+        foreach (var query in catalog.FindUpstream(writer).Append(writer).Where(query => query.View is not null))
+        {
+            health.MarkCaughtUp(query);
+        }
 
-    private static bool IsHalted(PersistentQuery query) => query.HasFailed || query.Guard.Health is not null;
+        var warnings = await FindWarningsAsync(new(rights, writer.Sink.Topic), waitsSince: null, cancellation);
+        return warnings.Text;
+    }
 
     private static void ThrowIfRebuilt(Plan? writer)
     {
@@ -39,21 +71,70 @@ internal sealed class ResultStatus(
         }
     }
 
+    private bool ReadsResults(ReadAccess access) => FindWriters(access).Count > 0 || FindAbandoned(access.Topics).Any();
+
     private List<Plan> FindWriters(ReadAccess access) =>
         [.. catalog.Queries.Where(query => query.IsCumulative && access.Topics.Contains(query.Sink.Topic))];
 
-    private IEnumerable<PersistentQuery> ListInstances(Plan writer) => catalog.FindUpstream(writer)
-        .Append(writer)
-        .Select(query => running.GetValueOrDefault(query.Id))
-        .OfType<PersistentQuery>();
+    private IEnumerable<Source> FindAbandoned(IReadOnlyList<string> topics)
+    {
+        var current = catalog.Current;
+        return current.Sources.Values.Where(source => topics.Contains(source.Topic) && IsAbandoned(source, current));
+    }
+
+    /// <param name="waitsSince">When a reader that waits for new views began; null for one that does not wait.</param>
+    private async ValueTask<ResultWarnings> FindWarningsAsync(
+        ReadAccess access, long? waitsSince, CancellationToken cancellation)
+    {
+        var warnings = new ResultWarnings(access.Rights);
+        foreach (var source in FindAbandoned(access.Topics))
+        {
+            warnings.AddStaleness(source, Staleness.Terminated, isUpstream: false);
+        }
+
+        foreach (var writer in FindWriters(access))
+        {
+            await AddChainAsync(warnings, writer, waitsSince, cancellation);
+        }
+
+        return warnings;
+    }
+
+    private async ValueTask AddChainAsync(
+        ResultWarnings warnings, Plan writer, long? waitsSince, CancellationToken cancellation)
+    {
+        // The queries furthest upstream come first: their problems cause those of the others.
+        var chain = catalog.FindUpstream(writer).Prepend(writer).Reverse().ToList();
+        if (FindAbandoned([.. chain.SelectMany(query => query.Sources).Select(source => source.Topic)]).Any())
+        {
+            warnings.AddStaleness(writer.Sink, Staleness.Terminated, isUpstream: true);
+        }
+
+        foreach (var query in chain)
+        {
+            TimeSpan? timeout = waitsSince is { } since ? checkTimeout - Stopwatch.GetElapsedTime(since) : null;
+            warnings.AddCondition(writer.Sink, await health.CheckAsync(query, timeout, cancellation));
+        }
+
+        if (waitsSince is not null && IsChecking(writer))
+        {
+            warnings.AddStaleness(writer.Sink, Staleness.Starting, isUpstream: false);
+        }
+
+        if (catalog.HeldStatement is not null)
+        {
+            warnings.AddHeldStatement(writer.Sink);
+        }
+    }
 
     private async IAsyncEnumerable<T> GuardRowsAsync<T>(
         IAsyncEnumerable<T> rows, ReadAccess access, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        var uncheckedWarning = await WaitForChecksAsync(access, cancellation);
+        var startedAt = Stopwatch.GetTimestamp();
+        await WaitForChecksAsync(access, cancellation);
         var writers = FindWriters(access);
         ThrowIfRebuilt(writers.Find(writer => writer.Rebuild is not null));
-        access.Warning = FindWarning(access) ?? uncheckedWarning;
+        access.Warning = (await FindWarningsAsync(access, startedAt, cancellation)).Text;
         await foreach (var row in rows.WithCancellation(cancellation))
         {
             yield return row;
@@ -62,30 +143,62 @@ internal sealed class ResultStatus(
         ThrowIfRebuilt(writers.Find(HasChangedGroup));
     }
 
+    private async IAsyncEnumerable<ResultRow> FollowRowsAsync(
+        IAsyncEnumerable<ResultRow> rows,
+        ReadAccess access,
+        ResultWarnings first,
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var updating = UpdateWarningAsync(access, first, ending.Token);
+        try
+        {
+            await foreach (var row in rows.WithCancellation(cancellation))
+            {
+                yield return row;
+            }
+        }
+        finally
+        {
+            await ending.CancelAsync();
+            await updating.ConfigureAwait(ServiceThreads.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Changes the warning only for a new kind of problem, so that a growing count floods no client.</summary>
+    private async Task UpdateWarningAsync(ReadAccess access, ResultWarnings shown, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            await Task.Delay(FollowInterval, cancellation);
+            var warnings = await FindWarningsAsync(access, waitsSince: null, cancellation);
+            if (!warnings.HasSameKinds(shown))
+            {
+                access.Warning = warnings.Text;
+                shown = warnings;
+            }
+        }
+    }
+
     private bool HasChangedGroup(Plan writer) =>
         catalog.Queries.Any(query => query.Id == writer.Id && query.Group != writer.Group);
 
-    /// <returns>A warning if a check takes too long.</returns>
-    private async ValueTask<string?> WaitForChecksAsync(ReadAccess access, CancellationToken cancellation)
+    private bool IsChecking(Plan query) => running.GetValueOrDefault(query.Id) is { IsChecking: true };
+
+    private async ValueTask WaitForChecksAsync(ReadAccess access, CancellationToken cancellation)
     {
-        if (FindUnchecked() is not { } writer)
+        if (AreAllChecked())
         {
-            return null;
+            return;
         }
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(checkTimeout);
-        try
-        {
-            await catalog.WhenAsync(() => FindUnchecked() is null, limit.Token);
-            return null;
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            return $"The rows of {writer.Sink.Name} may be out of date: its query has not started yet.";
-        }
 
-        Plan? FindUnchecked() =>
-            FindWriters(access).Find(query => running.GetValueOrDefault(query.Id) is { IsChecking: true });
+        // After the timeout, the reader gets a warning.
+        await catalog.WhenAsync(AreAllChecked, limit.Token).ConfigureAwait(ServiceThreads.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+
+        bool AreAllChecked() => !FindWriters(access).Exists(IsChecking);
     }
 }

@@ -3,6 +3,7 @@ using Milena.Client;
 using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Commands;
+using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Recovery;
 
@@ -13,7 +14,12 @@ internal sealed class SharedCatalog(Func<Catalog> getCatalog, SharedTopic? comma
     /// <summary>Signals that a statement was applied, or that a query's status has changed on this node.</summary>
     public ChangeSignal Changes { get; } = new();
 
+    public Catalog Current => getCatalog();
+
     public IReadOnlyList<Plan> Queries => getCatalog().Queries;
+
+    /// <summary>The statement that keeps this catalog behind those of other nodes; null if there is none.</summary>
+    public HeldStatement? HeldStatement { get; set; }
 
     public bool CanRecover => commandTopic is not null;
 

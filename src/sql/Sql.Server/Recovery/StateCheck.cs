@@ -3,6 +3,7 @@ using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Mirroring;
 using Milena.Sql.Server.Running;
+using Milena.Sql.Server.Status;
 using Milena.Streams;
 
 namespace Milena.Sql.Server.Recovery;
@@ -30,6 +31,8 @@ internal sealed class StateCheck(
     public IReadOnlyDictionary<TopicPartition, long> LogStarts => logStarts;
 
     public bool HasOffsets => committed.Count > 0;
+
+    public DropTotals Drops => DropTotals.Read(committed, query);
 
     public MarkedLog? Sink => logs.GetValueOrDefault(query.Sink.Topic);
 

@@ -61,6 +61,8 @@ internal sealed partial class LagReports(
         SupervisedLoop.Restarts((error, _) => NotPublished(logger, error.Message))
             .Start(() => ReportPeriodicallyAsync(stopping), stopping);
 
+    public LagReport CreateReport() => new(self, GetLags(self));
+
     private static PartitionLags ToPartitionLags(IEnumerable<RestoreProgress> partitions)
     {
         var lags = new Dictionary<string, Lag>();
@@ -104,7 +106,13 @@ internal sealed record Heartbeat(
 /// <param name="Host">The address of the sending node, as <c>host:port</c>.</param>
 internal sealed record LagReport(
     [property: JsonPropertyName("ksqlHost")] string? Host,
-    [property: JsonPropertyName("hostStoreLags")] StoreLags? Lags);
+    [property: JsonPropertyName("hostStoreLags")] StoreLags? Lags)
+{
+    /// <summary>The ids of queries that have just failed. Nodes of release 0.4.0 ignore the member.</summary>
+    [JsonPropertyName("failedQueries")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? FailedQueries { get; init; }
+}
 
 /// <param name="Stores">By query and store, as <c>query#store</c>.</param>
 internal sealed record StoreLags(

@@ -129,11 +129,25 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
         return responses.Where(response => response.IsAlive).Select(response => response.Node).ToHashSet();
     }
 
+    /// <summary>Lists the other members of the queries' groups. A group in a rebalance shows none.</summary>
+    /// <exception cref="ClientException">The cluster does not respond.</exception>
+    public async Task<IReadOnlyList<string>> ListMembersAsync(
+        IReadOnlyList<Plan> queries, CancellationToken cancellation)
+    {
+        var groups =
+            await client.Admin.DescribeGroupsAsync(queries.Select(options.GroupOf), cancellation: cancellation);
+        var addresses = groups.Values.Values.SelectMany(group => group.Members)
+            .Select(member => StoreSecretAndGetAddress(TaskAssignor.ReadSubscriptionInfo(member.UserData)?.Address));
+        return [.. addresses.OfType<string>().Except([self])];
+    }
+
     /// <summary>Sends this node's lag report to all known nodes.</summary>
     public Task ReportAsync(LagReport report, CancellationToken cancellation) =>
+        ReportAsync(PeerAssignments.Keys, report, cancellation);
+
+    public Task ReportAsync(IEnumerable<string> nodes, LagReport report, CancellationToken cancellation) =>
         Task.WhenAll(
-            PeerAssignments.Keys.Select(
-                node => PostAsync(node, LagPath, report, ReportJson.Default.LagReport, cancellation)));
+            nodes.Select(node => PostAsync(node, LagPath, report, ReportJson.Default.LagReport, cancellation)));
 
     /// <summary>The <see cref="TopicStatistics"/> of the nodes that respond.</summary>
     public async Task<IEnumerable<IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>>> StatisticsAsync(

@@ -3,11 +3,13 @@ using Microsoft.Extensions.Logging;
 using Milena.Model;
 using Milena.Platform;
 using Milena.Sql.Execution;
+using Milena.Sql.Server.Status;
 using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
 /// <summary>Counts and logs the records that a persistent or push query drops on this node because of errors.</summary>
+/// <remarks>The tasks of a persistent query also commit what they drop, as <see cref="TaskDrops"/>.</remarks>
 /// <param name="processingLog">Receives an entry for each error; null if the processing log is disabled.</param>
 internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog, ILogger logger)
 {
@@ -24,6 +26,8 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     private readonly ProcessingLog? _log = plan.Sources.Any(source => source.Topic == processingLog?.Topic)
         ? null
         : processingLog;
+
+    private bool _hasLoggedFailure;
 
     public DropCounter Counter { get; } = new(TimeProvider.System);
 
@@ -44,12 +48,14 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
                 var record = failed.Record;
                 var cause = DropCauses.Unreadable(FindSource(record.Topic), failed.IsOfKey, failed.Error);
                 CountRecordOnce(cause, (record.TopicPartition, record.Offset), failed.Error);
+                NoteDropped(cause);
                 _log?.WriteDeserializationError(plan, failed);
             }
 
             return response;
         },
         OnDropped = OnDropped,
+        CreateNote = task => new TaskDrops(plan, task.Subtopology),
         Consumer = options.Consumer with { OnSkipped = options.Consumer.OnSkipped + OnSkipped },
         // Count only source topics; records in internal topics were already counted when they were first read.
         OnRead = (topic, count) => Counter.AddRead(FindSource(topic) is null ? 0 : count),
@@ -61,8 +67,11 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     /// <param name="task">Returns the stream task that is processing the current row.</param>
     public void ListenToRows(Func<TaskContext?> task) => RowProblems.Listen(problem =>
     {
-        // A table evaluates a row again when the row is replaced. Its problem was reported the first time.
-        if (task() is { IsOnOldValue: true })
+        NoteProblem(problem);
+
+        // A row is evaluated again when it is replaced. Its problem was reported the first time.
+        var isRemovedFromView = plan.View is not null && problem.IsOfExpression && RowCopies.Current < 0;
+        if (isRemovedFromView || task() is { IsOnOldValue: true })
         {
             return;
         }
@@ -77,6 +86,94 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         _log?.WriteProcessingError(plan, message, problem.Error, problem.Row);
     });
 
+    private static DropCause AddPosition(DropCause cause, TaskContext task)
+    {
+        if (task.Source is not var (partition, offset))
+        {
+            return cause;
+        }
+
+        return cause with { Topic = partition.Topic, Partition = partition.Partition, Offset = offset };
+    }
+
+    private static void NoteDropped(DropCause cause)
+    {
+        if (TaskContext.Current is { Note: TaskDrops drops } task)
+        {
+            drops.AddDropped(AddPosition(cause, task), task.CurrentRecord?.Key);
+        }
+    }
+
+    private static void NoteLate(DropCause cause)
+    {
+        if (TaskContext.Current is { Note: TaskDrops drops } task)
+        {
+            drops.AddLate(AddPosition(cause, task));
+        }
+    }
+
+    /// <summary>Other reasons, such as a null key, are part of what the query means.</summary>
+    private static void NoteReason(DropCause cause)
+    {
+        switch (cause.Cause)
+        {
+            case DroppedRecords.NoTableKey or DroppedRecords.AfterIdleTimeout or DroppedRecords.BehindFutureTime:
+                NoteDropped(cause);
+                break;
+            case DroppedRecords.WindowClosed or DroppedRecords.PartnersExpired or DroppedRecords.AfterGrace
+                or DroppedRecords.TooFarAhead:
+                NoteLate(cause);
+                break;
+        }
+    }
+
+    /// <summary>Names the true cause if a record is late only because another one lies far in the future.</summary>
+    private static string FindRootReason(string reason)
+    {
+        if (reason is not (DroppedRecords.WindowClosed or DroppedRecords.PartnersExpired)
+            || TaskContext.Current is not { } task)
+        {
+            return reason;
+        }
+
+        var isBehindFuture = FutureTimes.IsFarAhead(task.StreamTimeMs) && !FutureTimes.IsFarAhead(task.RecordTimeMs);
+        return isBehindFuture ? DroppedRecords.BehindFutureTime : reason;
+    }
+
+    /// <summary>A failed expression is null in ksqlDB's dialect, and an error in PostgreSQL's.</summary>
+    private void NoteProblem(RowProblem problem)
+    {
+        if (problem is { IsOfExpression: false, Drop: { } cause })
+        {
+            NoteDropped(cause);
+        }
+        else if (problem.Drop is null && plan.View is { Query.IsPostgres: true })
+        {
+            NoteFailure(problem);
+        }
+    }
+
+    private void NoteFailure(RowProblem problem)
+    {
+        if (TaskContext.Current?.Note is not TaskDrops drops)
+        {
+            return;
+        }
+
+        var cause = RowProblems.DescribeFailure(problem.Expression);
+        if (problem.Error is SqlException { State: { } state })
+        {
+            cause = cause with { Cause = $"{cause.Cause} (SQLSTATE {state})" };
+        }
+
+        drops.AddFailed(cause, RowCopies.Current);
+        if (!_hasLoggedFailure)
+        {
+            _hasLoggedFailure = true;
+            NotComputed(logger, plan.Id, cause, problem.Error?.Message);
+        }
+    }
+
     private Source? FindSource(string? topic) => plan.Sources.FirstOrDefault(source => source.Topic == topic);
 
     private void OnDropped(string reason, (TopicPartition Partition, long Offset)? position)
@@ -88,13 +185,17 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
 
         if (reason == DroppedRecords.NegativeTimestamp)
         {
-            CountRecordOnce(DropCauses.NoTime(FindSource(position?.Partition.Topic)), position, error: null);
+            var cause = DropCauses.NoTime(FindSource(position?.Partition.Topic));
+            CountRecordOnce(cause, position, error: null);
+            NoteDropped(cause);
         }
         else if (reason is not (DroppedRecords.NoForeignKey or DroppedRecords.NoKeyOrValue))
         {
             // The two excluded reasons are not errors: a null foreign key matches nothing, and a stream's record
             // without a value is not a row. JoinSide reports null keys.
-            CountRecordOnce(new DropCause(reason), position, error: null);
+            var cause = new DropCause(FindRootReason(reason));
+            CountRecordOnce(cause, position, error: null);
+            NoteReason(cause);
         }
 
         var record = "A record";
@@ -160,6 +261,11 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
             Dropped(logger, plan.Id, Counter.Report().Total, cause, detail);
         }
     }
+
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "The query {Query} takes a value that it cannot compute as null. The first: {Cause} {Detail}")]
+    private static partial void NotComputed(ILogger log, string query, DropCause cause, string? detail);
 
     [LoggerMessage(
         Level = LogLevel.Warning,

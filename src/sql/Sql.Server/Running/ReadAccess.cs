@@ -18,7 +18,12 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
 
     public ImmutableArray<string> Topics => _topics;
 
-    /// <summary>Says that the rows of a topic may be out of date. It is set before the first result.</summary>
+    public UserPermissions Rights => rights;
+
+    /// <summary>
+    /// Says that the rows of a view or table may be wrong or out of date. It is set before the first result, and may
+    /// change while a push query runs.
+    /// </summary>
     public string? Warning { get; set; }
 
     /// <summary>Joins <see cref="Warning"/> and the report of dropped records; null if there is neither.</summary>

@@ -31,7 +31,7 @@ internal sealed record RowStream(
     DropCounter Dropped,
     ReadAccess Access)
 {
-    public IAsyncEnumerable<ResultRow> Rows { get; } = Access.Guard(Rows);
+    public IAsyncEnumerable<ResultRow> Rows { get; init; } = Access.Guard(Rows);
 
     /// <summary>The warning with which a pull query ends; null for none.</summary>
     public string? FinalWarning => IsPushQuery ? null : Access.FormatWarnings(Dropped.Report());

@@ -13,10 +13,12 @@ using Milena.Sql.Functions;
 using Milena.Sql.Functions.Extensions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Entities;
 using Milena.Sql.Server.Mirroring;
 using Milena.Sql.Server.Recovery;
+using Milena.Sql.Server.Status;
 
 namespace Milena.Sql.Server.Running;
 
@@ -46,6 +48,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly Func<HttpCaller, ISchemaRegistry>? _getUserSchemaRegistry;
     private readonly CancellationTokenSource _stopping = new();
     private readonly SharedCatalog _catalog;
+    private readonly QueryHealth _health;
     private readonly ResultStatus _results;
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _submitLock = new(1, 1);
@@ -60,6 +63,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly Lock _applyLock = new();
     private readonly Task _startupTask;
     private readonly Task _lagReportLoop;
+    private readonly Task _statusLoops;
     private readonly Task _sweepLoop;
     private long _nextOffset;
     private volatile bool _hasLostStatements;
@@ -80,7 +84,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _client = client;
         _options = options;
         _logger = logs.CreateLogger("Milena.Sql");
-        var following = new FollowOptions<string>(options.CommandTopic, OnCommandRecord)
+        var following = new FollowOptions<string>(options.CommandTopic, ApplyOrHold)
         {
             Failed = (error, pause) =>
                 Waiting(_logger, Volatile.Read(ref _nextOffset), options.CommandTopic, pause, error.Message),
@@ -94,7 +98,6 @@ internal sealed partial class SqlNode : IAsyncDisposable
             : null;
         _catalog = new SharedCatalog(() => Engine!.Catalog, options.QueriesFile is null ? _commandTopic : null);
         _host = new ClusterHost(client, schemas, options, address, _processingLog, _catalog, logs);
-        _results = new ResultStatus(_catalog, _host.Queries, options.ResponseTimeout);
         Engine = new Engine(_host, options.Settings, LoadFunctions(options, _logger), PostgresViews.Instance);
         Readers = new ReaderQueries(client, _host.Writers, _processingLog, _catalog.Changes.Notify, logs);
         _reader = new PullQueryReader(client) { Memory = options.Memory, MaxCacheBytes = options.MaxColumnCacheBytes };
@@ -112,6 +115,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
             () => _host.Queries.SelectMany(query => query.Value.Restoring.Select(progress => (query.Key, progress))),
             _logger);
         _lagReportLoop = Lags.Start(_stopping.Token);
+        Notices = new FailureNotices(_catalog, _host.Queries, Peers, Lags, _logger);
+        var trackers = new QueryTrackers(client, options, _catalog, _logger, _stopping.Token);
+        _health = new QueryHealth(_host.Queries, trackers, Notices, options);
+        _results = new ResultStatus(_catalog, _host.Queries, _health, options.ResponseTimeout);
+        _statusLoops = Task.WhenAll(trackers.Start(), Notices.Start(_stopping.Token));
         _queries = new QueryView(
             address, _host, Readers, () => Engine.Catalog, Peers, client.Admin, options.FindCoordinatorProblem);
         _topics = new ClusterTopics(client);
@@ -149,6 +157,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     /// <summary>The nodes' progress in restoring the state of queries.</summary>
     public LagReports Lags { get; }
+
+    public FailureNotices Notices { get; }
+
+    /// <inheritdoc cref="SharedCatalog.HeldStatement"/>
+    public HeldStatement? HeldStatement => _catalog.HeldStatement;
 
     /// <summary>The errors of this node's failed queries that are waiting to restart, by query id.</summary>
     public IReadOnlyDictionary<string, QueryError> Failures => QueryView.FailuresOf(_host);
@@ -191,10 +204,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Statement statement, Session session, UserPermissions rights, CancellationToken cancellation)
     {
         var catalog = Engine.Catalog;
-        var userView = new UserView(_queries, _topics, rights, catalog)
-        {
-            ErrorsNeedRead = _options.GetUserPermissions is not null,
-        };
+        var userView = CreateUserView(rights, catalog);
         rights.Check(statement, catalog, Engine.Settings);
         using var userWorker = OpenUserWorker(statement, rights);
         var response =
@@ -210,6 +220,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
             await ExplainLookupsAsync(select, Engine.Functions.Dialect, session.Settings, rights, cancellation);
         var plan = explained.QueryDescription.ExecutionPlan + string.Concat(lookups.Select(line => $"{line}\n"));
         return explained with { QueryDescription = explained.QueryDescription with { ExecutionPlan = plan } };
+    }
+
+    /// <inheritdoc cref="QuerySummaries"/>
+    public Task<IReadOnlyList<QuerySummary>> SummarizeQueriesAsync(
+        UserPermissions rights, CancellationToken cancellation)
+    {
+        var catalog = Engine.Catalog;
+        return new QuerySummaries(catalog, CreateUserView(rights, catalog), _health, rights).ListAsync(cancellation);
     }
 
     /// <summary>The lines of EXPLAIN for the sources that a pull query would read through a key index.</summary>
@@ -260,8 +278,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         {
             var changes = await Readers.StartAsync(
                 select, Engine.Catalog, Engine.Settings.With(settings), rights, cancellation);
-            changes.Access.Warning = _results.FindWarning(changes.Access);
-            return changes;
+            return await _results.FollowAsync(changes, cancellation);
         }
 
         var access = new ReadAccess(rights);
@@ -341,7 +358,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
             rights.Check(refresh, Engine.Catalog, Engine.Settings);
             await new ViewRefresh(_client, Engine, _host).WaitAsync(refresh.Name, cancellation);
             return new Outcome(
-                $"table/`{refresh.Name}`/refresh", -1, Outcome.Success, $"{refresh.Name} is up to date.");
+                $"table/`{refresh.Name}`/refresh", -1, Outcome.Success, $"{refresh.Name} is up to date.")
+            {
+                Warning = await _results.CheckRefreshedAsync(refresh.Name, rights, cancellation),
+            };
         }
 
         if (_options.QueriesFile is { } file)
@@ -395,13 +415,16 @@ internal sealed partial class SqlNode : IAsyncDisposable
             var deleting = StartTopicDeletion(change, before, number);
             if (!await HasAppliedAsync(number, cancellation))
             {
-                return new Outcome(id, number, Outcome.Queued, "Statement written to command topic");
+                return new Outcome(id, number, Outcome.Queued, "Statement written to command topic")
+                {
+                    Warning = HeldStatement is { } held ? $"On this node, {held}." : null,
+                };
             }
 
             queriesStopped = Task.WhenAll(_host.StopTasks.Except(earlierStopTasks));
             await deleting.WaitAsync(cancellation);
             var outcome = GetOutcome(number);
-            var warning = Messages.FindWarning(change, before);
+            var warning = await FindWarningsAsync(change, before, outcome, cancellation);
             return outcome with { Warning = warning is null ? null : rights.Conceal(warning, before) };
         }
         catch (SqlException e) when (statement is DropSource)
@@ -423,7 +446,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await Task.WhenAll(_startupTask, _lagReportLoop, _sweepLoop);
+        await Task.WhenAll(_startupTask, _lagReportLoop, _statusLoops, _sweepLoop);
         _ready.TrySetCanceled();
         await Task.WhenAll(_topicDeletions.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _commandTopic.DisposeAsync();
@@ -460,6 +483,24 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
 
         return new SqlException($"{statement.GetType().Name} is not supported yet.");
+    }
+
+    private UserView CreateUserView(UserPermissions rights, Catalog catalog) =>
+        new(_queries, _topics, rights, catalog) { ErrorsNeedRead = _options.GetUserPermissions is not null };
+
+    /// <returns>One warning on each line; null for none.</returns>
+    private async Task<string?> FindWarningsAsync(
+        Change change, Catalog before, Outcome outcome, CancellationToken cancellation)
+    {
+        var warning = Messages.FindWarning(change, before);
+        if (change is not AddQuery query || outcome.Status != Outcome.Success)
+        {
+            return warning;
+        }
+
+        var expiry = await new ExpiryWarning(_client, Engine, _reader, _logger)
+            .FindAsync(query, _options.ResponseTimeout, cancellation);
+        return expiry is null ? warning : $"{warning}\n{expiry}".TrimStart();
     }
 
     /// <returns>Null if the statement has nothing to change.</returns>
@@ -614,6 +655,20 @@ internal sealed partial class SqlNode : IAsyncDisposable
         catch (Exception e) when (e is SqlException or ClientException && !FailureClassifier.IsTransient(e))
         {
             _processingLog.LogSetupFailure(e);
+        }
+    }
+
+    private void ApplyOrHold(ConsumedRecord<string, byte[]> record)
+    {
+        try
+        {
+            OnCommandRecord(record);
+            _catalog.HeldStatement = null;
+        }
+        catch (Exception e)
+        {
+            _catalog.HeldStatement = new HeldStatement(record.Offset, e);
+            throw;
         }
     }
 

@@ -66,6 +66,9 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     /// <summary>Whether ksqlDB has created the query in this cluster.</summary>
     public bool IsTakenOver { get; init; }
 
+    /// <summary>When a user last accepted the results with what they lack, by KEEP STATE; null for never.</summary>
+    public DateTimeOffset? AcceptedAt { get; init; }
+
     /// <summary>Null unless the query is being rebuilt.</summary>
     public Rebuild? Rebuild { get; init; }
 

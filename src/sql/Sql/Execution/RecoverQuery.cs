@@ -44,7 +44,7 @@ internal sealed record RecoverQuery(string Id, string Group, RecoveryStep Step) 
             },
             RecoveryStep.Cleared => marked with { Rebuild = query.Rebuild! with { IsCleared = true } },
             RecoveryStep.CaughtUp => marked with { Rebuild = null },
-            _ => marked,
+            _ => marked with { AcceptedAt = WrittenAt },
         };
     }
 
