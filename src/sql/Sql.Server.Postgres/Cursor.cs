@@ -29,7 +29,7 @@ internal sealed class Cursor(
     private Task<bool>? _moveNext;
     private bool _isClosed;
     private long _warnedTotal;
-    private bool _hasWarned;
+    private string? _sentWarning;
 
     public IReadOnlyList<ResultColumn> Columns => columns;
 
@@ -50,7 +50,9 @@ internal sealed class Cursor(
     /// <returns>The warning about outdated rows and dropped records; null if there is nothing new.</returns>
     public string? TakeWarning()
     {
-        var hasNews = Dropped?.Total > _warnedTotal || (Access?.Warning is not null && !_hasWarned);
+        var hasNewWarning = Access?.Warning is { } current && current != _sentWarning;
+        _sentWarning = Access?.Warning;
+        var hasNews = Dropped?.Total > _warnedTotal || hasNewWarning;
         if (Dropped is null || !hasNews)
         {
             return null;
@@ -59,10 +61,20 @@ internal sealed class Cursor(
         Access?.Check();
         var report = Dropped.Report();
         _warnedTotal = report.Total;
-        _hasWarned = true;
         var warning = Access?.FormatWarnings(report) ?? report.ToString();
         // The protocol's strings end at the first zero byte.
         return warning.Replace('\0', ' ');
+    }
+
+    /// <summary>
+    /// As <see cref="TakeWarning"/>, while the rows of a push query are sent. Further drops are left for the end of the
+    /// statement, because each would cause a message.
+    /// </summary>
+    public string? TakeUrgentWarning()
+    {
+        var isFirstDrop = _warnedTotal == 0 && Dropped?.Total > 0;
+        var isUrgent = isFirstDrop || Access?.Warning != _sentWarning;
+        return IsPush && isUrgent ? TakeWarning() : null;
     }
 
     /// <summary>

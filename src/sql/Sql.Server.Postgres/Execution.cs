@@ -120,10 +120,13 @@ internal sealed class Execution(
         {
             var next = rows.HasNextAsync();
             var mayWaitForRow = !takesOnlyReadyRows || count == 0;
-            if (rows.IsPush && !next.IsCompleted && mayWaitForRow)
+            ReportUrgentWarning(rows);
+            while (rows.IsPush && !next.IsCompleted && mayWaitForRow && !timeoutSource.IsCancellationRequested)
             {
                 await output.FlushAsync();
-                await ((Task)next).WaitAsync(timeoutSource.Token).ConfigureAwait(ServiceThreads.SuppressThrowing);
+                await ((Task)next).WaitAsync(Api.DropWarnings.Interval, timeoutSource.Token)
+                    .ConfigureAwait(ServiceThreads.SuppressThrowing);
+                ReportUrgentWarning(rows);
             }
 
             cancellation.ThrowIfCancellationRequested();
@@ -148,6 +151,14 @@ internal sealed class Execution(
         }
 
         return count;
+    }
+
+    private void ReportUrgentWarning(Cursor rows)
+    {
+        if (rows.TakeUrgentWarning() is { } warning)
+        {
+            output.Report("WARNING", States.Warning, warning);
+        }
     }
 
     private async Task<string> CopyToClientAsync(Copy copy, Arguments arguments, CancellationToken cancellation)

@@ -21,7 +21,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     public PgContext CreateContext(PgParameters? parameters, CancellationToken cancellation)
     {
         var engine = session.Node.Engine;
-        var topics = new UserTopics(sampler, session.Rights, engine.Settings, cancellation);
+        var topics = new UserTopics(sampler, session.Rights, engine.Settings, cancellation) { Node = session.Node };
         var catalog = new PgCatalog(session.Rights.FilterVisible(engine.Catalog), session, topics);
         return new PgContext(session, catalog, parameters) { Cancellation = cancellation };
     }

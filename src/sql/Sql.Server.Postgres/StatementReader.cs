@@ -21,7 +21,7 @@ internal sealed partial class StatementReader : PgParser
     /// The keywords that identify a ksqlDB SHOW statement, as opposed to PostgreSQL's SHOW of a setting.
     /// </summary>
     private static readonly string[] KsqlListKeywords =
-        ["STREAMS", "TABLES", "TOPICS", "QUERIES", "CONNECTORS", "FUNCTIONS", "TYPES", "PROPERTIES"];
+        ["STREAMS", "TABLES", "TOPICS", "CONNECTORS", "FUNCTIONS", "TYPES", "PROPERTIES"];
 
     private static readonly (string[] Words, string Name)[] SettingPhrases =
     [
@@ -69,6 +69,13 @@ internal sealed partial class StatementReader : PgParser
         if (UnsupportedCommands.Contains(Current.Text))
         {
             throw CreateUnsupportedError(Current.Text);
+        }
+
+        if (Current.Is("SHOW") && Peek(1).Is("QUERIES"))
+        {
+            TokenIndex += 2;
+            SkipOptional("EXTENDED");
+            return Read("SELECT * FROM pg_catalog.milena_queries ORDER BY name, query_id");
         }
 
         var isKsqlShow = Current.Is("SHOW") && Array.Exists(KsqlListKeywords, list => Peek(1).Is(list));

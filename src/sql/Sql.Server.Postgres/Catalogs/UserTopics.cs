@@ -17,6 +17,9 @@ internal sealed class UserTopics(
 {
     private readonly Lazy<Regex> _hiddenTopics = new(() => TopicResponses.CreateHiddenTopicsPattern(settings));
 
+    /// <summary>The node that knows the queries; null for a catalog without queries.</summary>
+    public SqlNode? Node { get; init; }
+
     public ISchemaRegistry? Schemas => sampler.Schemas;
 
     public bool MayRead(string topic) => IsAllowed(Operation.Read, topic);
@@ -28,6 +31,9 @@ internal sealed class UserTopics(
 
     public Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(IReadOnlyCollection<string> topics) =>
         sampler.GuessAsync([.. topics.Where(IsVisible)], MayRead, cancellation);
+
+    public async Task<IReadOnlyList<QuerySummary>> ListQueriesAsync() =>
+        Node is null ? [] : await Node.SummarizeQueriesAsync(rights, cancellation);
 
     private bool IsVisible(string topic) => rights.MaySee(topic) && !_hiddenTopics.Value.IsMatch(topic);
 
