@@ -25,10 +25,13 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
     public event Action<string>? Warned;
 
     /// <summary>
-    /// A message with the number of records that the query has dropped because of errors, and the last cause. Null if
-    /// none were dropped. The message is final once all rows have been read. ksqlDB sends no warnings.
+    /// Says that the query has dropped records because of errors, or reads a view whose rows may be wrong or out of
+    /// date. Null if neither holds. The message is final once all rows have been read. ksqlDB sends no warnings.
     /// </summary>
     public string? Warning { get; private set; }
+
+    /// <summary>Whether the query itself has dropped records, rather than only a view that it reads.</summary>
+    internal bool HasDroppedRecords { get; private set; }
 
     /// <summary>The id by which the server knows the query while it runs.</summary>
     public string? Id { get; }
@@ -59,6 +62,7 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
             else if (json.TryGetProperty("warning", out var warning))
             {
                 Warning = warning.ToString();
+                HasDroppedRecords = ResponseParser.GetText(json, "droppedRecords") != "0";
                 Warned?.Invoke(Warning);
             }
 

@@ -193,15 +193,15 @@ internal sealed partial class SqlShell : IDisposable
             if (warning != shownWarning)
             {
                 shownWarning = warning;
-                HasDroppedRecords = true;
+                HasDroppedRecords |= query.HasDroppedRecords;
                 _screen.WriteError($"Warning: {warning}");
             }
         }
 
         if (IsPushQuery().IsMatch(statement))
         {
-            // A push query may never end, so its first warning is shown at once.
-            query.Warned += warning => PrintWarningIfNew(shownWarning ?? warning);
+            // A push query may never end, so its warnings are shown at once, but not each new count of drops.
+            query.Warned += warning => PrintWarningIfNew(query.HasDroppedRecords ? shownWarning ?? warning : warning);
         }
 
         try
