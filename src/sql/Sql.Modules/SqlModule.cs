@@ -49,6 +49,7 @@ public sealed class SqlModule : NodeModule
         var settings = node.Configuration.SettingsOf<SqlSettings>();
         var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>(), OpenDisk));
         node.Add(new LossyLog("processing log", service.CountLostLogEntries));
+        node.Add(new SqlStatements(service.FindHeldStatement));
         var usesTopic = node.Configuration.AddressOf(Port) is not null
             && !settings.Values.ContainsKey("ksql.queries.file");
         if (usesTopic && (node.Broker is null || settings.Values.ContainsKey("ksql.service.id")))
@@ -60,6 +61,10 @@ public sealed class SqlModule : NodeModule
         }
     }
 }
+
+/// <summary>Lets other modules see whether this node's SQL server keeps up with the statements.</summary>
+/// <param name="FindHeld">See <see cref="SqlServer.FindHeldStatement"/>.</param>
+public sealed record SqlStatements(Func<string?> FindHeld);
 
 /// <param name="Values">The settings, keyed by their names in ksqlDB.</param>
 public sealed record SqlSettings(IReadOnlyDictionary<string, string> Values)

@@ -18,6 +18,7 @@ internal sealed class SqlService(
     private MilenaClient? _client;
     private Task? _shutdown;
     private Func<long>? _countLostLogEntries;
+    private Func<string?>? _findHeldStatement;
 
     public override string Name => "sql";
 
@@ -53,6 +54,9 @@ internal sealed class SqlService(
     /// <summary>Does not load the server's assembly on a node that has never started it.</summary>
     public long CountLostLogEntries() => _countLostLogEntries?.Invoke() ?? 0;
 
+    /// <inheritdoc cref="CountLostLogEntries"/>
+    public string? FindHeldStatement() => _findHeldStatement?.Invoke();
+
     public override Task StartAsync(CancellationToken stopping)
     {
         // Validate the settings even if SQL is disabled, because mirrors also use them.
@@ -71,6 +75,7 @@ internal sealed class SqlService(
         _client = Node.CreateClient(Name);
         Server.Open(_client, schemas.Current(), schemas.Current);
         _countLostLogEntries = Server.CountLostLogEntries;
+        _findHeldStatement = Server.FindHeldStatement;
     }
 
     /// <summary>

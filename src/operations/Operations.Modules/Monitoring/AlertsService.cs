@@ -199,6 +199,7 @@ public sealed class AlertsService(
             At = time.GetUtcNow(),
             Connectors = connectors.Select(ConnectorFacts.Of),
             Queries = queries.Select(QueryFacts.Of),
+            HeldStatement = node.Get<WorkService>().FindHeldStatement(),
         };
     }
 

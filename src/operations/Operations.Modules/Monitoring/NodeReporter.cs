@@ -108,6 +108,7 @@ internal sealed class NodeReporter(
             Process = usage.ReadProcess(),
             SecurityGaps = FindSecurityGaps(),
             LostLogEntries = losses.Find(),
+            HeldStatement = work.FindHeldStatement(),
         };
     }
 

@@ -28,6 +28,9 @@ internal sealed class WorkService : INodeService
 
     public WorkReader Reader => _reader.Value;
 
+    /// <inheritdoc cref="NodeReport.HeldStatement"/>
+    public string? FindHeldStatement() => _node.Find<SqlStatements>()?.FindHeld();
+
     public Task StartAsync(CancellationToken stopping) => Task.CompletedTask;
 
     public Task StopAsync()

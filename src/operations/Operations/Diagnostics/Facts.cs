@@ -46,6 +46,9 @@ public sealed record Facts
     /// <summary>The persistent SQL queries.</summary>
     public Listing<QueryFacts> Queries { get; init; } = new([]);
 
+    /// <summary>As <see cref="NodeReport.HeldStatement"/>, for a node without a broker that checks itself.</summary>
+    public string? HeldStatement { get; init; }
+
     public Listing<MirrorStatus> Mirrors { get; init; } = new([]);
 
     public LagLimits Limits { get; init; } = LagLimits.Default;

@@ -107,6 +107,7 @@ public static class Checks
         new DroppedRecords(),
         new LossyConnectors(),
         new LostLogEntries(),
+        new HeldStatements(),
         new HeldUpMirrors(),
         new IncompleteMirrors(),
         new SilentServices(),

@@ -76,6 +76,9 @@ public sealed record NodeReport
     /// <summary>One example for each affected share group.</summary>
     public IReadOnlyList<DeadLetterFacts> UnwrittenDeadLetters { get; init; } = [];
 
+    /// <summary>Says in a clause which SQL statement the node cannot apply, and why; null if there is none.</summary>
+    public string? HeldStatement { get; init; }
+
     /// <summary>For each log that has lately lost entries, such as the audit log, its total of losses.</summary>
     public IReadOnlyDictionary<string, long> LostLogEntries { get; init; } = new Dictionary<string, long>();
 

@@ -71,6 +71,31 @@ public sealed class ServiceReportTests
     }
 
     [SkippableFact]
+    [FollowsAdvice(typeof(HeldStatements))]
+    public async Task A_statement_of_a_later_release_raises_an_alert()
+    {
+        Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
+        using var node = new NodeProcess();
+        var commands = new NodeCommands(node);
+        commands.AddServices();
+        node.Start();
+        await using var alerts = new AlertWatch(node.Address);
+        await using var client = MilenaClient.Connect(node.Address);
+        await commands.SucceedAsync("sql -e 'SHOW STREAMS;'");
+
+        const string Topic = "_confluent-ksql-default__command_topic";
+        var plan = KeyValuePair.Create<string, byte[]?>("milena.plan", """{"change":"later"}"""u8.ToArray());
+        await client.SendAsync(Topic, "later", """{"statement":"SHOW STREAMS;"}""", headers: [plan]);
+        await alerts.WaitForAlertAsync<HeldStatements>("it needs a later release");
+
+        // No release knows that statement, so its deletion stands in for the upgrade.
+        await client.Admin.DeleteRecordsAsync(new TopicPartition(Topic, 0), 1);
+        node.Stop();
+        node.Start();
+        await alerts.AllClearedAsync();
+    }
+
+    [SkippableFact]
     public async Task Status_warns_of_a_failed_connector()
     {
         Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
