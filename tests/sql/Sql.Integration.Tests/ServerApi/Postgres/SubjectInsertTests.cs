@@ -39,5 +39,15 @@ public sealed class SubjectInsertTests(BrokerFixture broker) : IClassFixture<Bro
             """[3,"RED"]""",
             """[4,"BLUE"]""");
         Assert.Equal(registered.Id, (await sql.Schemas.GetVersionAsync("orders-value")).Id);
+
+        // A stream that lists the schema's fields as its columns writes with that schema too.
+        var payment = await sql.Schemas.RegisterAsync("payments-value", new SchemaDefinition(SchemaFormat.Avro, """
+            {"type": "record", "name": "Payment", "fields": [{"name": "total", "type": "long"}]}
+            """));
+        await sql.RunAsync("""
+            CREATE STREAM payments (total BIGINT) WITH (KAFKA_TOPIC='payments', VALUE_FORMAT='AVRO', PARTITIONS=1);
+            INSERT INTO payments VALUES (5);
+            """);
+        Assert.Equal(payment.Id, (await sql.Schemas.GetVersionAsync("payments-value")).Id);
     }
 }

@@ -1,0 +1,97 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Sql.Execution;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Server.Status;
+using Milena.Streams;
+
+namespace Milena.Sql.Integration.Tests.ServerApi.Views;
+
+public sealed class TaskDropsTests
+{
+    private static readonly Source Table = new("T", IsTable: true, "table", [], []);
+    private static readonly Source Stream = new("S", IsTable: false, "stream", [], []);
+    private static readonly Plan Query =
+        new("Q", new StreamsBuilder().Build(), Table, [Table, Stream]) { Query = QueryPlanner.SelectStar };
+
+    private long _offset;
+
+    [Theory]
+    [InlineData("table", 0)]
+    [InlineData("stream", 2)]
+    public void A_later_record_of_the_key_heals_only_a_table_even_after_the_task_has_moved(string topic, int left)
+    {
+        var first = new TaskDrops(Query, subtopology: 0);
+        Drop(first, topic, key: 1);
+        Drop(first, topic, key: 1);
+        var second = Move(first, Query);
+        second.BeginRecord(topic, ToBytes(2));
+        Assert.True(Sum(Query, second.Entry).AreResultsWrong);
+
+        second.BeginRecord(topic, ToBytes(1));
+
+        // The task's other partition still has the older note.
+        Assert.Equal(left, Sum(Query, first.Entry, second.Entry).Dropped);
+    }
+
+    [Fact]
+    public void Keys_that_the_note_cannot_hold_heal_only_while_the_task_stays()
+    {
+        const int Keys = 1000;
+        var staying = new TaskDrops(Query, subtopology: 0);
+        for (var key = 0; key < Keys; key++)
+        {
+            Drop(staying, "table", key);
+        }
+
+        staying.AddFailed(new DropCause("an expression cannot be computed", new string('ü', 5000)), copies: 1);
+        Assert.InRange(staying.Entry.Length, 1, TaskTimes.MaxLength * 3 / 4);
+        var moved = Move(staying, Query);
+        for (var key = 0; key < Keys; key++)
+        {
+            staying.BeginRecord("table", ToBytes(key));
+            moved.BeginRecord("table", ToBytes(key));
+        }
+
+        Assert.Equal(0, Sum(Query, staying.Entry).Dropped);
+        Assert.Equal(Keys - TaskDrops.MaxCommittedKeys, Sum(Query, moved.Entry).Dropped);
+    }
+
+    [Fact]
+    public void Accepting_the_results_hides_earlier_drops_but_no_later_ones()
+    {
+        var before = new TaskDrops(Query, subtopology: 0);
+        Drop(before, "stream", key: 1);
+        Drop(before, "stream", key: 2);
+        var accepted = Query with { AcceptedAt = DateTimeOffset.UtcNow };
+        Assert.Equal(0, Sum(accepted, before.Entry).Dropped);
+
+        var after = Move(before, accepted);
+        Drop(after, "stream", key: 3);
+
+        Assert.Equal(1, Sum(accepted, before.Entry, after.Entry).Dropped);
+    }
+
+    private static byte[] ToBytes(int key) => BitConverter.GetBytes(key);
+
+    private static TaskDrops Move(TaskDrops from, Plan query)
+    {
+        var to = new TaskDrops(query, subtopology: 0);
+        to.Restore($"time=5 {from.Entry} partition=4");
+        return to;
+    }
+
+    private static DropTotals Sum(Plan query, params string[] entries)
+    {
+        var committed = entries.Index().ToDictionary(
+            entry => new TopicPartition($"topic{entry.Index}", 0), entry => new CommittedOffset(1, entry.Item));
+        return DropTotals.Read(committed, query);
+    }
+
+    private void Drop(TaskDrops drops, string topic, int key)
+    {
+        drops.BeginRecord(topic, ToBytes(key));
+        var text = new string('é', 500);
+        drops.AddDropped(new DropCause($"a cause {text}", text, topic, Partition: 0, _offset++), ToBytes(key));
+    }
+}
