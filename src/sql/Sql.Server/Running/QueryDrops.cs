@@ -55,7 +55,7 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
             return response;
         },
         OnDropped = OnDropped,
-        CreateNote = task => new TaskDrops(plan, task.Subtopology),
+        CreateNote = task => new TaskDrops(plan, task),
         Consumer = options.Consumer with { OnSkipped = options.Consumer.OnSkipped + OnSkipped },
         // Count only source topics; records in internal topics were already counted when they were first read.
         OnRead = (topic, count) => Counter.AddRead(FindSource(topic) is null ? 0 : count),

@@ -6,9 +6,10 @@ namespace Milena.Sql.Server.Status;
 
 /// <summary>What one task has left out of its query's results, as stored in the metadata of its offsets.</summary>
 /// <remarks>A task commits only some of its partitions, so the others may have older notes.</remarks>
+/// <param name="Task">The task's id.</param>
 /// <param name="Sequence">Grows with each change. Of a task's notes, the highest one counts.</param>
 /// <param name="AcceptedAtMs">When a user had last accepted the results, before all that the note counts.</param>
-internal sealed record DropNote(int Subtopology, long Sequence, long AcceptedAtMs)
+internal sealed record DropNote(string Task, long Sequence, long AcceptedAtMs)
 {
     private const string Prefix = "drops=";
 

@@ -17,7 +17,7 @@ internal sealed record DropTotals(long Dropped, long Failed, long Late, DropCaus
             from offset in committed
             let note = DropNote.Read(offset.Value.Metadata)
             where note is not null && note.AcceptedAtMs >= acceptedAtMs
-            group note by (note.Subtopology, offset.Key.Partition);
+            group note by note.Task;
         var notes = notesByTask.Select(task => task.MaxBy(note => note.Sequence)!).ToList();
         return new DropTotals(
             notes.Sum(note => note.Dropped),

@@ -11,7 +11,7 @@ namespace Milena.Sql.Server.Status;
 /// A dropped record of a table counts until a later record replaces its key. A key that does not fit in memory, or in
 /// the note when the task moves, counts for good, as a dropped record of a stream does.
 /// </remarks>
-internal sealed class TaskDrops(Plan query, int subtopology) : ITaskNote
+internal sealed class TaskDrops(Plan query, TaskId task) : ITaskNote
 {
     public const int MaxCommittedKeys = 64;
 
@@ -27,7 +27,7 @@ internal sealed class TaskDrops(Plan query, int subtopology) : ITaskNote
         .ToDictionary(topic => topic.Key, topic => Hash(Encoding.UTF8.GetBytes(topic.Key)));
 
     private readonly HashSet<long> _keys = [];
-    private DropNote _note = new(subtopology, Sequence: 0, query.AcceptedAt?.ToUnixTimeMilliseconds() ?? 0);
+    private DropNote _note = new(task.ToString(), Sequence: 0, query.AcceptedAt?.ToUnixTimeMilliseconds() ?? 0);
     private (string? Topic, long? Offset) _lastCounted;
 
     /// <summary>Null after a change.</summary>

@@ -2,15 +2,15 @@ using System.Collections.Concurrent;
 
 namespace Milena.Streams;
 
-/// <summary>
-/// What the <see cref="WatermarkRows{T}"/> of one task and the <see cref="IdlePartitionMonitor"/> tell each other, by
-/// the name of the step's store.
-/// </summary>
+/// <summary>Names the watermark of one partition, in the step that has this store in its topology.</summary>
+internal readonly record struct RowTimeKey(string Store, int Partition);
+
+/// <summary>What the <see cref="WatermarkRows{T}"/> of a task and the idle monitor tell each other.</summary>
 internal sealed class RowTimes
 {
-    /// <summary>The time that each step has reached. It is committed with the task's offsets.</summary>
-    public Dictionary<string, long> ReachedMs { get; } = [];
+    /// <summary>The time that each step has reached. It is committed with its partition's offset.</summary>
+    public Dictionary<RowTimeKey, long> ReachedMs { get; } = [];
 
     /// <summary>The time to which each step of an idle partition may advance.</summary>
-    public ConcurrentDictionary<string, long> IdleMs { get; } = [];
+    public ConcurrentDictionary<RowTimeKey, long> IdleMs { get; } = [];
 }

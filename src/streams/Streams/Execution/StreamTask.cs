@@ -317,12 +317,13 @@ internal sealed class StreamTask
         if (Context.Calls.GetFirstPendingOffset(queue.Partition) is { } pendingOffset)
         {
             var partitionTimeMs = Math.Min(queue.MaxProcessedTimeMs, Context.Calls.EarliestPendingTimeMs);
-            return new CommittedOffset(pendingOffset, TaskTimes.Write(Context, partitionTimeMs));
+            return new CommittedOffset(
+                pendingOffset, TaskTimes.Write(Context, queue.Partition.Partition, partitionTimeMs));
         }
 
         return new CommittedOffset(
             queue.ProcessedEndOffset!.Value,
-            TaskTimes.Write(Context, queue.MaxProcessedTimeMs),
+            TaskTimes.Write(Context, queue.Partition.Partition, queue.MaxProcessedTimeMs),
             queue.ProcessedLeaderEpoch);
     }
 

@@ -14,7 +14,7 @@ namespace Milena.Streams;
 /// partition          the time of the offset's partition
 /// STEP:time          the time of a step; a watermark is written like a step that has its topic's name
 /// STORE:closed       the time up to which the store's closed windows were emitted
-/// STORE:rows         the time that the watermark step of a relation has reached
+/// STORE:rows         the time that the watermark step of a relation has reached in the offset's partition
 /// TOPIC.WRITER:sent  the time of one writer of a timed topic, both by number; only if it is ahead of the watermark
 /// </code>
 /// Omitted values equal the task's stream time. Other content, such as an <see cref="ITaskNote"/> or metadata of
@@ -34,8 +34,9 @@ internal static class TaskTimes
     /// </summary>
     public const int MaxLength = 4000;
 
-    /// <param name="partitionTimeMs">The highest timestamp of the partition whose offset is being committed.</param>
-    public static string Write(TaskContext context, long partitionTimeMs)
+    /// <param name="partition">The number of the partition whose offset is being committed.</param>
+    /// <param name="partitionTimeMs">The highest timestamp of that partition.</param>
+    public static string Write(TaskContext context, int partition, long partitionTimeMs)
     {
         var text = new StringBuilder(FormatEntry(StreamTime, context.StreamTimeMs));
         if (partitionTimeMs != context.StreamTimeMs)
@@ -51,7 +52,8 @@ internal static class TaskTimes
         var steps = context.StepTimes.GetTimesOtherThan(context.StreamTimeMs)
             .Select(step => FormatEntry(step.Key + StepSuffix, step.Value));
         var stores = context.EmittedUntilMs.Select(store => FormatEntry(store.Key + ClosedSuffix, store.Value));
-        var rows = context.RowTimes.ReachedMs.Select(store => FormatEntry(store.Key + RowsSuffix, store.Value));
+        var rows = context.RowTimes.ReachedMs.Where(step => step.Key.Partition == partition)
+            .Select(step => FormatEntry(step.Key.Store + RowsSuffix, step.Value));
         var writers = context.Watermarks.All.SelectMany(FormatWriterTimes);
         foreach (var entry in steps.Concat(stores).Concat(rows).Concat(writers))
         {

@@ -24,7 +24,12 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
     /// <summary>The watermark that the step would have if its partition had never counted as idle.</summary>
     private long _ownWatermarkMs = long.MinValue;
 
+    /// <summary>Null if the step has its store to itself, and gets the rows of its task's own partition.</summary>
+    public RowTimeKey? SharedKey { get; init; }
+
     public override bool HoldsChanges => true;
+
+    private RowTimeKey TimeKey => SharedKey ?? new RowTimeKey(store, _context.Id.Partition);
 
     private static ReadOnlySpan<byte> WatermarkKey => [0];
 
@@ -70,7 +75,7 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 
         StoreWatermarks();
         _announcedMs = _watermarkMs;
-        _context.RowTimes.ReachedMs[store] = _watermarkMs + graceMs;
+        _context.RowTimes.ReachedMs[TimeKey] = _watermarkMs + graceMs;
         Output.Advance(_watermarkMs);
         return true;
     }
@@ -87,7 +92,7 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 
     private void TakeIdleTime()
     {
-        if (!_context.RowTimes.IdleMs.TryGetValue(store, out var idleMs))
+        if (!_context.RowTimes.IdleMs.TryGetValue(TimeKey, out var idleMs))
         {
             return;
         }

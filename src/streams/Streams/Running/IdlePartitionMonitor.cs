@@ -111,10 +111,10 @@ internal sealed class IdlePartitionMonitor(ApplicationSetup setup, Func<IEnumera
             from partition in idle
             from task in tasksById[setup.GetTaskId(partition)]
             from store in storesByTopic[partition.Topic]
-            select (Task: task, Store: store);
-        foreach (var (task, store) in steps)
+            select (Task: task, Key: new RowTimeKey(store, partition.Partition));
+        foreach (var (task, key) in steps)
         {
-            task.RowTimes.IdleMs[store] = idleMs;
+            task.RowTimes.IdleMs[key] = idleMs;
         }
     }
 

@@ -21,7 +21,7 @@ public sealed class TaskDropsTests
     [InlineData("stream", 2)]
     public void A_later_record_of_the_key_heals_only_a_table_even_after_the_task_has_moved(string topic, int left)
     {
-        var first = new TaskDrops(Query, subtopology: 0);
+        var first = new TaskDrops(Query, task: default);
         Drop(first, topic, key: 1);
         Drop(first, topic, key: 1);
         var second = Move(first, Query);
@@ -38,7 +38,7 @@ public sealed class TaskDropsTests
     public void Keys_that_the_note_cannot_hold_heal_only_while_the_task_stays()
     {
         const int Keys = 1000;
-        var staying = new TaskDrops(Query, subtopology: 0);
+        var staying = new TaskDrops(Query, task: default);
         for (var key = 0; key < Keys; key++)
         {
             Drop(staying, "table", key);
@@ -60,7 +60,7 @@ public sealed class TaskDropsTests
     [Fact]
     public void Accepting_the_results_hides_earlier_drops_but_no_later_ones()
     {
-        var before = new TaskDrops(Query, subtopology: 0);
+        var before = new TaskDrops(Query, task: default);
         Drop(before, "stream", key: 1);
         Drop(before, "stream", key: 2);
         var accepted = Query with { AcceptedAt = DateTimeOffset.UtcNow };
@@ -76,7 +76,7 @@ public sealed class TaskDropsTests
 
     private static TaskDrops Move(TaskDrops from, Plan query)
     {
-        var to = new TaskDrops(query, subtopology: 0);
+        var to = new TaskDrops(query, task: default);
         to.Restore($"time=5 {from.Entry} partition=4");
         return to;
     }
@@ -84,7 +84,7 @@ public sealed class TaskDropsTests
     private static DropTotals Sum(Plan query, params string[] entries)
     {
         var committed = entries.Index().ToDictionary(
-            entry => new TopicPartition($"topic{entry.Index}", 0), entry => new CommittedOffset(1, entry.Item));
+            entry => new TopicPartition("any", entry.Index), entry => new CommittedOffset(1, entry.Item));
         return DropTotals.Read(committed, query);
     }
 
