@@ -46,7 +46,12 @@ internal sealed class SocketEndpoint(QueryEndpoint queries)
             }
 
             await queries.RunQueryAsync(
-                node, request, context.Rights(), stream => SendRowsAsync(socket, stream, ending.Token), ending.Token);
+                node,
+                request,
+                context.Rights(),
+                stream => SendRowsAsync(
+                    socket, stream, new DropWarnings(context, stream.Dropped, stream.Access), ending.Token),
+                ending.Token);
             await SendCloseFrameAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
@@ -71,12 +76,15 @@ internal sealed class SocketEndpoint(QueryEndpoint queries)
         await AwaitCloseHandshakeAsync(listening, ending);
     }
 
-    private static async Task SendRowsAsync(WebSocket socket, RowStream stream, CancellationToken cancellation)
+    private static async Task SendRowsAsync(
+        WebSocket socket, RowStream stream, DropWarnings warnings, CancellationToken cancellation)
     {
         await SendJsonAsync(socket, writer => WriteColumns(writer, stream), cancellation);
         var encoding = new RowEncoding(stream.Columns.Select(column => column.Type));
         var count = 0L;
-        await foreach (var row in stream.Rows.WithCancellation(cancellation))
+        var rows =
+            warnings.InterleaveAsync(stream.Rows, write => SendJsonAsync(socket, write, cancellation), cancellation);
+        await foreach (var row in rows)
         {
             encoding.Reserve(row.Values);
             await SendJsonAsync(socket, writer => ResponseFormat.Objects.WriteRow(writer, stream, row), cancellation);
@@ -87,7 +95,7 @@ internal sealed class SocketEndpoint(QueryEndpoint queries)
             }
         }
 
-        if (stream.FinalWarning is { } warning)
+        if ((stream.FinalWarning ?? stream.Access.Warning) is { } warning)
         {
             await SendJsonAsync(socket, ResponseFormat.Objects.FinalMessage(warning)!, cancellation);
         }

@@ -29,7 +29,8 @@ internal sealed record SavedViewQuery(
     long? GraceMs = null,
     IReadOnlyList<string>? ExactTypes = null,
     Guid? TopicId = null,
-    bool IsParallel = false)
+    bool IsParallel = false,
+    long? IdleTimeoutMs = null)
 {
     private const string Postgres = "postgres";
 
@@ -47,7 +48,8 @@ internal sealed record SavedViewQuery(
         (long?)view.Grace?.TotalMilliseconds,
         sink.Exact?.Keys.Concat(sink.Exact.Values).Select(column => FormatType(column.Type)).ToList(),
         view.TopicId,
-        view.IsParallel);
+        view.IsParallel,
+        (long?)view.IdleTimeout?.TotalMilliseconds);
 
     /// <param name="query">The change built from the plan members that all kinds of query share.</param>
     /// <exception cref="LaterVersionException">A newer version of the view planner created the view.</exception>
@@ -74,6 +76,7 @@ internal sealed record SavedViewQuery(
                 Version = Version,
                 TopicId = TopicId,
                 IsParallel = IsParallel,
+                IdleTimeout = IdleTimeoutMs is { } idleMs ? TimeSpan.FromMilliseconds(idleMs) : null,
             },
             Sink = sink with
             {

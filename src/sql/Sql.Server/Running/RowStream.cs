@@ -31,7 +31,7 @@ internal sealed record RowStream(
     DropCounter Dropped,
     ReadAccess Access)
 {
-    public IAsyncEnumerable<ResultRow> Rows { get; } = Access.Guard(Rows);
+    public IAsyncEnumerable<ResultRow> Rows { get; init; } = Access.Guard(Rows);
 
     /// <summary>Says that the query has another dialect or meaning than its client may expect; null if not.</summary>
     public string? Notice { get; init; }

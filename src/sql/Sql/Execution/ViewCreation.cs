@@ -28,6 +28,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
             MovesKeys = !create.IsMaterializedView,
             Layout = properties.Layout,
         };
+        var idleTimeout = properties.IdleTimeout;
         var planned = PlanView(create, options);
         if (create.IsTable is { } isTable && isTable != planned.Plan.IsTable)
         {
@@ -66,6 +67,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
                 create.Query, options.Grace, options.MovesKeys, partitions, sources.ConvertAll(source => source.Name))
             {
                 IsParallel = options.Layout == ViewLayout.Parallel,
+                IdleTimeout = idleTimeout,
             },
             PlannedView = (planned, topology),
             Expected = sources.ToDictionary(source => source.Name, source => source.Schema),

@@ -22,7 +22,8 @@ internal sealed class PartitionWatermarkRows<T>(
             var toMerge = new RowOutput<T>(Output.Partitions);
             toMerge.Attach(merge);
             var part = RelationStore.Open(context, store).AddPart(partition);
-            _stepsByPartition.Add(new WatermarkRows<T>(toMerge, part, timeMs, graceMs));
+            _stepsByPartition.Add(
+                new WatermarkRows<T>(toMerge, part, timeMs, graceMs) { SharedKey = new RowTimeKey(store, partition) });
             _stepsByPartition[partition].Open(context);
         }
     }

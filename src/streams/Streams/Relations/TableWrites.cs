@@ -38,7 +38,7 @@ internal sealed class TableWrites<T>(RowOutput<TableWrite<T>> output, Func<byte[
     {
         if (!record.HasKey)
         {
-            _context.Drop("a table needs keys");
+            _context.Drop(DroppedRecords.NoTableKey);
             return;
         }
 

@@ -193,6 +193,7 @@ internal sealed class SingleInstanceRun(
             Memory = options.SharedState?.Share(options.ReserveMemory)
                 ?? new StateMemory(disk: null, maxBytes: 0, options.ReserveMemory),
             Watermarks = new Watermarks([.. upstreamTopics]),
+            MaxTimeAheadMs = (long?)options.MaxTimeAhead?.TotalMilliseconds,
         };
     }
 
