@@ -3,15 +3,16 @@ using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Definitions;
 using Milena.Sql.Postgres.Parsing;
-using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Entities;
+using Milena.Sql.Server.Postgres.Definitions;
 using Milena.Sql.Server.Running;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>CREATE, DROP or REFRESH MATERIALIZED VIEW.</summary>
+/// <summary>A statement about a materialized view, or a <see cref="Definition"/>.</summary>
 internal sealed record ViewCommand(Statement Statement, string Tag) : PgStatement;
 
 /// <param name="Text">The text after EXPLAIN: a query, a statement that contains a query, or a query ID.</param>
@@ -23,7 +24,7 @@ internal sealed record ExplainPlan(string Text) : PgStatement
 /// <summary>Runs statements about continuous queries, with a session's time zone, search path and rights.</summary>
 internal sealed class ViewCommands(ClientSession session)
 {
-    /// <returns>Null if the statement is neither EXPLAIN nor a MATERIALIZED VIEW statement.</returns>
+    /// <returns>Null if the statement is neither EXPLAIN nor a <see cref="ViewCommand"/>.</returns>
     /// <exception cref="SqlException">It has a syntax error, or is not supported.</exception>
     public static PgStatement? Read(string text, List<Token> tokens)
     {
@@ -45,6 +46,12 @@ internal sealed class ViewCommands(ClientSession session)
             return new ExplainPlan(text[second.Start..]);
         }
 
+        var isDefinition = first.Is("CREATE") || first.Is("DROP") || first.Is("ALTER");
+        if (isDefinition && DefinitionParser.Read(text) is { } definition)
+        {
+            return new ViewCommand(definition, definition.Tag);
+        }
+
         if (!IsViewStatement(tokens))
         {
             return null;
@@ -61,25 +68,8 @@ internal sealed class ViewCommands(ClientSession session)
         };
 
     /// <summary>Runs a statement of either dialect, and sends its message and warnings as notices.</summary>
-    public async Task SubmitAsync(Statement statement, Output output, CancellationToken cancellation)
-    {
-        var outcome = await session.Node.SubmitAsync(
-            WithSessionSettings(statement), session.Settings.OfQueries, session.Rights, cancellation);
-        if (outcome.Status == Outcome.Error)
-        {
-            throw new SqlException(outcome.Message);
-        }
-
-        if (statement is not RefreshView)
-        {
-            output.Report("NOTICE", States.Success, outcome.Message);
-        }
-
-        foreach (var warning in outcome.Warning?.Split('\n') ?? [])
-        {
-            output.Report("WARNING", States.Warning, warning);
-        }
-    }
+    public Task SubmitAsync(Statement statement, Output output, CancellationToken cancellation) =>
+        new DefinitionRunner(session, output, cancellation).RunAsync(WithSessionSettings(statement));
 
     /// <summary>
     /// Returns the output lines of EXPLAIN. For a query without EMIT, they show the plan it would have as a
@@ -95,7 +85,7 @@ internal sealed class ViewCommands(ClientSession session)
             await ((PgCatalog)context.Catalog).LoadAsync(pull.Select);
             lookups = await ServiceThreads.Run(
                 () => session.Node.ExplainLookupsAsync(
-                    pull.Select,
+                    ((PgCatalog)context.Catalog).Expand(pull.Select),
                     new PgDialect(context),
                     session.Settings.OfQueries,
                     session.Rights,

@@ -5,6 +5,7 @@ internal static class SqlError
 {
     public const string FeatureNotSupported = "0A000";
     public const string CardinalityViolation = "21000";
+    public const string StringDataRightTruncation = "22001";
     public const string SubstringError = "22011";
     public const string NumericValueOutOfRange = "22003";
     public const string NullValueNotAllowed = "22004";
@@ -19,13 +20,18 @@ internal static class SqlError
     public const string InvalidParameterValue = "22023";
     public const string InvalidEscapeSequence = "22025";
     public const string InvalidTextRepresentation = "22P02";
+    public const string NotNullViolation = "23502";
+    public const string CheckViolation = "23514";
+    public const string DependentObjectsStillExist = "2BP01";
     public const string InvalidSchemaName = "3F000";
+    public const string SerializationFailure = "40001";
     public const string InsufficientPrivilege = "42501";
     public const string SyntaxError = "42601";
     public const string DuplicateColumn = "42701";
     public const string AmbiguousColumn = "42702";
     public const string UndefinedColumn = "42703";
     public const string UndefinedObject = "42704";
+    public const string DuplicateObject = "42710";
     public const string DuplicateAlias = "42712";
     public const string GroupingError = "42803";
     public const string DatatypeMismatch = "42804";
@@ -35,7 +41,11 @@ internal static class SqlError
     public const string ReservedName = "42939";
     public const string UndefinedTable = "42P01";
     public const string UndefinedParameter = "42P02";
+    public const string DuplicateSchema = "42P06";
+    public const string DuplicateTable = "42P07";
     public const string InvalidColumnReference = "42P10";
+    public const string InvalidTableDefinition = "42P16";
+    public const string InvalidObjectDefinition = "42P17";
     public const string IndeterminateDatatype = "42P18";
     public const string WindowingError = "42P20";
     public const string OutOfMemory = "53200";

@@ -122,7 +122,7 @@ internal static class CatalogFunctions
                 $"pg_get_viewdef(text{prettyParameter}) text",
                 (catalog, a) => catalog.Find(catalog.OidOf(PgTypes.RegClass, (string)a[0]!))?.Definition);
             define($"pg_get_constraintdef(oid{prettyParameter}) text", (catalog, a) =>
-                catalog.FindByConstraint((long)a[0]!) is { } table ? $"PRIMARY KEY ({table.KeyList})" : null);
+                FindConstraintDefinition(catalog, (long)a[0]!));
         }
 
         define("pg_get_viewdef(oid, int4) text", (catalog, a) => catalog.Find((long)a[0]!)?.Definition);
@@ -232,8 +232,18 @@ internal static class CatalogFunctions
             return table.IndexDefinition;
         }
 
-        var column = table.Columns.Take(table.KeyCount).ElementAtOrDefault(columnNumber - 1);
+        var column = table.KeyColumns.ElementAtOrDefault(columnNumber - 1);
         return column is null ? "" : PgNames.QuoteIfNeeded(column.Name);
+    }
+
+    private static string? FindConstraintDefinition(PgCatalog catalog, long oid)
+    {
+        if (catalog.FindByConstraint(oid) is { } table)
+        {
+            return $"PRIMARY KEY ({table.KeyList})";
+        }
+
+        return ConstraintRows.FindCheck(catalog, oid) is { } check ? ConstraintRows.Format(check) : null;
     }
 
     private static string? FindSchemaComment(long oid) =>

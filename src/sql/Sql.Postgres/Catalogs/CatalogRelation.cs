@@ -9,9 +9,15 @@ internal sealed record CatalogColumn(string Name, SqlType Type)
     public bool IsRequired { get; init; }
 
     public string? Comment { get; init; }
+
+    /// <summary>The number in <c>varchar(10)</c> or <c>timestamp(3)</c>.</summary>
+    public int? Size { get; init; }
+
+    /// <summary>The text of an expression.</summary>
+    public string? Default { get; init; }
 }
 
-/// <summary>A stream, table, topic or system table, as PostgreSQL's clients see it.</summary>
+/// <summary>A stream, table, view, topic or system table, as PostgreSQL's clients see it.</summary>
 internal sealed record CatalogRelation(long Oid, string Schema, string Name)
 {
     public bool IsTable { get; init; }
@@ -23,13 +29,25 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
     /// <summary>Empty for a topic: <see cref="PgCatalog.DescribeAsync"/> guesses its columns.</summary>
     public IReadOnlyList<CatalogColumn> Columns { get; init; } = [];
 
-    /// <summary>The number of leading columns that form the primary key.</summary>
-    public int KeyCount { get; init; }
+    /// <summary>The indexes of the columns that form the primary key.</summary>
+    public IReadOnlyList<int> KeyIndexes { get; init; } = [];
 
-    /// <summary>The underlying topic; null for a system table.</summary>
+    public int KeyCount => KeyIndexes.Count;
+
+    public IEnumerable<CatalogColumn> KeyColumns => KeyIndexes.Select(index => Columns[index]);
+
+    public IReadOnlyList<CheckConstraint> Checks => Source?.Definition?.Checks ?? [];
+
+    /// <summary>Null for other relations.</summary>
+    public PlainView? PlainView { get; init; }
+
+    /// <summary>The name in the catalog; null for a topic or system table.</summary>
+    public string? StoredName => Source?.Name ?? PlainView?.Name;
+
+    /// <summary>The underlying topic; null for a plain view or system table.</summary>
     public string? Topic { get; init; }
 
-    /// <summary>The declared stream or table; null for a topic or system table.</summary>
+    /// <summary>The declared stream or table; null for other relations.</summary>
     public Source? Source { get; init; }
 
     /// <summary>Whether INSERT works for a user who may write the topic.</summary>
@@ -41,18 +59,20 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
 
     public long ConstraintOid => Oid + 2;
 
+    public long RuleOid => Oid + 3;
+
     /// <summary>The name of the primary key and of its index.</summary>
-    public string KeyName => $"{Name}_pkey";
+    public string KeyName => Source?.Definition?.KeyName ?? $"{Name}_pkey";
 
     /// <summary>The comma-separated names of the primary key columns.</summary>
-    public string KeyList =>
-        string.Join(", ", Columns.Take(KeyCount).Select(column => PgNames.QuoteIfNeeded(column.Name)));
+    public string KeyList => string.Join(", ", KeyColumns.Select(column => PgNames.QuoteIfNeeded(column.Name)));
 
     public string IndexDefinition =>
-        $"CREATE UNIQUE INDEX {PgNames.QuoteIfNeeded(KeyName)} ON {Schema}.{PgNames.QuoteIfNeeded(Name)} USING btree ({KeyList})";
+        $"CREATE UNIQUE INDEX {PgNames.QuoteIfNeeded(KeyName)} ON {PgNames.QuoteIfNeeded(Schema)}."
+        + $"{PgNames.QuoteIfNeeded(Name)} USING btree ({KeyList})";
 
     /// <summary>
-    /// The view definition: the query of a materialized view, the statement that created a stream, or a descriptive SQL
+    /// The view definition: the query of a view, the statement that created a stream, or a descriptive SQL
     /// comment for other views. Null for a table.
     /// </summary>
     public string? Definition
@@ -64,7 +84,7 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
                 return null;
             }
 
-            var statement = Source?.View?.Text ?? Source?.Text;
+            var statement = PlainView?.Query.Text ?? Source?.View?.Text ?? Source?.Text;
             if (statement is not null)
             {
                 return statement;
@@ -93,11 +113,11 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
             keys.Add(new CatalogColumn("windowend", PgTypes.TimestampTz) { Comment = "The end of the window" });
         }
 
-        return new CatalogRelation(oid, PgSchemas.Public, name)
+        var relation = new CatalogRelation(oid, PgSchemas.Public, name)
         {
             IsTable = hasKey || isAlwaysTable,
             IsMaterialized = source.View is not null && !isAlwaysTable,
-            KeyCount = hasKey ? keys.Count : 0,
+            KeyIndexes = hasKey ? [.. Enumerable.Range(0, keys.Count)] : [],
             Topic = source.Topic,
             Source = source,
             Comment = $"{kind} on the topic {source.Topic} ({source.ValueFormat})",
@@ -108,6 +128,35 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
                 .. source.Headers.Select(header => ToCatalogColumn(header.Column, DescribeHeader(header.Header))),
             ],
         };
+        return source.Definition is null ? relation : WithDeclaredColumns(relation, source);
+    }
+
+    /// <inheritdoc cref="FromSource" path="/param[@name='isAlwaysTable']"/>
+    public static CatalogRelation FromPlainView(long oid, string name, PlainView view, bool isAlwaysTable) =>
+        new(oid, PgSchemas.Public, name)
+        {
+            IsTable = isAlwaysTable,
+            PlainView = view,
+            Columns = [.. view.Columns.Select(column => new CatalogColumn(column.Name, column.Type))],
+        };
+
+    private static CatalogRelation WithDeclaredColumns(CatalogRelation relation, Source table)
+    {
+        var columns = table.DeclaredColumns.ToList();
+        return relation with
+        {
+            // A generated key is not among the declared columns.
+            KeyIndexes = [.. table.Keys.Select(key => columns.IndexOf(key)).Where(index => index >= 0)],
+            Columns = [.. columns.Zip(table.Definition!.Columns, Describe)],
+        };
+
+        static CatalogColumn Describe(Column column, DeclaredColumn declared) =>
+            ToCatalogColumn(column, comment: null) with
+            {
+                IsRequired = declared.IsRequired,
+                Size = declared.Modifier,
+                Default = declared.Default,
+            };
     }
 
     private static CatalogColumn ToCatalogColumn(Column column, string? comment) =>

@@ -8,7 +8,9 @@ internal static class InformationRows
     /// <summary>The length that PostgreSQL reports for text without a limit.</summary>
     private const int MaxTextBytes = 1 << 30;
 
-    public static IEnumerable<Cells> Schemas(PgCatalog catalog) => PgSchemas.All.Select(
+    private const int MaxCharacterBytes = 4;
+
+    public static IEnumerable<Cells> Schemas(PgCatalog catalog) => catalog.Schemas.Select(
         Cells (schema) =>
         [
             ("catalog_name", catalog.Session.Database),
@@ -57,7 +59,8 @@ internal static class InformationRows
             ("column_name", column.Name),
             ("ordinal_position", index + 1),
             ("is_nullable", ToYesOrNo(!column.IsRequired)),
-            .. CreateTypeCells(column.Type),
+            ("column_default", column.Default),
+            .. CreateTypeCells(column.Type, column.Size),
             ("udt_catalog", catalog.Session.Database),
             ("udt_schema", PgSchemas.Catalog),
             ("dtd_identifier", $"{index + 1}"),
@@ -76,11 +79,18 @@ internal static class InformationRows
                 ("is_deferrable", "NO"),
                 ("initially_deferred", "NO"),
                 ("enforced", "YES"),
-            ]);
+            ]).Concat(CheckConstraints(catalog));
+
+    public static IEnumerable<Cells> Checks(PgCatalog catalog) => catalog.Sources.SelectMany(
+        table => table.Checks.Select(Cells (check) =>
+        [
+            ("constraint_catalog", catalog.Session.Database), ("constraint_schema", table.Schema),
+            ("constraint_name", check.Name), ("check_clause", check.Condition),
+        ]));
 
     public static IEnumerable<Cells> KeyColumns(PgCatalog catalog, bool withPosition) =>
         catalog.TablesWithPrimaryKey.SelectMany(
-            table => table.Columns.Take(table.KeyCount).Select(Cells (column, index) =>
+            table => table.KeyColumns.Select(Cells (column, index) =>
             {
                 Cells cells = [.. CreatePrimaryKeyCells(catalog, table), ("column_name", column.Name)];
                 return withPosition ? [.. cells, ("ordinal_position", index + 1)] : cells;
@@ -130,6 +140,14 @@ internal static class InformationRows
         ("pad_attribute", "NO PAD"),
     ]);
 
+    private static IEnumerable<Cells> CheckConstraints(PgCatalog catalog) => catalog.Sources.SelectMany(
+        table => table.Checks.Select(Cells (check) =>
+        [
+            ("constraint_catalog", catalog.Session.Database), ("constraint_schema", table.Schema),
+            ("constraint_name", check.Name), .. CreateTableNameCells(catalog, table), ("constraint_type", "CHECK"),
+            ("is_deferrable", "NO"), ("initially_deferred", "NO"), ("enforced", "YES"),
+        ]));
+
     /// <summary>The SQL standard has no materialized views, so PostgreSQL leaves them out of this schema.</summary>
     private static IEnumerable<CatalogRelation> ExcludeMaterializedViews(IEnumerable<CatalogRelation> relations) =>
         relations.Where(relation => !relation.IsMaterialized);
@@ -157,7 +175,7 @@ internal static class InformationRows
         .. CreateTableNameCells(catalog, table),
     ];
 
-    private static Cells CreateTypeCells(SqlType type)
+    private static Cells CreateTypeCells(SqlType type, int? size)
     {
         var entry = PgOids.Of(type);
 
@@ -175,9 +193,11 @@ internal static class InformationRows
                     ("numeric_scale", digits.Scale),
                 ],
             "numeric" => [("numeric_precision_radix", 10)],
+            "varchar" or "bpchar" when size is { } length =>
+                [("character_maximum_length", length), ("character_octet_length", length * MaxCharacterBytes)],
             "text" or "varchar" => [("character_octet_length", MaxTextBytes)],
             "date" => [("datetime_precision", 0)],
-            "time" or "timestamp" or "timestamptz" or "interval" => [("datetime_precision", 6)],
+            "time" or "timestamp" or "timestamptz" or "interval" => [("datetime_precision", size ?? 6)],
             _ => [],
         };
         return [("data_type", entry.Category == 'A' ? "ARRAY" : entry.Shown), ("udt_name", entry.Name), .. sizes];

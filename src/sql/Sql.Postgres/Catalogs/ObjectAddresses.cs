@@ -198,7 +198,7 @@ internal static class ObjectAddresses
     private static IEnumerable<(long Oid, string Name)> ListNamedObjects(PgCatalog catalog, string table) =>
         table switch
         {
-            "pg_namespace" => PgSchemas.All.Select(schema => (schema.Oid, schema.Name)),
+            "pg_namespace" => catalog.Schemas.Select(schema => (schema.Oid, schema.Name)),
             "pg_authid" => catalog.Roles,
             "pg_database" => [(PgCatalog.DatabaseOid, catalog.Session.Database)],
             "pg_tablespace" => [(ServerRows.Tablespace, "pg_default")],

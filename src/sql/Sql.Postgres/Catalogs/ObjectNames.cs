@@ -54,7 +54,7 @@ internal static class ObjectNames
     private static IEnumerable<(long Oid, string Name)> ListObjects(PgCatalog catalog, string kind) => kind switch
     {
         "regrole" => catalog.Roles,
-        "regnamespace" => PgSchemas.All.Select(schema => (schema.Oid, schema.Name)),
+        "regnamespace" => catalog.Schemas.Select(schema => (schema.Oid, schema.Name)),
         "regcollation" => ServerRows.Collations,
         _ => [],
     };

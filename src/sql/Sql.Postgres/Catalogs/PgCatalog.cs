@@ -4,6 +4,7 @@ using Milena.Sql.Analysis;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Catalogs.Topics;
+using Milena.Sql.Postgres.Definitions;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.PullQueries;
 
@@ -31,12 +32,21 @@ internal sealed class PgCatalog : IPgCatalog
     /// <summary>All OIDs stay below 2^31, because some drivers keep them in signed integers.</summary>
     private const long FirstTopicOid = 1L << 30;
 
+    private const uint RelationOidRange = 1_000_000_000;
+
+    // The OIDs of schemas, and those of checks and defaults, lie above those of topics.
+    private const long FirstSchemaOid = 2_080_000_000;
+    private const long FirstPartOid = 2_110_000_000;
+    private const uint SmallOidRange = 20_000_000;
+
     private static readonly Dictionary<long, CatalogRelation> SystemByOid =
         SystemTable.All.Values.ToDictionary(table => table.Relation.Oid, table => table.Relation);
 
     private readonly Catalog _sources;
     private readonly Lazy<Dictionary<long, CatalogRelation>> _sourcesByOid;
     private readonly Lazy<Task<Dictionary<long, CatalogRelation>>> _topicsByOid;
+    private readonly Lazy<Dictionary<string, long>> _schemaOids;
+    private readonly Lazy<Dictionary<string, long>> _partOids;
     private readonly ConcurrentDictionary<string, TopicColumns?> _guessedColumns = [];
 
     /// <param name="sources">Only the streams and tables that are visible to the user.</param>
@@ -46,8 +56,10 @@ internal sealed class PgCatalog : IPgCatalog
         Session = session;
         Host = host;
 
-        // A table uses three OIDs: for itself, its index and its key.
-        _sourcesByOid = new(() => AssignOids(sources.Sources.Keys, FirstSourceOid, step: 4, CreateSourceRelation));
+        _sourcesByOid = new(ListDeclaredRelations);
+        var schemaNames = sources.Schemas.Select(PgNames.ToDisplayName);
+        _schemaOids = new(() => AssignOids(schemaNames, FirstSchemaOid, SmallOidRange));
+        _partOids = new(() => AssignOids(Sources.SelectMany(ListPartNames), FirstPartOid, SmallOidRange));
         _topicsByOid = new(ListTopicRelationsAsync);
     }
 
@@ -76,20 +88,47 @@ internal sealed class PgCatalog : IPgCatalog
         }
     }
 
-    public IReadOnlyList<(long Oid, string Name, string? Comment)> Schemas => IsDump ? Dumps.Schemas : PgSchemas.All;
+    public IReadOnlyList<(long Oid, string Name, string? Comment)> Schemas =>
+    [
+        .. IsDump ? Dumps.Schemas : PgSchemas.All,
+        .. _schemaOids.Value.Select(schema => (schema.Value, schema.Key, (string?)null)),
+    ];
 
-    /// <summary>The streams and tables.</summary>
+    /// <summary>The streams, tables and views.</summary>
     public IEnumerable<CatalogRelation> Sources => _sourcesByOid.Value.Values;
 
     /// <summary>The tables that have a primary key.</summary>
     public IEnumerable<CatalogRelation> TablesWithPrimaryKey => Sources.Where(relation => relation.KeyCount > 0);
 
+    private string SearchPath => Session.Setting("search_path") ?? PgSchemas.Public;
+
+    private PgRelationNames Names => new(_sources, SearchPath);
+
+    /// <returns>0 if there is no such schema.</returns>
+    public long GetSchemaOid(string name) => _schemaOids.Value.GetValueOrDefault(name, PgSchemas.OidOf(name));
+
+    public long GetDefaultOid(CatalogRelation table, CatalogColumn column) =>
+        _partOids.Value[GetPartName(table, column)];
+
+    public long GetCheckOid(CatalogRelation table, CheckConstraint check) => _partOids.Value[GetPartName(table, check)];
+
+    /// <summary>The relations that a view reads.</summary>
+    public IEnumerable<CatalogRelation> ListInputs(CatalogRelation view)
+    {
+        var names = _sources.MadeOf.GetValueOrDefault(view.StoredName!, []);
+        return names.Count == 0 ? [] : Sources.Where(relation => names.Contains(relation.StoredName));
+    }
+
+    /// <summary>Resolves the plain views and schemas in a pull query.</summary>
+    /// <exception cref="SqlException">The views are too large.</exception>
+    public Select Expand(Select select) =>
+        select with { Expression = QueryExpansion.Expand(select.Expression!, _sources, SearchPath) };
+
     /// <summary>The existing schemas of <c>search_path</c>.</summary>
     /// <param name="withImplicit">Whether pg_catalog comes first if the setting does not name it.</param>
     public List<string> GetSearchPath(bool withImplicit)
     {
-        var setting = Session.Setting("search_path") ?? PgSchemas.Public;
-        var schemas = PgSchemas.Split(setting, ',').Where(name => PgSchemas.OidOf(name) != 0).ToList();
+        var schemas = PgSchemas.Split(SearchPath, ',').Where(name => GetSchemaOid(name) != 0).ToList();
         if (withImplicit && !schemas.Contains(PgSchemas.Catalog))
         {
             schemas.Insert(0, PgSchemas.Catalog);
@@ -196,7 +235,15 @@ internal sealed class PgCatalog : IPgCatalog
         return firstSchemaWithName == relation.Schema;
     }
 
-    public bool MayRead(CatalogRelation relation) => relation.Topic is null || Host.MayRead(relation.Topic);
+    public bool MayRead(CatalogRelation relation)
+    {
+        if (relation.PlainView is { } view)
+        {
+            return view.Topics.All(Host.MayRead);
+        }
+
+        return relation.Topic is null || Host.MayRead(relation.Topic);
+    }
 
     public bool MayInsert(CatalogRelation relation) =>
         relation is { TakesInserts: true, Source: { } source } && Host.MayWrite(source.Topic);
@@ -228,39 +275,64 @@ internal sealed class PgCatalog : IPgCatalog
     /// OID from an earlier response, possibly from another node. On a collision, the later name takes the next free
     /// OID.
     /// </summary>
-    private static Dictionary<long, CatalogRelation> AssignOids(
-        IEnumerable<string> names, long first, int step, Func<long, string, CatalogRelation> create)
+    private static Dictionary<string, long> AssignOids(IEnumerable<string> names, long first, uint range, int step = 1)
     {
-        const uint Range = 1_000_000_000;
         const uint FnvOffsetBasis = 2166136261;
         const uint FnvPrime = 16777619;
-        var relations = new Dictionary<long, CatalogRelation>();
+        var oids = new Dictionary<string, long>();
+        var used = new HashSet<long>();
         foreach (var name in names.Order(StringComparer.Ordinal))
         {
             var nameHash = name.Aggregate(FnvOffsetBasis, (hash, letter) => unchecked((hash ^ letter) * FnvPrime));
-            var slot = nameHash % Range / step;
+            var slot = nameHash % range / step;
             var oid = first + (slot * step);
-            while (relations.ContainsKey(oid))
+            while (!used.Add(oid))
             {
                 oid += step;
             }
 
-            relations[oid] = create(oid, name);
+            oids[name] = oid;
         }
 
-        return relations;
+        return oids;
     }
+
+    private static string GetPartName(CatalogRelation table, CatalogColumn column) =>
+        $"{table.Oid} column {column.Name}";
+
+    private static string GetPartName(CatalogRelation table, CheckConstraint check) =>
+        $"{table.Oid} check {check.Name}";
 
     /// <summary>Blocks on the task, because the planner and SQL functions are synchronous.</summary>
     private static T WaitForResult<T>(Task<T> task) => task.GetAwaiter().GetResult();
 
-    private CatalogRelation CreateSourceRelation(long oid, string name) =>
-        CatalogRelation.FromSource(oid, GetDisplayName(name), _sources.Sources[name].WithExactTypes(), IsDump);
+    private static IEnumerable<string> ListPartNames(CatalogRelation table) => table.Columns
+        .Where(column => column.Default is not null)
+        .Select(column => GetPartName(table, column))
+        .Concat(table.Checks.Select(check => GetPartName(table, check)));
+
+    private Dictionary<long, CatalogRelation> ListDeclaredRelations()
+    {
+        // A relation uses four OIDs: for itself, its index, its key and its rule.
+        var names = _sources.RelationNames.Where(name => !StagedNames.IsStaged(name));
+        return AssignOids(names, FirstSourceOid, RelationOidRange, step: 4)
+            .ToDictionary(named => named.Value, named => CreateDeclaredRelation(named.Value, named.Key));
+    }
+
+    private CatalogRelation CreateDeclaredRelation(long oid, string stored)
+    {
+        var (schema, name) = Names.Describe(stored);
+        var relation = _sources.PlainViews.TryGetValue(stored, out var view)
+            ? CatalogRelation.FromPlainView(oid, name, view, IsDump)
+            : CatalogRelation.FromSource(oid, name, _sources.Sources[stored].WithExactTypes(), IsDump);
+        return relation with { Schema = schema! };
+    }
 
     private async Task<Dictionary<long, CatalogRelation>> ListTopicRelationsAsync()
     {
         var topics = IsDump ? [] : await Host.ListTopicsAsync();
-        return AssignOids(topics, FirstTopicOid, step: 1, CreateTopicRelation);
+        return AssignOids(topics, FirstTopicOid, RelationOidRange)
+            .ToDictionary(named => named.Value, named => CreateTopicRelation(named.Value, named.Key));
     }
 
     private static CatalogRelation CreateTopicRelation(long oid, string name) =>
@@ -268,33 +340,28 @@ internal sealed class PgCatalog : IPgCatalog
 
     private Source? FindSourceInSchema(string schema, string name) => schema switch
     {
-        PgSchemas.Public => FindDeclaredSource(name),
+        PgSchemas.Stored => FindDeclaredSource(name),
         PgSchemas.Topics => GetOrGuessColumns(name)?.ToSource(Host.Schemas),
-        _ => null,
+        _ => FindDeclaredSource(Names.Find(new QualifiedName(schema, name))),
     };
 
     private List<string> GetSchemasToSearch(string? schema) =>
         schema is null ? GetSearchPath(withImplicit: true) : [schema];
 
-    /// <summary>ORDERS is shown as orders, unless another source has that name.</summary>
-    private string GetDisplayName(string name)
-    {
-        var displayName = PgNames.ToDisplayName(name);
-        return _sources.Sources.ContainsKey(displayName) ? name : displayName;
-    }
-
-    private Source? FindDeclaredSource(string name) => new[] { name, name.ToUpperInvariant() }
-        .Select(_sources.Sources.GetValueOrDefault)
-        .FirstOrDefault(source => source is not null && GetDisplayName(source.Name) == name)?.WithExactTypes();
+    private Source? FindDeclaredSource(string? stored) =>
+        stored is null ? null : _sources.Sources.GetValueOrDefault(stored)?.WithExactTypes();
 
     private long? FindOid(string schema, string name) => schema switch
     {
-        PgSchemas.Public => Sources.FirstOrDefault(source => source.Name == name)?.Oid
-            ?? TablesWithPrimaryKey.FirstOrDefault(relation => relation.KeyName == name)?.IndexOid,
+        _ when Names.HoldsRelations(schema) => FindDeclaredOid(schema, name),
         PgSchemas.Topics =>
             WaitForResult(_topicsByOid.Value).Values.FirstOrDefault(relation => relation.Name == name)?.Oid,
         _ => SystemTable.All.GetValueOrDefault((schema, name))?.Relation.Oid,
     };
+
+    private long? FindDeclaredOid(string schema, string name) =>
+        Sources.FirstOrDefault(relation => relation.Schema == schema && relation.Name == name)?.Oid
+        ?? TablesWithPrimaryKey.FirstOrDefault(table => table.Schema == schema && table.KeyName == name)?.IndexOid;
 
     private string? FindRelationName(long oid)
     {
@@ -304,7 +371,7 @@ internal sealed class PgCatalog : IPgCatalog
         }
 
         var name = PgNames.QuoteIfNeeded(relation.Oid == oid ? relation.Name : relation.KeyName);
-        return IsVisible(relation) ? name : $"{relation.Schema}.{name}";
+        return IsVisible(relation) ? name : $"{PgNames.QuoteIfNeeded(relation.Schema)}.{name}";
     }
 
     private TopicColumns? GetOrGuessColumns(string topic)

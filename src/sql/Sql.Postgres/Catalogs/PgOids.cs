@@ -107,6 +107,23 @@ internal static class PgOids
         _ => -1,
     };
 
+    /// <summary>The <c>atttypmod</c> of a column that may have a length, or a number of fractional digits.</summary>
+    public static int ModifierOf(CatalogColumn column)
+    {
+        if (column.Size is not { } size)
+        {
+            return ModifierOf(column.Type);
+        }
+
+        var type = PgTypes.ItemOf(column.Type) ?? column.Type;
+        if (type == PgTypes.Interval)
+        {
+            return -1;
+        }
+
+        return PgTypes.IsText(type) ? size + HeaderBytes : size;
+    }
+
     /// <summary>The name of a type with its modifier, as <c>format_type</c> gives it.</summary>
     public static string Format(long oid, int modifier) => Find(oid) switch
     {

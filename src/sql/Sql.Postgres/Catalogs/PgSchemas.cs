@@ -2,13 +2,16 @@ using System.Text;
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>The four schemas of the catalog, and parsing of object names that are given as strings.</summary>
+/// <summary>The built-in schemas, and parsing of object names that are given as strings.</summary>
 internal static class PgSchemas
 {
     public const string Catalog = "pg_catalog";
     public const string Information = "information_schema";
     public const string Public = "public";
     public const string Topics = "topics";
+
+    /// <summary>Marks a name as the catalog spells it. No statement can contain this character.</summary>
+    public const string Stored = "\0";
 
     public static IReadOnlyList<(long Oid, string Name, string? Comment)> All { get; } =
     [

@@ -33,7 +33,7 @@ internal static class Privileges
         AddPrivilegeFunction("any_column", "", HasRelationPrivilege);
         AddPrivilegeFunction("column", "text, ", HasRelationPrivilege);
         AddPrivilegeFunction("column", "int2, ", HasRelationPrivilege);
-        AddPrivilegeFunction("schema", "", (_, schema, privilege) => HasSchemaPrivilege(schema, privilege));
+        AddPrivilegeFunction("schema", "", HasSchemaPrivilege);
         AddPrivilegeFunction("database", "", (_, _, privilege) => privilege == "CONNECT");
         AddPrivilegeFunction("type", "", (_, _, privilege) => privilege == "USAGE");
         AddPrivilegeFunction("function", "", (_, _, privilege) => privilege == "EXECUTE");
@@ -86,9 +86,9 @@ internal static class Privileges
     private static bool IsCurrentUser(PgCatalog catalog, object role) =>
         role.Equals(catalog.Session.User) || role.Equals(catalog.Roles[^1].Oid);
 
-    private static bool? HasSchemaPrivilege(object schema, string privilege)
+    private static bool? HasSchemaPrivilege(PgCatalog catalog, object schema, string privilege)
     {
-        if (PgSchemas.All.Any(entry => schema.Equals(entry.Name) || schema.Equals(entry.Oid)))
+        if (catalog.Schemas.Any(entry => schema.Equals(entry.Name) || schema.Equals(entry.Oid)))
         {
             return privilege == "USAGE";
         }

@@ -16,7 +16,7 @@ internal static class RelationRows
             // -1 is PostgreSQL's value for a number of rows that is not known.
             Cells sharedCells =
             [
-                ("relnamespace", PgSchemas.OidOf(relation.Schema)),
+                ("relnamespace", catalog.GetSchemaOid(relation.Schema)),
                 ("relowner", PgCatalog.OwnerOid),
                 ("reltuples", -1d),
                 ("relpersistence", "p"),
@@ -38,6 +38,7 @@ internal static class RelationRows
                 ("relkind", kind),
                 ("relam", accessMethod),
                 ("relnatts", relation.Columns.Count),
+                ("relchecks", relation.Checks.Count),
                 ("relhasindex", relation.KeyCount > 0),
                 ("relreplident", replicaIdentity),
                 ("relacl", Privileges.CreateRelationAcl(catalog, relation)),
@@ -63,8 +64,8 @@ internal static class RelationRows
             relation => relation.Columns.Select((column, index) => CreateAttributeRow(relation.Oid, column, index)));
 
     public static IEnumerable<Cells> IndexAttributes(PgCatalog catalog) => catalog.TablesWithPrimaryKey.SelectMany(
-        table => table.Columns.Take(table.KeyCount)
-            .Select((column, index) => CreateAttributeRow(table.IndexOid, column with { IsRequired = false }, index)));
+        table => table.KeyColumns.Select(column => column with { IsRequired = false, Default = null })
+            .Select((column, index) => CreateAttributeRow(table.IndexOid, column, index)));
 
     /// <summary>
     /// The rows of pg_description. Comments on the columns of topics are omitted, so that listing tables with their
@@ -156,11 +157,11 @@ internal static class RelationRows
             ("indexdef", table.IndexDefinition),
         ];
 
-    public static Cells Constraint(CatalogRelation table) =>
+    public static Cells Constraint(PgCatalog catalog, CatalogRelation table) =>
     [
         ("oid", table.ConstraintOid),
         ("conname", table.KeyName),
-        ("connamespace", PgSchemas.OidOf(table.Schema)),
+        ("connamespace", catalog.GetSchemaOid(table.Schema)),
         ("contype", "p"),
         ("convalidated", true),
         ("conrelid", table.Oid),
@@ -174,7 +175,7 @@ internal static class RelationRows
     ];
 
     private static List<object?> MapKeyColumns(CatalogRelation table, Func<int, object?> value) =>
-        [.. Enumerable.Range(0, table.KeyCount).Select(value)];
+        [.. table.KeyIndexes.Select(value)];
 
     private static Cells CreateAttributeRow(long relationOid, CatalogColumn column, int index)
     {
@@ -189,11 +190,12 @@ internal static class RelationRows
             ("attnum", index + 1),
             ("attndims", type.IsArray ? 1 : 0),
             ("attcacheoff", -1),
-            ("atttypmod", PgOids.ModifierOf(column.Type)),
+            ("atttypmod", PgOids.ModifierOf(column)),
             ("attbyval", TypeRows.IsByValue(type)),
             ("attalign", TypeRows.GetAlignment(type)),
             ("attstorage", TypeRows.GetStorageStrategy(type)),
             ("attnotnull", column.IsRequired),
+            ("atthasdef", column.Default is not null),
             ("attislocal", true),
             ("attcollation", TypeRows.GetCollation(type)),
         ];

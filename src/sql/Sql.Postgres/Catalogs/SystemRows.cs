@@ -63,7 +63,12 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
         "pg_matviews" => RelationRows.MaterializedViews(catalog),
         "pg_index" => catalog.TablesWithPrimaryKey.Select(RelationRows.Index),
         "pg_indexes" => catalog.TablesWithPrimaryKey.Select(RelationRows.IndexByName),
-        "pg_constraint" => catalog.TablesWithPrimaryKey.Select(RelationRows.Constraint),
+        "pg_constraint" => catalog.TablesWithPrimaryKey.Select(table => RelationRows.Constraint(catalog, table))
+            .Concat(ConstraintRows.Checks(catalog)),
+        "pg_attrdef" => ConstraintRows.Defaults(catalog),
+        "pg_rewrite" => ConstraintRows.Rules(catalog),
+        "pg_depend" => ConstraintRows.Dependencies(catalog),
+        "check_constraints" => InformationRows.Checks(catalog),
         "pg_stat_user_tables" or "pg_stat_all_tables" or "pg_statio_user_tables" or "pg_statio_all_tables"
             or "pg_stat_xact_user_tables"
             or "pg_stat_xact_all_tables" =>

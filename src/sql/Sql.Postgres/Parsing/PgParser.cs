@@ -154,7 +154,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         return number;
     }
 
-    private (SqlType Type, int? Modifier) ParseTypeWithModifier()
+    protected (SqlType Type, int? Modifier) ParseTypeWithModifier()
     {
         var (type, modifier) = ParseScalarType();
         var isArray = TryTake("ARRAY");

@@ -61,7 +61,7 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
         }
     }
 
-    private static object? Read(ref Utf8JsonReader reader, SqlType type)
+    public static object? Read(ref Utf8JsonReader reader, SqlType type)
     {
         switch (reader.TokenType)
         {

@@ -4,6 +4,7 @@ using Milena.Sql.Execution;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Definitions;
 using Milena.Sql.Postgres.Parsing;
 
 namespace Milena.Sql.Postgres;
@@ -44,6 +45,12 @@ internal sealed class PostgresViews : IPostgresViews
 
         return select.Expression;
     }
+
+    public QueryExpression Expand(ViewQuery query, Catalog catalog) => QueryExpansion.Expand(query, catalog);
+
+    public IReadOnlyList<NameBinding> Bind(ViewQuery query, Catalog catalog) => QueryExpansion.Bind(query, catalog);
+
+    public RowFormat CreateTableFormat(Source table) => new TableFormat(table);
 
     public IDialect CreateDialect(ViewQuery query, Catalog catalog)
     {

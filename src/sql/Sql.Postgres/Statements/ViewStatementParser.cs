@@ -2,6 +2,7 @@ using System.Globalization;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Definitions;
 using Milena.Sql.Postgres.Parsing;
 
 namespace Milena.Sql.Postgres;
@@ -35,17 +36,17 @@ internal sealed class ViewStatementParser : PgParser
 
     private Statement ReadStatement()
     {
-        if (Current.Is("ALTER") || Peek().Is("OR"))
+        if (Current.Is("ALTER"))
         {
-            throw CreateUnsupportedViewError(
-                "a materialized view cannot be altered or replaced; drop it, and create it again");
+            throw CreateUnsupportedViewError("ALTER MATERIALIZED VIEW needs PostgreSQL's port");
         }
 
         var verb = Take().Text;
+        var orReplace = TryTake("OR", "REPLACE");
         Expect("MATERIALIZED", "VIEW");
         return verb switch
         {
-            "CREATE" => ParseCreateView(),
+            "CREATE" => ParseCreateView() with { OrReplace = orReplace },
             "DROP" => ParseDropView(),
             _ => ParseRefreshView(),
         };
@@ -54,7 +55,7 @@ internal sealed class ViewStatementParser : PgParser
     private CreateView ParseCreateView()
     {
         var ifNotExists = TryTake("IF", "NOT", "EXISTS");
-        var name = ParseViewName();
+        var (schema, name) = ParseViewName();
         var columns = Current.Is("(") ? ParseParenthesizedList(ParseName) : [];
         var options = TryTake("WITH") ? ParseParenthesizedList(ParseOption) : [];
         if (Current.Is("USING") || Current.Is("TABLESPACE"))
@@ -81,33 +82,36 @@ internal sealed class ViewStatementParser : PgParser
             name, IsTable: null, ifNotExists, properties, new ViewQuery(select.Text, IsPostgres: true))
         {
             Columns = columns,
+            Schema = schema,
         };
     }
 
     private DropSource ParseDropView()
     {
         var ifExists = TryTake("IF", "EXISTS");
-        var name = ParseViewName();
+        var (schema, name) = ParseViewName();
         TryTake("RESTRICT");
         if (Current.Is(","))
         {
-            throw CreateUnsupportedViewError("one statement drops one materialized view");
+            throw CreateUnsupportedViewError("a list of names needs PostgreSQL's port; drop them one by one");
         }
 
         if (Current.Is("CASCADE"))
         {
-            throw CreateUnsupportedViewError("CASCADE is not supported; first drop what reads the view");
+            throw CreateUnsupportedViewError("CASCADE needs PostgreSQL's port; first drop what reads the view");
         }
 
-        return new DropSource(name, IsTable: true, ifExists, DeletesTopic: true) { IsView = true };
+        var stored = PgRelationNames.Qualify(schema ?? PgSchemas.Public, name);
+        return new DropSource(stored, IsTable: true, ifExists, DeletesTopic: true) { IsView = true };
     }
 
     private RefreshView ParseRefreshView()
     {
         TryTake("CONCURRENTLY");
-        var name = ParseViewName();
+        var (schema, name) = ParseViewName();
         ParseWithDataClause();
-        return new RefreshView(name);
+        var stored = PgRelationNames.Qualify(schema ?? PgSchemas.Public, name);
+        return new RefreshView(stored) { IsQualified = schema is not null };
     }
 
     private void ParseWithDataClause()
@@ -119,15 +123,15 @@ internal sealed class ViewStatementParser : PgParser
         }
     }
 
-    private string ParseViewName()
+    private (string? Schema, string Name) ParseViewName()
     {
         var parts = ReadSeparated(ParseLabel, ".");
-        if (parts is not ([_] or [PgSchemas.Public, _] or [_, PgSchemas.Public, _]))
+        if (parts.Count > 3)
         {
-            throw CreateError(SqlError.InvalidSchemaName, $"materialized views are in the schema {PgSchemas.Public}");
+            throw Wrong();
         }
 
-        return PostgresViews.ToStoredName(parts[^1]);
+        return (parts.Count > 1 ? parts[^2] : null, PostgresViews.ToStoredName(parts[^1]));
     }
 
     private KeyValuePair<string, object?> ParseOption()

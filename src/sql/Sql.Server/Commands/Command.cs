@@ -38,8 +38,11 @@ internal sealed record Command(
     /// Older nodes skip a statement that they cannot parse. They can parse the placeholder, so they go on to read the
     /// plan, find an unknown kind, and wait there instead of skipping the command.
     /// </remarks>
-    public static string PlaceholderFor(Source view) =>
-        $"DESCRIBE `{view.Name.Replace("`", "``", StringComparison.Ordinal)}`;";
+    public static string PlaceholderFor(Source view) => PlaceholderFor(view.Name);
+
+    /// <inheritdoc cref="PlaceholderFor(Source)"/>
+    public static string PlaceholderFor(string name) =>
+        $"DESCRIBE `{name.Replace("`", "``", StringComparison.Ordinal)}`;";
 
     /// <summary>The settings for executing the statement: the server's, followed by the client's overrides.</summary>
     public IEnumerable<KeyValuePair<string, string>> Settings =>

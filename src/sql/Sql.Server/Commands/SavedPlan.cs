@@ -56,6 +56,10 @@ namespace Milena.Sql.Server.Commands;
 /// until that node is upgraded.
 /// </param>
 /// <param name="Owner">See <see cref="Plan.Owner"/>. Older nodes ignore it.</param>
+/// <param name="Edits">Null unless the kind is "edit".</param>
+/// <param name="Bindings">
+/// See <see cref="ViewQuery.Bindings"/>. If set, the kind is <see cref="BoundView"/>, at which an older node waits.
+/// </param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
     string? Id = null,
@@ -79,13 +83,16 @@ internal sealed record SavedPlan(
     SavedViewQuery? View = null,
     IReadOnlyDictionary<string, LogMark>? Logs = null,
     SavedRecovery? Recovery = null,
-    string? Owner = null)
+    string? Owner = null,
+    IReadOnlyList<SavedEdit>? Edits = null,
+    IReadOnlyList<NameBinding>? Bindings = null)
 {
     /// <summary>The name of the record header that holds the plan.</summary>
     public const string Header = "milena.plan";
 
     private const string ExactLiterals = "-with-exact-literals";
     private const string ResumeInNewGroups = "resume-in-new-groups";
+    private const string BoundView = "bound-view";
 
     public static byte[] Write(Change change) => JsonSerializer.SerializeToUtf8Bytes(
         FromChange(change) with { Owner = change.Owner }, SavedPlanJson.Default.SavedPlan);
@@ -102,7 +109,9 @@ internal sealed record SavedPlan(
             ("query" or "replace" or $"query{ExactLiterals}" or $"replace{ExactLiterals}", CreateAs create) =>
                 plan.ToAddQuery(create.Query, statement.Text),
             ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.ToAddQuery(insert.Query, statement.Text),
-            ("view", _) => plan.View!.ToChange(plan.ToAddQuery(QueryPlanner.SelectStar, plan.View.Statement)),
+            ("view" or BoundView, _) =>
+                plan.WithBindings(plan.View!.ToChange(plan.ToAddQuery(QueryPlanner.SelectStar, plan.View.Statement))),
+            ("edit", _) => new EditCatalog([.. plan.Edits!.Select(edit => edit.ToEdit())]),
             ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
             ("pause" or "resume" or ResumeInNewGroups, _) =>
                 new PauseOrResume(plan.Id, plan.Change == "pause") { NewGroups = plan.Groups },
@@ -127,6 +136,7 @@ internal sealed record SavedPlan(
     /// <returns>Null for the plans at which no release halts.</returns>
     public static short? FindRequiredRelease(Change change) => change switch
     {
+        EditCatalog or AddQuery { View.Query.Bindings: not null } => Model.ReleaseLevels.Release05,
         RecoverQuery => Model.ReleaseLevels.Release05,
         AddQuery { View: not null } or PauseOrResume { NewGroups: not null } => Model.ReleaseLevels.Release04,
         _ => null,
@@ -136,6 +146,7 @@ internal sealed record SavedPlan(
     {
         AddSource add => new SavedPlan("source", Sink: SavedSource.Of(add.Source), OrReplace: add.OrReplace),
         AddQuery add => FromAddQuery(add),
+        EditCatalog edit => new SavedPlan("edit", Edits: [.. edit.Edits.Select(SavedEdit.Of)]),
         RemoveSource remove => FromRemoveSource(remove),
         AlterColumns alter => new SavedPlan("alter", Sink: SavedSource.Of(alter.Source)),
         PauseOrResume { NewGroups: { } groups } resume => new SavedPlan(ResumeInNewGroups, resume.Id, Groups: groups),
@@ -160,6 +171,7 @@ internal sealed record SavedPlan(
         View = add.View is null ? null : SavedViewQuery.Of(add.View, add.Sink),
         Topics = add.Begins?.Where(topic => topic.Value.Id is not null)
             .ToDictionary(topic => topic.Key, topic => topic.Value.Id!.Value),
+        Bindings = add.View?.Query.Bindings,
         Logs = add.Logs,
         Expected = add.Expected,
         MovesStreams = add.MovesStreams,
@@ -172,7 +184,7 @@ internal sealed record SavedPlan(
     {
         if (add.View is not null)
         {
-            return "view";
+            return add.View.Query.Bindings is null ? "view" : BoundView;
         }
 
         var kind = add.KeepsColumns ? "replace" : "query";
@@ -222,6 +234,9 @@ internal sealed record SavedPlan(
         });
         return found;
     }
+
+    private AddQuery WithBindings(AddQuery add) =>
+        add with { View = add.View! with { Query = add.View.Query with { Bindings = Bindings } } };
 
     private Guid? FindTopicId(string topic) => Topics is not null && Topics.TryGetValue(topic, out var id) ? id : null;
 

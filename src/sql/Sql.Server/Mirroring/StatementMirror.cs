@@ -101,7 +101,8 @@ public sealed class StatementMirror(
         _pending.RemoveAll(entry => localReplay.Origins.Contains(entry.Origin));
         foreach (var (origin, statement, effect) in _pending)
         {
-            if (FindReasonNotToCopy(effect, topics) is { } reason)
+            var reasons = effect.Parts.Select(part => FindReasonNotToCopy(part, topics));
+            if (reasons.OfType<string>().FirstOrDefault() is { } reason)
             {
                 notes.Add(new(effect.Name, $"A statement of the source is not copied: {reason}."));
                 continue;
@@ -111,6 +112,7 @@ public sealed class StatementMirror(
             {
                 AddQuery add => add with { IsPaused = true },
                 RemoveSource remove => remove with { DeletesTopic = false, Topic = null },
+                EditCatalog edit => EditEffects.KeepTopics(edit),
                 var other => other,
             };
             await WriteCommandAsync(
@@ -383,7 +385,7 @@ public sealed class StatementMirror(
             UpdateFailures(statement);
         }
 
-        foreach (var effect in statement.Effects)
+        foreach (var effect in statement.Effects.SelectMany(effect => effect.Parts))
         {
             var isDrop = effect.Change is RemoveSource or RemoveType;
             if (effect.Change is PauseOrResume { IsPaused: true })

@@ -16,7 +16,11 @@ namespace Milena.Sql.Server.Mirroring;
 /// </param>
 /// <param name="Topic">The changed object's topic; null for a type.</param>
 /// <param name="Uses">The streams and tables that the change depends on.</param>
-internal sealed record Effect(string Name, string? Topic, Change Change, IReadOnlyList<string> Uses);
+internal sealed record Effect(string Name, string? Topic, Change Change, IReadOnlyList<string> Uses)
+{
+    /// <summary>The effect on each object. A transaction may change several, and is copied as a whole.</summary>
+    public IEnumerable<Effect> Parts => Change is EditCatalog edit ? EditEffects.List(edit) : [this];
+}
 
 /// <summary>The result of replaying one record of a command topic.</summary>
 /// <param name="Origin">Null unless a mirror has written the record.</param>
@@ -152,6 +156,7 @@ internal sealed class StatementReplay(
         RemoveSource remove => [new(remove.Name, before.Find(remove.Name).Topic, remove, [])],
         AddType add => [new($"type {add.Name}", null, add, [])],
         RemoveType remove => [new($"type {remove.Name}", null, remove, [])],
+        EditCatalog edit => [new(edit.Edits[^1].Name, null, edit, [])],
         AddQuery add => [CreateQueryEffect(add, startedQuery!)],
         EndQuery end => FindQueries(before, end.Id)
             .Select(query => new Effect(NameOf(query), query.Sink.Topic, new EndQuery(query.Id), [])),

@@ -247,6 +247,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
         return catalog with
         {
             Sources = sources,
+            PlainViews = catalog.PlainViews.Where(view => view.Value.Topics.All(MaySee)).ToDictionary(),
             Queries = [.. catalog.Queries.Where(MaySee).Select(HideInvisibleSources)],
         };
     }
@@ -269,7 +270,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
     {
         var hiddenSources = catalog.Sources.Values.Where(source => !MaySee(source.Topic)).Select(source => source.Name);
         var hiddenQueries = catalog.Queries.Where(query => !MaySee(query)).Select(query => query.Id);
-        var mentionedNames = hiddenSources.Concat(hiddenQueries)
+        var hiddenViews = catalog.PlainViews.Values.Where(view => !view.Topics.All(MaySee)).Select(view => view.Name);
+        var mentionedNames = hiddenSources.Concat(hiddenQueries).Concat(hiddenViews)
             .Where(name => message.Contains(name, StringComparison.Ordinal));
         var text = message;
         foreach (var name in mentionedNames.OrderByDescending(name => name.Length))
@@ -296,7 +298,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
 
     private bool MaySeeOrigin(Source source, Catalog catalog)
     {
-        var inputNames = catalog.MadeOf.GetValueOrDefault(source.Name) ?? [];
+        // The list also has the sources of each plain view in it.
+        var inputNames = catalog.MadeOf.GetValueOrDefault(source.Name, []).Except(catalog.PlainViews.Keys);
         return inputNames.All(name => catalog.Sources.TryGetValue(name, out var input) && MaySee(input.Topic));
     }
 
@@ -330,7 +333,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// on the source. Alter on the cluster also suffices, so that operators can stop harmful queries.
     /// </summary>
     /// <param name="source">Null if the source does not exist; the statement's own checks report that.</param>
-    private void CheckMayChange(Source? source, string? shownAs = null)
+    public void CheckMayChange(Source? source, string? shownAs = null)
     {
         if (source is null)
         {

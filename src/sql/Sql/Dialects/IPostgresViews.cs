@@ -17,6 +17,15 @@ internal interface IPostgresViews
 
     QueryExpression Parse(string query);
 
+    /// <summary>Parses a query, and resolves its schemas and plain views.</summary>
+    QueryExpression Expand(ViewQuery query, Catalog catalog);
+
+    /// <summary>Finds what the names in a query mean now.</summary>
+    IReadOnlyList<NameBinding> Bind(ViewQuery query, Catalog catalog);
+
+    /// <summary>Creates the value format of a table that has a <see cref="Source.Definition"/>.</summary>
+    RowFormat CreateTableFormat(Source table);
+
     /// <summary>
     /// Creates a dialect with the query's time zone and search path. The dialect keeps no reference to the catalog's
     /// queries.

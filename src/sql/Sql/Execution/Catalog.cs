@@ -5,14 +5,14 @@ namespace Milena.Sql.Execution;
 /// <summary>
 /// The existing streams, tables, types and queries. Immutable: each statement produces a new catalog.
 /// </summary>
-internal sealed record Catalog
+internal sealed partial record Catalog
 {
     /// <summary>The streams and tables by name.</summary>
     public IReadOnlyDictionary<string, Source> Sources { get; init; } = new Dictionary<string, Source>();
 
     /// <summary>
-    /// For each source that a query created, the names of the sources that it is derived from. The dependency remains
-    /// after the query has ended.
+    /// For each plain view, and each source that a query created, the names of the relations that it is derived from.
+    /// The dependency remains after the query has ended.
     /// </summary>
     public IReadOnlyDictionary<string, IReadOnlyCollection<string>> MadeOf { get; init; } =
         new Dictionary<string, IReadOnlyCollection<string>>();
@@ -73,6 +73,11 @@ internal sealed record Catalog
             return source;
         }
 
+        if (PlainViews.ContainsKey(name))
+        {
+            throw SqlError.Of(SqlError.WrongObjectType, $"{name} is a plain view, which needs PostgreSQL's dialect.");
+        }
+
         var similar = Sources.Keys.FirstOrDefault(key => key.Equals(name, StringComparison.OrdinalIgnoreCase));
         if (similar is not null && MaySuggest(Sources[similar]))
         {
@@ -89,6 +94,11 @@ internal sealed record Catalog
     /// <exception cref="SqlException">The source already exists, or cannot be replaced.</exception>
     public bool MayCreate(string name, bool isTable, bool orReplace, bool ifNotExists, bool isReadOnly = false)
     {
+        if (PlainViews.ContainsKey(name))
+        {
+            CheckNameIsFree(name);
+        }
+
         var kind = isTable ? "table" : "stream";
         var involvesReadOnlySource = isReadOnly || Sources.GetValueOrDefault(name) is { IsReadOnly: true };
         if (orReplace && involvesReadOnlySource)
@@ -115,16 +125,8 @@ internal sealed record Catalog
         this with { Sources = new Dictionary<string, Source>(Sources) { [source.Name] = source } };
 
     /// <summary>Returns a catalog that also contains a derived source and its dependencies.</summary>
-    /// <param name="inputs">The sources from which <paramref name="source"/> is derived.</param>
-    public Catalog With(Source source, IEnumerable<Source> inputs)
-    {
-        var inputNames = MadeOf.GetValueOrDefault(source.Name, []).Union(inputs.Select(input => input.Name));
-        var dependencies = new Dictionary<string, IReadOnlyCollection<string>>(MadeOf)
-        {
-            [source.Name] = [.. inputNames],
-        };
-        return With(source) with { MadeOf = dependencies };
-    }
+    /// <param name="inputs">The relations from which <paramref name="source"/> is derived.</param>
+    public Catalog With(Source source, IEnumerable<string> inputs) => With(source).WithInputs(source.Name, inputs);
 
     public Catalog Without(Source source) =>
         this with

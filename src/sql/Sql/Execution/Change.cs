@@ -40,7 +40,7 @@ internal sealed record AddQuery(
         }
 
         var prefix = Sink.IsTable ? "CTAS" : "CSAS";
-        return $"{prefix}_{Sink.Name}_{number}";
+        return $"{prefix}_{StagedNames.GetFinalName(Sink.Name)}_{number}";
     }
 
     /// <summary>

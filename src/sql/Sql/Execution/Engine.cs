@@ -87,7 +87,8 @@ internal sealed class Engine(
         var planner = new QueryPlanner(FindAndCheckSource, IsWrittenByQuery, functions, Run.Create(topics, functions));
         return planner.Plan(query);
 
-        bool IsWrittenByQuery(Source source) => catalog.Queries.Any(plan => plan.Sink.Name == source.Name);
+        bool IsWrittenByQuery(Source source) =>
+            source.Definition is not null || catalog.Queries.Any(plan => plan.Sink.Name == source.Name);
 
         Source FindAndCheckSource(SourceReference reference)
         {
@@ -208,6 +209,9 @@ internal sealed class Engine(
                 EndQueries(Queries.Where(query => query.Sink.Name == source.Name));
                 Catalog = Catalog.Without(source);
                 break;
+            case EditCatalog edit:
+                ApplyEdits(edit);
+                break;
             case AlterColumns alter:
                 var statements = $"{Find(alter.Source.Name).Text};\n{text}";
                 // The change lists all columns of the source. Without this check, it would remove columns that another
@@ -273,6 +277,19 @@ internal sealed class Engine(
 
     private AddQuery? PrepareCreateView(CreateView create, SqlSettings settings, IStreamHost topicCreator)
     {
+        if (create.OrReplace && Catalog.HasRelation(create.Name))
+        {
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported,
+                "A materialized view cannot be altered or replaced here. Use PostgreSQL's port.");
+        }
+
+        if (create.Schema is not (null or "public"))
+        {
+            throw SqlError.Of(
+                SqlError.InvalidSchemaName, "Here, views are created in the schema public. Use PostgreSQL's port.");
+        }
+
         if (!Catalog.MayCreate(create.Name, create.IsTable ?? true, orReplace: false, create.IfNotExists))
         {
             return null;
@@ -365,7 +382,9 @@ internal sealed class Engine(
 
     private AlterColumns PrepareAlterSource(AlterSource alter, bool isReplayed)
     {
-        Catalog.Sources.GetValueOrDefault(alter.Name)?.CheckNotMaintained("ALTER");
+        var source = Catalog.Sources.GetValueOrDefault(alter.Name);
+        source?.CheckNotMaintained("ALTER");
+        source?.CheckHasNoConstraints("ALTER");
         return new AlterColumns(SourceAlteration.AddColumns(Catalog, alter, isReplayed));
     }
 
@@ -408,6 +427,7 @@ internal sealed class Engine(
 
         var readers = Queries.Where(query => query.Sources.Any(input => input.Name == remove.Name));
         var dependents = readers.Select(query => query.Sink.Name).Distinct().Order(StringComparer.Ordinal).ToList();
+        dependents.AddRange(Catalog.DerivedFrom(remove.Name).Where(Catalog.PlainViews.ContainsKey));
         if (dependents.Count > 0)
         {
             throw CreateInUseError(remove.Name, dependents);
@@ -431,6 +451,7 @@ internal sealed class Engine(
         }
 
         CheckSourcesUnchanged(add);
+        Catalog.CheckBindings(add.View?.Query);
         ViewCreation.CheckTopicIsNotShared(add.Sink, Catalog);
         var plan = CreatePlan(add, replaced, number, text);
         _usedGroups.Add(plan.Group);
@@ -439,7 +460,7 @@ internal sealed class Engine(
             EndQueries([replaced], isReplaced: true);
         }
 
-        var catalog = add.CreatesSink ? Catalog.With(add.Sink, plan.Sources) : Catalog;
+        var catalog = add.CreatesSink ? Catalog.With(add.Sink, plan.Inputs!.CurrentNames.Values) : Catalog;
         Catalog = catalog with { Queries = [.. Queries, plan] };
         if (!plan.IsPaused)
         {
@@ -464,8 +485,9 @@ internal sealed class Engine(
 
         var names = add.View?.Sources ?? [add.Query.From.Name, .. add.Query.Joins.Select(join => join.Source.Name)];
         List<Source> sources = [.. names.Select(Find)];
+        var inputs = QueryInputs.Of(sources, add.View?.Query, Catalog);
         var alwaysRepartitions = replaced?.AlwaysRepartitions ?? false;
-        var (topology, steps, problem) = BuildTopology(add, movesStreams, alwaysRepartitions, firstSource);
+        var (topology, steps, problem) = BuildTopology(add, inputs, movesStreams, alwaysRepartitions, firstSource);
         // A query that replaces another keeps its id, and so continues where the old one stopped.
         var id = replaced?.Id ?? FindUnusedQueryId(add, number);
         // Never reuse a group: a terminated query with the same id may still have offsets and state in the cluster.
@@ -474,6 +496,7 @@ internal sealed class Engine(
         {
             Query = add.Query,
             View = add.View,
+            Inputs = inputs,
             Steps = steps,
             CreatesSink = add.CreatesSink,
             Text = text,
@@ -525,13 +548,14 @@ internal sealed class Engine(
     /// </summary>
     /// <returns>An empty topology and the reason, if this node cannot plan the query.</returns>
     private (Topology Topology, IReadOnlyList<string> Steps, string? Problem) BuildTopology(
-        AddQuery add, bool movesStreams, bool alwaysRepartitions, Source? firstSource)
+        AddQuery add, QueryInputs inputs, bool movesStreams, bool alwaysRepartitions, Source? firstSource)
     {
         try
         {
             if (add.View is { } saved)
             {
-                var view = PlannedView.Of(saved.Query, Catalog, add.Settings.Functions, saved.ToOptions());
+                var view = PlannedView.Of(
+                    saved.Query, inputs.Restore(Catalog), add.Settings.Functions, saved.ToOptions());
                 return (view.Write(add.Sink), view.Steps, null);
             }
 
@@ -562,7 +586,15 @@ internal sealed class Engine(
     {
         foreach (var (name, schema) in add.Expected ?? new Dictionary<string, string>())
         {
-            var currentSchema = Find(name).Schema;
+            var source = Find(name);
+            var hasTakenName = Catalog.MovedTopics.Contains(source.Topic)
+                && add.Logs?.ContainsKey(source.Topic) == false;
+            if (hasTakenName)
+            {
+                throw Catalog.CreateConflictError(name);
+            }
+
+            var currentSchema = source.Schema;
             if (currentSchema != schema)
             {
                 throw new SqlException(
@@ -570,6 +602,14 @@ internal sealed class Engine(
                         + "Run the statement again.");
             }
         }
+    }
+
+    private void ApplyEdits(EditCatalog edit)
+    {
+        var edited = edit.ApplyTo(Catalog);
+        var endedQueries = Queries.ExceptBy(edited.Queries.Select(query => query.Id), query => query.Id).ToList();
+        Catalog = edited;
+        EndQueries(endedQueries);
     }
 
     private void SetPaused(PauseOrResume change)

@@ -22,6 +22,9 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     /// <summary>The saved view definition if the view planner built the topology; otherwise null.</summary>
     public SavedView? View { get; init; }
 
+    /// <summary>What the query was planned for; null for a push query.</summary>
+    public QueryInputs? Inputs { get; init; }
+
     /// <summary>The view planner's steps and warnings, for EXPLAIN.</summary>
     public IReadOnlyList<string> Steps { get; init; } = [];
 

@@ -12,8 +12,8 @@ internal static class QueryTopology
             return query;
         }
 
-        // The catalog's sources may have got further columns since the query was created.
-        var original = query.Sources.Aggregate(catalog, (result, source) => result.With(source));
+        // The catalog's sources may have got further columns or other names since the query was created.
+        var original = query.Inputs!.Restore(catalog);
         if (query.View is { } saved)
         {
             var view = PlannedView.Of(saved.Query, original, query.Settings.Functions, saved.ToOptions());

@@ -75,6 +75,7 @@ internal static class Replacement
         }
 
         before.CheckNotMaintained("CREATE OR REPLACE");
+        before.CheckHasNoConstraints("CREATE OR REPLACE");
         RequireUnchanged(before.IsTable == after.IsTable, "type", DescribeKind(before), DescribeKind(after));
         RequireUnchanged(before.Topic == after.Topic, "topic", before.Topic, after.Topic);
         RequireUnchanged(

@@ -66,6 +66,49 @@ internal sealed record Source(
     /// </summary>
     public ExactColumns? Exact { get; init; }
 
+    /// <summary>
+    /// The defaults and constraints of a table of PostgreSQL's CREATE TABLE; null for other sources. Such a table
+    /// always has <see cref="Exact"/> columns.
+    /// </summary>
+    public TableDefinition? Definition { get; init; }
+
+    /// <summary>Whether an INSERT of an existing key fails, instead of replacing the row.</summary>
+    public bool RejectsDuplicateKeys { get; init; }
+
+    /// <summary>Whether DROP on PostgreSQL's port also deletes the topic.</summary>
+    public bool IsDroppedWithTopic
+    {
+        get => field || View is not null;
+        init;
+    }
+
+    /// <summary>Whether a user has renamed it, so that queries may still read it by its earlier name.</summary>
+    public bool IsRenamed { get; init; }
+
+    /// <summary>Whether no other stream, table or query may write to the topic.</summary>
+    public bool HasExclusiveTopic => IsMaintained || Definition is not null;
+
+    /// <summary>The columns of <c>SELECT *</c> and of an INSERT without a list of columns.</summary>
+    public IReadOnlyList<Column> DeclaredColumns
+    {
+        get
+        {
+            List<Column> columns = [.. Keys, .. Values];
+            if (Definition is null)
+            {
+                return columns;
+            }
+
+            var columnsByName = columns.ToDictionary(column => column.Name);
+            return [.. Definition.Columns.Select(declared => columnsByName[declared.Name])];
+        }
+    }
+
+    /// <summary>Whether the key is generated, or is not declared first.</summary>
+    public bool HasOwnColumnOrder => Definition is { } definition
+        && !Keys.Select(key => key.Name)
+            .SequenceEqual(definition.Columns.Take(Keys.Count).Select(column => column.Name));
+
     /// <summary>The kind of source, as named in messages.</summary>
     public string Kind => this switch
     {
@@ -100,9 +143,27 @@ internal sealed record Source(
         }
     }
 
+    /// <param name="statementName">The statement in ksqlDB's dialect that would change the source.</param>
+    /// <exception cref="SqlException">The statement would not enforce the table's constraints.</exception>
+    public void CheckHasNoConstraints(string statementName)
+    {
+        if (Definition is not null)
+        {
+            throw SqlError.Of(
+                SqlError.WrongObjectType,
+                $"The table {Name} has PostgreSQL's types and constraints, and takes no {statementName} in ksqlDB's "
+                    + "dialect. Use PostgreSQL's port.");
+        }
+    }
+
     public RowFormat CreateKeyFormat()
     {
         Formats.KeyFormat.Check(Keys);
+        if (Definition is not null && KeyFormat == "KAFKA")
+        {
+            return new KafkaFormat([.. Keys.Select(Exact!.Dialect.RecordColumnOf)]);
+        }
+
         if (Exact is not null && Keys.Count > 0)
         {
             if (ValueFormat == ExactColumns.Format)
@@ -125,6 +186,11 @@ internal sealed record Source(
 
     public RowFormat CreateValueFormat()
     {
+        if (Definition is not null)
+        {
+            return Exact!.Dialect.CreateTableFormat(this);
+        }
+
         if (Exact is not null && ValueFormat == ExactColumns.Format)
         {
             return Exact.Dialect.CreateFormat(Values, isKey: false);

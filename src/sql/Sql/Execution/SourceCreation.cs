@@ -102,10 +102,12 @@ internal static class SourceCreation
         return new AddSource(source, create.OrReplace);
     }
 
+    public static bool IsSystemColumn(string column) => SystemColumns.Contains(column);
+
     /// <exception cref="SqlException">The name is reserved for a pseudocolumn or a window bound.</exception>
     public static void CheckName(string column)
     {
-        if (SystemColumns.Contains(column))
+        if (IsSystemColumn(column))
         {
             throw new SqlException($"'{column}' is the name of a system column. Give the column another name.");
         }

@@ -58,7 +58,11 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         return new AddQuery(null, QueryPlanner.SelectStar, sink, CreatesSink: true, OrReplace: false, settings)
         {
             View = new SavedView(
-                create.Query, options.Grace, options.MovesKeys, partitions, sources.ConvertAll(source => source.Name)),
+                WithNeededBindings(create.Query),
+                options.Grace,
+                options.MovesKeys,
+                partitions,
+                sources.ConvertAll(source => source.Name)),
             PlannedView = (planned, topology),
             Expected = sources.ToDictionary(source => source.Name, source => source.Schema),
             AdoptedSettings = isNewTopic ? null : topicSettings,
@@ -82,7 +86,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
     public static void CheckTopicIsNotShared(Source sink, Catalog catalog)
     {
         var othersOnTopic = catalog.Sources.Values.Where(other => other.Topic == sink.Topic && other.Name != sink.Name);
-        if (othersOnTopic.Any(other => sink.IsMaintained || other.IsMaintained))
+        if (othersOnTopic.Any(other => sink.HasExclusiveTopic || other.HasExclusiveTopic))
         {
             throw new SqlException(
                 $"The topic {sink.Topic} belongs to another stream, table or view, and cannot be shared with {sink.Name}. Name another KAFKA_TOPIC.");
@@ -102,6 +106,13 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
                     + $"{kind}.");
         }
 
+        if (!create.IsReadOnly && othersOnTopic.Any(other => other.Definition is not null))
+        {
+            throw new SqlException(
+                $"The topic {topic} belongs to a table with constraints, which an INSERT through {create.Name} would "
+                    + "evade. To read it, add SOURCE after CREATE.");
+        }
+
         return create;
     }
 
@@ -112,6 +123,22 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
     {
         var error = QueryCreation.CreateWrongKindError(isTable);
         return create.Query.IsPostgres ? new SqlException(error.Message + IPostgresViews.Hint + TableJoinHint) : error;
+    }
+
+    /// <summary>Saves no bindings that the names say anyway, so that the nodes of 0.4.0 can run the view.</summary>
+    private ViewQuery WithNeededBindings(ViewQuery query)
+    {
+        if (!query.IsPostgres)
+        {
+            return query;
+        }
+
+        var bindings = query.Bindings ?? catalog.Postgres!.Bind(query, catalog);
+        return query with { Bindings = bindings.All(IsImplied) ? null : bindings };
+
+        bool IsImplied(NameBinding binding) => binding.Target.Equals(binding.Name, StringComparison.OrdinalIgnoreCase)
+            && catalog.Sources.ContainsKey(binding.Target)
+            && catalog is { Schemas.IsEmpty: true, MovedTopics.IsEmpty: true };
     }
 
     private void ValidateSink(Source sink, bool isMaterializedView)

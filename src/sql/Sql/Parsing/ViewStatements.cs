@@ -11,6 +11,12 @@ internal sealed record ViewQuery(string Text, bool IsPostgres)
     public string TimeZone { get; init; } = "UTC";
 
     public string SearchPath { get; init; } = "public";
+
+    /// <summary>
+    /// What the names in the text mean. Null if they are looked up: for a saved view, in the schema public and
+    /// without plain views.
+    /// </summary>
+    public IReadOnlyList<NameBinding>? Bindings { get; init; }
 }
 
 /// <summary>
@@ -27,7 +33,20 @@ internal sealed record CreateView(
 
     /// <summary>Names that override those of the leading result columns, spelled as in the query's dialect.</summary>
     public IReadOnlyList<string> Columns { get; init; } = [];
+
+    /// <summary>The schema as it was written. PostgreSQL's port moves it into <see cref="Name"/>.</summary>
+    public string? Schema { get; init; }
+
+    /// <summary>Only PostgreSQL's port can replace a view.</summary>
+    public bool OrReplace { get; init; }
+
+    /// <summary>What the name of a staged view's topic begins with; null for the view's name.</summary>
+    public string? TopicStem { get; init; }
 }
 
 /// <summary>REFRESH MATERIALIZED VIEW, which waits until the view has processed all existing source records.</summary>
-internal sealed record RefreshView(string Name) : Statement;
+internal sealed record RefreshView(string Name) : Statement
+{
+    /// <summary>Whether the statement names a schema. If not, PostgreSQL's port uses its search path.</summary>
+    public bool IsQualified { get; init; }
+}
