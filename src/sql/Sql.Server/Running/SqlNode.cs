@@ -118,6 +118,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _sweepLoop = SupervisedLoop.Restarts((error, _) => NotSwept(_logger, error.Message))
             .Start(SweepIdleTablesAsync, _stopping.Token);
         Printer = new TopicPrinter(client, schemas);
+        Staging = new StagingAreas(this, _catalog.Changes, _logger, _stopping.Token);
         if (options.QueriesFile is { } file)
         {
             _startupTask = SupervisedLoop.Ends(OnStatementsFileFailed).On(ServiceThreads.Scheduler)
@@ -423,7 +424,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await Task.WhenAll(_startupTask, _lagReportLoop, _sweepLoop);
+        await Task.WhenAll(_startupTask, _lagReportLoop, _sweepLoop, Staging.SweepLoop);
         _ready.TrySetCanceled();
         await Task.WhenAll(_topicDeletions.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _commandTopic.DisposeAsync();
@@ -466,6 +467,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private Change? PrepareChange(
         Statement statement, Catalog catalog, IReadOnlyDictionary<string, string> settings, UserPermissions rights)
     {
+        statement = new DefaultTopics(catalog, Engine.Settings.With(settings), _host).Assign(statement);
+
         // Authorize under the submit lock, because a concurrent statement may have changed what the names refer to.
         rights.Check(statement, catalog, Engine.Settings.With(settings));
         QueryOptions.CheckDenyList(settings, Engine.Settings);
@@ -566,8 +569,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
 
         var deletion = DeleteTopicAfterDropAsync(number, source.Topic, drop.Topic?.Id ?? Guid.Empty);
-        _topicDeletions[deletion] = true;
-        deletion.ContinueWith(ended => _topicDeletions.TryRemove(ended, out _), TaskScheduler.Default);
+        TrackDeletion(deletion);
         return deletion;
     }
 
@@ -739,6 +741,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             {
                 AddSource add => add.Source.Topic,
                 AddQuery add => add.Sink.Topic,
+                EditCatalog { Edits: [AddTable add] } => add.Table.Topic,
                 _ => null,
             };
             if (usedTopic is not null)
@@ -747,6 +750,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             }
 
             var query = Engine.Apply(change, record.Offset, statement.Text);
+            TrackEditedTopics(change);
             if (change is RemoveSource { Topic: var (topic, topicId) })
             {
                 _host.OnTopicDropped(topic, topicId);
