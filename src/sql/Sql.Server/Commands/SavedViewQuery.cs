@@ -11,7 +11,8 @@ namespace Milena.Sql.Server.Commands;
 /// <summary>The part of a <see cref="SavedPlan"/> that describes a query run by the view planner.</summary>
 /// <param name="Version">The <see cref="SavedView.CurrentVersion"/> of the planner that created the view.</param>
 /// <param name="Statement">
-/// The full statement. The command record itself holds only a placeholder; see <see cref="Command.PlaceholderFor"/>.
+/// The full statement. The command record itself holds only a placeholder; see
+/// <see cref="Command.PlaceholderFor(Source)"/>.
 /// </param>
 /// <param name="Dialect">postgres or ksql.</param>
 /// <param name="ExactTypes">The PostgreSQL types of all columns; null if they are the same as the record types.</param>
@@ -86,7 +87,7 @@ internal sealed record SavedViewQuery(
     }
 
     /// <summary>Formats a type in ksqlDB syntax. PostgreSQL-only types are written as names in backticks.</summary>
-    private static string FormatType(SqlType type) => type switch
+    public static string FormatType(SqlType type) => type switch
     {
         ArrayType array => $"ARRAY<{FormatType(array.Item)}>",
         StructType structType => $"STRUCT<{string.Join(", ", structType.Fields.Select(field => $"`{field.Name}` {FormatType(field.Type)}"))}>",
@@ -94,7 +95,7 @@ internal sealed record SavedViewQuery(
         _ => type.ToString(),
     };
 
-    private static SqlType ParseType(string text)
+    public static SqlType ParseType(string text)
     {
         var postgresTypes = new Dictionary<string, SqlType>();
         foreach (var token in Lexer.Scan(text))

@@ -75,7 +75,7 @@ internal sealed class PlannedView
                 ?? throw SqlError.Of(SqlError.FeatureNotSupported, "PostgreSQL's dialect is not available here.");
         }
 
-        var expression = postgres?.Parse(query.Text) ?? ParseKsqlQuery(query.Text, catalog);
+        var expression = postgres?.Expand(query, catalog) ?? ParseKsqlQuery(query.Text, catalog);
         var dialect = postgres?.CreateDialect(query, catalog) ?? KsqlDialect.Instance;
         // The plan may retain the callback below. The callback captures a catalog with only the sources, because the
         // full catalog would keep earlier queries from being garbage collected.
