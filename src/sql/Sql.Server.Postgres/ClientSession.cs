@@ -4,6 +4,7 @@ using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.Types;
+using Milena.Sql.Server.Postgres.Definitions;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres;
@@ -51,6 +52,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     {
         Node = node;
         Rights = rights;
+        Draft = new CatalogDraft(node, rights);
         ProcessId = id;
         User = user;
         Memory = new MemoryAccount(memory, "The transaction");
@@ -62,6 +64,9 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     }
 
     public SqlNode Node { get; }
+
+    /// <summary>The catalog with the uncommitted definitions of this transaction.</summary>
+    public CatalogDraft Draft { get; }
 
     /// <summary>The memory account for the uncommitted rows.</summary>
     public MemoryAccount Memory { get; }
@@ -274,7 +279,8 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
             .Where(source => topics.Contains(source.Topic))
             .SelectMany(source => new[] { source.Name, PgNames.ToDisplayName(source.Name) });
         var queriedNames = select.Relations.Select(relation => relation.Name);
-        return sourceNames.Concat(topics).Intersect(queriedNames).Any();
+        return sourceNames.Concat(topics).Intersect(queriedNames).Any()
+            || Draft.ListTopics(select, Setting("search_path")!).Any(topics.Contains);
     }
 
     /// <summary>
@@ -308,13 +314,16 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         {
             if (commits)
             {
+                Draft.ThrowIfConflicting();
                 await WriteRowsAsync(closing);
+                await Draft.CommitAsync(closing);
                 isCommitted = true;
             }
         }
         finally
         {
             DiscardPendingRows(keepCount: 0);
+            await Draft.DiscardAsync();
             _savepoints.Clear();
             IsInBlock = false;
             HasFailed = false;
@@ -362,6 +371,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
                 $"a transaction may have {MaxSavepoints} savepoints, with names of {MaxSavepointName} characters");
         }
 
+        Draft.CreateSavepoint(_savepoints.Count);
         _savepoints.Add((name, _pendingRows.Count, _settings));
     }
 
@@ -380,6 +390,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         if (rollsBack)
         {
             DiscardPendingRows(_savepoints[index].Rows);
+            Draft.RollBackTo(index);
             Settings = _savepoints[index].Settings;
             HasFailed = false;
         }
@@ -391,6 +402,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Memory.Dispose();
+        await Draft.DiscardAsync();
         Deallocate(null);
         Deallocate("");
         await ClosePortalAsync(null);

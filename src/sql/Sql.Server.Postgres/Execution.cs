@@ -211,7 +211,6 @@ internal sealed class Execution(
     {
         if (command.Statement is not Milena.Sql.Parsing.RefreshView)
         {
-            RejectInTransactionBlock(command.Tag);
             session.CheckWritable(command.Tag);
         }
 

@@ -22,7 +22,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     {
         var engine = session.Node.Engine;
         var topics = new UserTopics(sampler, session.Rights, engine.Settings, cancellation);
-        var catalog = new PgCatalog(session.Rights.FilterVisible(engine.Catalog), session, topics);
+        var catalog = new PgCatalog(session.Rights.FilterVisible(session.Draft.Catalog), session, topics);
         return new PgContext(session, catalog, parameters) { Cancellation = cancellation };
     }
 
@@ -214,6 +214,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         Select select, PgContext context, ReadAccess access)
     {
         await ((PgCatalog)context.Catalog).LoadAsync(select);
+        select = ((PgCatalog)context.Catalog).Expand(select);
         // Planning may block on a lookup in the schema registry.
         return await ServiceThreads.Run(
             () => session.Node.RunPullQuery(select, new PgDialect(context), session.Settings.OfQueries, access),

@@ -38,7 +38,7 @@ public sealed class PostgresClientTests(PostgresInTest server)
             SET SESSION AUTHORIZATION admin;
             \set QUIET on
             BEGIN;
-            DROP STREAM orders;
+            CREATE TYPE size AS INT;
             """)).Split('\n').Select(line => line.Split(' ')[^1]));
 
     [SkippableFact]
