@@ -100,6 +100,12 @@ internal static class RowInsertion
     private static void CheckWritable(Source sink)
     {
         sink.CheckNotMaintained("INSERT");
+        if (sink.ValueFormat != ExactColumns.Format)
+        {
+            // Only PostgreSQL's port passes a table with its exact types, and it has checked the row.
+            sink.CheckHasNoConstraints("INSERT");
+        }
+
         if (sink.IsReadOnly)
         {
             var kind = sink.IsTable ? "table" : "stream";
