@@ -3,7 +3,6 @@ using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Analysis;
-using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.Server.Running;
@@ -24,21 +23,23 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
         PgContext context)
     {
         await new Insertion(session, planner, _insert).DescribeAsync(context);
-        var sink = context.FindSource(_insert.Target with { Schema = PgSchemas.Public });
+        var sink = session.Draft.FindWritable(_insert.Target, context);
         List<ScopeColumn> sinkColumns =
         [
             .. sink.Keys.Concat(sink.Values).Select(column => (Name: PgNames.ToDisplayName(column.Name), column.Type))
                 .Select(
                     column => new ScopeColumn(_insert.Target.Name, column.Name, column.Type) { Label = column.Name }),
         ];
+        var declared = sink.DeclaredColumns.Select(
+            column => sinkColumns.First(candidate => candidate.Name == PgNames.ToDisplayName(column.Name)));
         var scope = new Scope(sinkColumns);
         var compiler = new PgCompiler(scope, context);
         var items = PgProjection.ResolveSelectList(
-            statement.Items, scope, sinkColumns, FunctionCatalog.Standard.With(new PgDialect(context)));
+            statement.Items, scope, [.. declared], FunctionCatalog.Standard.With(new PgDialect(context)));
         var results = items.ConvertAll(item => compiler.Compile(item.Value));
         var columns = items.Zip(results, (item, result) => new ResultColumn(item.Name, result.Type ?? SqlType.String));
-        var rows = InsertRowsAsync(sinkColumns, context)
-            .Select(row => results.Select(result => result.Evaluate(row)).ToArray());
+        var inserted = sink.Definition is null ? InsertRowsAsync(sinkColumns, context) : InsertWithRulesAsync(context);
+        var rows = inserted.Select(row => results.Select(result => result.Evaluate(row)).ToArray());
         return ([.. columns], rows);
     }
 
@@ -53,6 +54,17 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
         }
 
         return sinkColumns.FindIndex(column => column.Name == _insert.Columns[valueIndex]);
+    }
+
+    private async IAsyncEnumerable<object?[]> InsertWithRulesAsync(PgContext context)
+    {
+        var rows = new List<object?[]>();
+        var arguments = new Arguments(context.Parameters.Types, context.Parameters.Values);
+        await new Insertion(session, planner, _insert) { OnRow = rows.Add }.RunAsync(arguments, context.Cancellation);
+        foreach (var row in rows)
+        {
+            yield return row;
+        }
     }
 
     private async IAsyncEnumerable<object?[]> InsertRowsAsync(List<ScopeColumn> sinkColumns, PgContext context)
@@ -79,7 +91,7 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
             // stored, even for gen_random_uuid().
             Expression EvaluateIntoRow(Expression expression, int columnIndex)
             {
-                if (columnIndex < 0)
+                if (columnIndex < 0 || expression is ColumnDefault)
                 {
                     return expression;
                 }

@@ -5,6 +5,8 @@ using Milena.Sql.Execution;
 using Milena.Sql.Formats;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Analysis;
+using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Definitions;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.Server.Api;
@@ -15,10 +17,14 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>Turns the rows of an INSERT into records, which the session writes when its transaction commits.</summary>
 internal sealed class Insertion(ClientSession session, StatementPlanner planner, PgStatement.Insert insert)
 {
+    /// <summary>Gets each complete row of a table that has <see cref="RowRules"/>.</summary>
+    public Action<object?[]>? OnRow { get; init; }
+
     /// <summary>Checks the statement, and infers the types of its parameters.</summary>
     public async Task DescribeAsync(PgContext context)
     {
         var sink = ResolveAuthorizedSink(context);
+        var rules = RowRules.Of(sink, context);
         if (insert.Query is { } query)
         {
             var queryColumns = await planner.DescribeAsync(new PgStatement.Pull(query), context);
@@ -30,7 +36,7 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
         foreach (var row in insert.Rows)
         {
             using var budget = StatementBudget.Begin(context.Cancellation);
-            CompileRow(row, columns, context);
+            CompileRow(row, columns, rules, context);
         }
     }
 
@@ -40,6 +46,7 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
         session.CheckWritable("INSERT");
         var context = planner.CreateContext(arguments.Create(), cancellation);
         var sink = ResolveAuthorizedSink(context);
+        var rules = RowRules.Of(sink, context);
         var count = 0L;
         if (insert.Query is not { } query)
         {
@@ -48,7 +55,8 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
             {
                 // Use a separate budget per row, because only one compiled row is in memory at a time.
                 using var budget = StatementBudget.Begin(cancellation);
-                await AddRowAsync(columns, [.. CompileRow(row, columns, context).Select(value => value.Evaluate([]))]);
+                var values = CompileRow(row, columns, rules, context);
+                await AddRowAsync(columns, [.. values.Select(value => value.Evaluate([]))]);
             }
 
             return count;
@@ -72,6 +80,17 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
         async Task AddRowAsync(List<Column> columns, object?[] values)
         {
             cancellation.ThrowIfCancellationRequested();
+            if (rules is not null)
+            {
+                var indexes = sink.Keys.Concat(sink.Values).Select(column => columns.IndexOf(column)).ToList();
+                var isGiven = indexes.ConvertAll(index => index >= 0 && values[index] is not ColumnDefault);
+                var row = indexes.Select(index => values.ElementAtOrDefault(index)).ToArray();
+                rules.Complete(row, isGiven);
+                OnRow?.Invoke(row);
+                columns = [.. sink.Keys, .. sink.Values, .. columns];
+                values = [.. row, .. values];
+            }
+
             var insertion = await RowWriters.StartAsync(
                 sink,
                 () =>
@@ -88,7 +107,9 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
             object? GetColumnValue(Column column)
             {
                 var index = columns.FindIndex(candidate => candidate.Name == column.Name);
-                return index >= 0 ? ToStoredValue(values[index], column.Type) : null;
+                var value = index >= 0 ? values[index] : null;
+                var keepsMicroseconds = rules is not null && column.Name != "ROWTIME";
+                return keepsMicroseconds ? value : ToStoredValue(value, column.Type);
             }
         }
     }
@@ -121,13 +142,12 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
 
     private Source ResolveAuthorizedSink(PgContext context)
     {
-        if (insert.Target.Schema is not (null or "public"))
+        if (insert.Target.Schema is PgSchemas.Topics or PgSchemas.Catalog or PgSchemas.Information)
         {
-            throw SqlError.Of(
-                SqlError.FeatureNotSupported, "INSERT writes only to the streams and tables of the schema public");
+            throw SqlError.Of(SqlError.FeatureNotSupported, $"the schema {insert.Target.Schema} is read-only");
         }
 
-        var sink = context.FindSource(insert.Target with { Schema = "public" });
+        var sink = session.Draft.FindWritable(insert.Target, context);
         session.Rights.Require(Operation.Write, sink);
         return sink;
     }
@@ -135,7 +155,7 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
     /// <summary>Resolves the target column for each value of a row.</summary>
     private List<Column> ResolveTargetColumns(Source sink, int valueCount)
     {
-        List<Column> sinkColumns = [.. sink.Keys, .. sink.Values];
+        var sinkColumns = sink.DeclaredColumns;
         var targets = insert.Columns.Count == 0 ? sinkColumns.Take(valueCount) : insert.Columns.Select(ResolveColumn);
         var columns = targets.ToList();
         if (valueCount > columns.Count)
@@ -162,7 +182,8 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
                 SqlError.UndefinedColumn, $"column \"{name}\" of relation \"{insert.Target.Name}\" does not exist");
     }
 
-    private static Compiled[] CompileRow(IReadOnlyList<Parsing.Expression> row, List<Column> columns, PgContext context)
+    private static Compiled[] CompileRow(
+        IReadOnlyList<Parsing.Expression> row, List<Column> columns, RowRules? rules, PgContext context)
     {
         var compiler = new PgCompiler(new Scope([]), context);
         if (row.Count != columns.Count)
@@ -170,6 +191,10 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
             throw SqlError.Of(SqlError.SyntaxError, "the rows of VALUES differ in their number of values");
         }
 
-        return [.. row.Zip(columns, (value, column) => compiler.Assign(compiler.Compile(value), column.Type))];
+        return [.. row.Zip(columns, CompileValue)];
+
+        Compiled CompileValue(Parsing.Expression value, Column column) => value is ColumnDefault
+            ? new Compiled(column.Type, _ => rules is null ? null : value)
+            : compiler.Assign(compiler.Compile(value), column.Type);
     }
 }

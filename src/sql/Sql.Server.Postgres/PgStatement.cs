@@ -2,6 +2,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Postgres;
 
+/// <summary>The keyword DEFAULT in a row of VALUES.</summary>
+internal sealed record ColumnDefault : Expression;
+
 /// <summary>A parsed statement from a PostgreSQL client.</summary>
 internal abstract record PgStatement
 {

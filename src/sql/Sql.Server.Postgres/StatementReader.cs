@@ -236,8 +236,7 @@ internal sealed partial class StatementReader : PgParser
             throw Wrong();
         }
 
-        // The default of every column is null.
-        return ReadListInParentheses(() => TryTake("DEFAULT") ? new Literal(null) : ParseExpression());
+        return ReadListInParentheses(() => TryTake("DEFAULT") ? new ColumnDefault() : ParseExpression());
     }
 
     private Copy ReadCopy()
