@@ -3,6 +3,7 @@ using System.Text;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Definitions;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.Types;
@@ -26,7 +27,7 @@ internal static class PushTexts
         var engine = session.Node.Engine;
         var select = ParsePushQuery(SubstituteParameters(text, _ => "NULL"));
         var query = ViewRouter.Convert(select).View!;
-        if (!query.IsPostgres && !ReadsView(query, context))
+        if (!query.IsPostgres && !ReadsView(query, context) && !NeedsExpansion(query, session))
         {
             return ParsePushQuery(BindKsqlParameters(text, context.Parameters));
         }
@@ -79,6 +80,19 @@ internal static class PushTexts
             var type = parameters.TypeOf(number) ?? parameters.Infer(number, SqlType.String);
             return FormatKsqlLiteral(type, parameters.ValueOf(number));
         });
+    }
+
+    /// <summary>Whether the query names a plain view, or a relation that only the search path finds.</summary>
+    private static bool NeedsExpansion(ViewQuery query, ClientSession session)
+    {
+        var catalog = session.Node.Engine.Catalog;
+        var names = new PgRelationNames(catalog, session.Setting("search_path")!);
+        var tokens = PgLexer.Read(query.Text);
+        return tokens.Zip(tokens.Skip(1))
+            .Where(pair => pair.First.Is("FROM") || pair.First.Is("JOIN"))
+            .Select(pair => names.Find(QualifiedName.FromStored(null, pair.Second.Text)))
+            .OfType<string>()
+            .Any(name => catalog.PlainViews.ContainsKey(name) || catalog.FindSchemaOf(name) is not null);
     }
 
     private static bool ReadsView(ViewQuery query, PgContext context)
