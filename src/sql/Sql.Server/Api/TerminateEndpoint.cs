@@ -48,6 +48,7 @@ internal static class TerminateEndpoint
 
         // Drop a stream or table only after those that are derived from it.
         var remaining = catalog.Sources.Values.ToList();
+        await DropUnusedPlainViewsAsync();
         while (remaining.Count > 0)
         {
             var source = remaining.Find(candidate => !HasRemainingDependents(candidate)) ?? remaining[0];
@@ -56,12 +57,17 @@ internal static class TerminateEndpoint
             var deletesTopic = ShouldDeleteTopic(source) && !remaining.Exists(other => other.Topic == source.Topic);
             var deleteClause = deletesTopic ? " DELETE TOPIC" : "";
             await SubmitStatementAsync($"DROP {kind} IF EXISTS `{source.Name}`{deleteClause};");
+            await DropUnusedPlainViewsAsync();
         }
 
         await ApiJson.RespondAsync(context, """{"@type":"currentStatus","message":"Cluster terminated"}"""u8.ToArray());
 
         bool HasRemainingDependents(Source source) =>
             catalog.DerivedFrom(source.Name).Any(name => remaining.Exists(other => other.Name == name));
+
+        Task DropUnusedPlainViewsAsync() => catalog.PlainViews.Count == 0
+            ? Task.CompletedTask
+            : node.EditAsync((current, _) => Removals.OfUnusedPlainViews(current), rights, context.RequestAborted);
 
         async Task SubmitStatementAsync(string statement) =>
             await node.SubmitAsync(
