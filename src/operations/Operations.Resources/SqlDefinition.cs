@@ -92,6 +92,21 @@ internal sealed partial class SqlDefinition
 
     public bool IsSource => Kind is "stream" or "table" or View;
 
+    /// <summary>Whether it is PostgreSQL's CREATE TABLE, which has columns and names no topic.</summary>
+    public bool IsPostgresTable
+    {
+        get
+        {
+            var options = _words.Zip(_words.Skip(1), _words.Skip(2))
+                .Where(words => words is { First: "WITH", Second: "(" })
+                .Select(words => words.Third);
+            return _words is ["CREATE", "TABLE", _, "(", ..]
+                && !Mentions("SELECT")
+                && !Mentions("KAFKA_TOPIC")
+                && options.All(option => option is "PARTITIONS" or "REPLICAS");
+        }
+    }
+
     /// <summary>The value assigned by a <c>SET</c> statement.</summary>
     public string Value => Unquote(_words[^1]);
 

@@ -15,6 +15,11 @@ internal sealed class SqlResources(ResourceServers servers)
     /// <summary>The sources and queries whose statements the server has withheld from this user.</summary>
     private readonly List<string> _hiddenNames = [];
 
+    /// <summary>
+    /// The topics of the sources that were created, renamed or moved in psql, by name. No file can define those.
+    /// </summary>
+    private readonly Dictionary<string, string> _unmanagedTopics = [];
+
     public async Task<ResourceSet> ExportAsync(ResourceSet set, Action<string> note, CancellationToken cancellation)
     {
         var statements = new List<string>();
@@ -36,6 +41,11 @@ internal sealed class SqlResources(ResourceServers servers)
                 settings.Select(setting => $"SET {QuoteLiteral(setting.Key)} = {QuoteLiteral(setting.Value)};"));
             statements.Add(existing.Definition.Text);
             statements.AddRange(settings.Select(setting => $"UNSET {QuoteLiteral(setting.Key)};"));
+        }
+
+        foreach (var name in _unmanagedTopics.Keys)
+        {
+            note($"{name} is left out: its definition needs PostgreSQL's port.");
         }
 
         foreach (var name in _hiddenNames)
@@ -74,6 +84,7 @@ internal sealed class SqlResources(ResourceServers servers)
                 .Where(kept => kept.Definition.IsSource)
                 .Select(source => source.Topic)
                 .OfType<string>());
+        plan.UsedTopics.Add(_unmanagedTopics.Values);
         await FindNewTopicsAsync(file, existing, plan, cancellation);
 
         // Drop in reverse order, so that each object is dropped before the sources that it reads.
@@ -178,7 +189,12 @@ internal sealed class SqlResources(ResourceServers servers)
         var wanted = step.Definition;
         var name = step.Definition.Name;
         var before = existing.Find(deployed => IsSameObject(wanted, deployed));
-        if (before is null)
+        if (wanted.IsSource && _unmanagedTopics.ContainsKey(name))
+        {
+            plan.Reject(
+                step.Resource, $"{name} was created or renamed on PostgreSQL's port, so a file cannot define it.");
+        }
+        else if (before is null)
         {
             PlanNewStatement(step, notInFile, plan);
         }
@@ -341,7 +357,7 @@ internal sealed class SqlResources(ResourceServers servers)
         List<SqlDefinition> all =
             [.. existing.Select(deployed => deployed.Definition), .. _steps.Select(step => step.Definition)];
         var errors = dryRun(topics, all.ConvertAll(sql => sql.Text));
-        var unavailableNames = new HashSet<string> { ProcessingLog };
+        var unavailableNames = new HashSet<string>(_unmanagedTopics.Keys) { ProcessingLog };
         foreach (var (index, definition) in all.Index())
         {
             var dependsOnUnknown = unavailableNames.Any(definition.Mentions);
@@ -401,8 +417,18 @@ internal sealed class SqlResources(ResourceServers servers)
         var types = (await SqlCatalog.LoadTypesAsync(sql, cancellation))
             .Select(statement => new Existing(new(statement), null));
         var queries = catalog.Queries.Select(query => new Existing(new(query.Statement), query)).ToList();
+        foreach (var source in catalog.Sources)
+        {
+            var definition = new SqlDefinition(source.Statement);
+            if (definition.IsSource && (definition.Name != source.Name || definition.IsPostgresTable))
+            {
+                _unmanagedTopics[source.Name] = source.Topic;
+            }
+        }
+
         // The server returns an altered source's CREATE statement followed by its ALTER statements.
-        var sources = catalog.Sources.Where(source => source.Name != ProcessingLog).ToDictionary(
+        var managed = catalog.Sources.Where(source => !_unmanagedTopics.ContainsKey(source.Name));
+        var sources = managed.Where(source => source.Name != ProcessingLog).ToDictionary(
             source => source.Name,
             source => SqlScript.Split(source.Statement)
                 .Select(statement => ToExisting(statement.Text, source.Topic))

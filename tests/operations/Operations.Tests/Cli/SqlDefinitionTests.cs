@@ -6,6 +6,14 @@ namespace Milena.Operations.Tests.Cli;
 public sealed class SqlDefinitionTests
 {
     [Theory]
+    [InlineData("CREATE TABLE t (id int PRIMARY KEY, at timestamp WITH TIME ZONE)", true)]
+    [InlineData("CREATE TABLE IF NOT EXISTS t (id int) WITH (partitions = 2); ALTER TABLE t ADD n int", true)]
+    [InlineData("CREATE TABLE t (id INT PRIMARY KEY) WITH (PARTITIONS=1, KAFKA_TOPIC='t', FORMAT='JSON')", false)]
+    [InlineData("CREATE TABLE t (n) AS SELECT count(*) FROM s", false)]
+    public void A_table_of_PostgreSQL_is_told_from_one_of_ksqlDB(string statement, bool isPostgresTable) =>
+        Assert.Equal(isPostgresTable, new SqlDefinition(statement).IsPostgresTable);
+
+    [Theory]
     [InlineData("CREATE MATERIALIZED VIEW v AS SELECT a, b FROM s GROUP BY a, b;", "materialized view V: S")]
     [InlineData(
         """CREATE MATERIALIZED VIEW IF NOT EXISTS public."v" AS SELECT 1 FROM public.s, "t" x, "Own";""",
