@@ -2,6 +2,7 @@ using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Definitions;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Server.Running;
 
@@ -37,7 +38,7 @@ internal sealed class PushDialect(ClientSession session, PgContext context)
         }
 
         // The columns of a materialized view keep their types only in PostgreSQL's dialect.
-        if (dialect == DialectSetting.Postgres || query.IsPostgres || ReadsMaterializedView(parsed))
+        if (dialect == DialectSetting.Postgres || query.IsPostgres || ReadsPostgresRelation(parsed))
         {
             return new(PushTexts.BindForPostgres(text, unbound, session, context));
         }
@@ -61,6 +62,19 @@ internal sealed class PushDialect(ClientSession session, PgContext context)
         Validation.FindError(() => PgParser.ParseSelect(query)) is null ? PgParser.ParseSelect(query) : null;
 
     private Select BindForKsql(string text) => PushTexts.BindForKsql(text, _engine, context.Parameters);
+
+    private bool ReadsPostgresRelation(Select parsed) => ReadsMaterializedView(parsed) || NeedsExpansion(parsed);
+
+    /// <summary>Whether the query names a plain view, or a relation outside of the schema public.</summary>
+    private bool NeedsExpansion(Select parsed)
+    {
+        var catalog = _engine.Catalog;
+        var names = new PgRelationNames(catalog, session.Setting("search_path")!);
+        return parsed.Relations
+            .Select(relation => names.Find(new QualifiedName(relation.Schema, relation.Name)))
+            .OfType<string>()
+            .Any(name => catalog.PlainViews.ContainsKey(name) || catalog.FindSchemaOf(name) is not null);
+    }
 
     private bool ReadsMaterializedView(Select parsed) => parsed.Relations.Any(
         relation => relation.Schema is null

@@ -142,6 +142,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _compactionLoop = SupervisedLoop.Restarts((error, _) => NotPolled(_logger, error.Message))
             .Start(PollCompactionAsync, _stopping.Token);
         Printer = new TopicPrinter(client, schemas);
+        Staging = new StagingAreas(this, _catalog.Changes, _logger, _stopping.Token);
         if (options.QueriesFile is { } file)
         {
             _startupTask = SupervisedLoop.Ends(OnStatementsFileFailed).On(ServiceThreads.Scheduler)
@@ -469,7 +470,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await Task.WhenAll(_startupTask, _lagReportLoop, _statusLoops, _sweepLoop, _compactionLoop);
+        await Task.WhenAll(_startupTask, _lagReportLoop, _statusLoops, _sweepLoop, _compactionLoop, Staging.SweepLoop);
         _ready.TrySetCanceled();
         await Task.WhenAll(_topicDeletions.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _commandTopic.DisposeAsync();
@@ -531,6 +532,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private Change? PrepareChange(
         Statement statement, Catalog catalog, IReadOnlyDictionary<string, string> settings, UserPermissions rights)
     {
+        statement = new DefaultTopics(catalog, Engine.Settings.With(settings), _host).Assign(statement);
+
         // Authorize under the submit lock, because a concurrent statement may have changed what the names refer to.
         rights.Check(statement, catalog, Engine.Settings.With(settings));
         QueryOptions.CheckDenyList(settings, Engine.Settings);
@@ -631,8 +634,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
 
         var deletion = DeleteTopicAfterDropAsync(number, source.Topic, drop.Topic?.Id ?? Guid.Empty);
-        _topicDeletions[deletion] = true;
-        deletion.ContinueWith(ended => _topicDeletions.TryRemove(ended, out _), TaskScheduler.Default);
+        TrackDeletion(deletion);
         return deletion;
     }
 
@@ -826,6 +828,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             {
                 AddSource add => add.Source.Topic,
                 AddQuery add => add.Sink.Topic,
+                EditCatalog { Edits: [AddTable add] } => add.Table.Topic,
                 _ => null,
             };
             if (usedTopic is not null)
@@ -834,6 +837,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             }
 
             var query = Engine.Apply(change, record.Offset, statement.Text);
+            TrackEditedTopics(change);
             if (change is RemoveSource { Topic: var (topic, topicId) })
             {
                 _host.OnTopicDropped(topic, topicId);

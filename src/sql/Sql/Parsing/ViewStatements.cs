@@ -16,6 +16,12 @@ internal sealed record ViewQuery(string Text, bool IsPostgres)
     /// Whether the jsonb values 1.0 and 1 differ, as in release 0.4.0. The state and keys of its views depend on that.
     /// </summary>
     public bool ComparesJsonbAsText { get; init; }
+
+    /// <summary>
+    /// What the names in the text mean. Null if they are looked up: for a saved view, in the schema public and
+    /// without plain views.
+    /// </summary>
+    public IReadOnlyList<NameBinding>? Bindings { get; init; }
 }
 
 /// <summary>
@@ -40,7 +46,20 @@ internal sealed record CreateView(
 
     /// <summary>Names that override those of the leading result columns, spelled as in the query's dialect.</summary>
     public IReadOnlyList<string> Columns { get; init; } = [];
+
+    /// <summary>The schema as it was written. PostgreSQL's port moves it into <see cref="Name"/>.</summary>
+    public string? Schema { get; init; }
+
+    /// <summary>Only PostgreSQL's port can replace a view.</summary>
+    public bool OrReplace { get; init; }
+
+    /// <summary>What the name of a staged view's topic begins with; null for the view's name.</summary>
+    public string? TopicStem { get; init; }
 }
 
 /// <summary>REFRESH MATERIALIZED VIEW, which waits until the view has processed all existing source records.</summary>
-internal sealed record RefreshView(string Name) : Statement;
+internal sealed record RefreshView(string Name) : Statement
+{
+    /// <summary>Whether the statement names a schema. If not, PostgreSQL's port uses its search path.</summary>
+    public bool IsQualified { get; init; }
+}
