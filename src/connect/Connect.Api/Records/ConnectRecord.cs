@@ -42,6 +42,9 @@ public sealed record SourceRecord(
     /// <summary>Whether this carries only an offset, and no record.</summary>
     public bool IsOffsetAlone { get; private init; }
 
+    /// <summary>The step of <see cref="OfRefresh"/> that this carries with its offset.</summary>
+    public RefreshStep Refresh { get; private init; }
+
     /// <summary>
     /// Creates a record that carries only an offset. The worker stores the offset soon after all earlier records have
     /// been written, and then passes this record to <see cref="SourceTask.ArrivedAsync"/>. From then on, the source may
@@ -50,6 +53,21 @@ public sealed record SourceRecord(
     public static SourceRecord OfOffset(
         IReadOnlyDictionary<string, object?> sourcePartition, IReadOnlyDictionary<string, object?> sourceOffset) =>
         new(sourcePartition, sourceOffset, Topic: "", ValueSchema: null, Value: null) { IsOffsetAlone = true };
+
+    /// <summary>
+    /// Creates a record that carries an offset, as <see cref="OfOffset"/> does, and begins or ends the refresh of a
+    /// topic. A refresh deletes the keys that the source does not write between its two steps.
+    /// </summary>
+    /// <remarks>
+    /// The task must be the topic's only writer, and needs the right to read it. A task that restarts must begin again.
+    /// Transforms do not apply, and each step commits the task's open transaction.
+    /// </remarks>
+    public static SourceRecord OfRefresh(
+        IReadOnlyDictionary<string, object?> sourcePartition,
+        IReadOnlyDictionary<string, object?> sourceOffset,
+        string topic,
+        RefreshStep step) =>
+        OfOffset(sourcePartition, sourceOffset) with { Topic = topic, Refresh = step };
 }
 
 /// <summary>A record of a topic, on its way into a sink.</summary>

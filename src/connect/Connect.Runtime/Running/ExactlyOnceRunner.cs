@@ -76,6 +76,24 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         return arrived;
     }
 
+    protected override Task FlushRecordsAsync(CancellationToken cancellation) => CommitTransactionAsync();
+
+    /// <remarks>
+    /// Each batch has a transaction of its own, so that none times out. After a crash the source repeats the refresh,
+    /// which finds only the keys that are left.
+    /// </remarks>
+    protected override async Task DeleteKeysAsync(
+        string topic, IReadOnlyCollection<PlacedKey> keys, CancellationToken cancellation)
+    {
+        foreach (var batch in keys.Chunk(MaxRecords))
+        {
+            _transaction ??= await Producer.BeginTransactionAsync(cancellation);
+            await base.DeleteKeysAsync(topic, batch, cancellation);
+            await _transaction.CommitAsync(cancellation);
+            _transaction = null;
+        }
+    }
+
     /// <summary>Transactions need an idempotent producer, whatever a connector's settings say.</summary>
     private static ProducerOptions ConfigureForTransactions(TaskSetup setup, ProducerOptions options)
     {

@@ -17,6 +17,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     private readonly TopicCreation _topics;
     private readonly CallRetries _retries;
     private readonly StandbyWatch _standby;
+    private readonly TopicRefreshes _refreshes;
+    private readonly bool _waitsForAllReplicas;
     private string? _usedTopic;
 
     /// <param name="configureProducer">Adjusts the producer options that result from the connector's settings.</param>
@@ -35,7 +37,10 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         var client = GetOrCreateClient(ClientSettings.ProducerPrefix);
         _standby = new StandbyWatch(this, client.Admin, isSink: false);
         var configuredOptions = ClientSettings.ReadProducerOptions(Settings, setup.Parts.WorkerSettings);
-        Producer = client.CreateProducer(configureProducer(configuredOptions));
+        var producerOptions = configureProducer(configuredOptions);
+        _refreshes = new TopicRefreshes(client);
+        _waitsForAllReplicas = producerOptions.Acks == -1;
+        Producer = client.CreateProducer(producerOptions);
         Plugin = connector.CreateTask();
     }
 
@@ -130,6 +135,11 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     /// <returns>Null if a transform or a failure dropped the record, and for an offset without a record.</returns>
     protected async ValueTask<OutgoingRecord?> PrepareAsync(SourceRecord record, CancellationToken cancellation)
     {
+        if (record.Refresh != RefreshStep.None)
+        {
+            await RunRefreshStepAsync(record.Topic, record.Refresh, cancellation);
+        }
+
         if (record.IsOffsetAlone)
         {
             return null;
@@ -173,8 +183,50 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     /// <summary>Returns the records that the cluster has acknowledged since the last call.</summary>
     protected abstract IReadOnlyList<SourceRecord> TakeArrived();
 
+    /// <summary>Completes when consumers can read all records that were sent.</summary>
+    protected abstract Task FlushRecordsAsync(CancellationToken cancellation);
+
+    /// <summary>Writes tombstones without a source offset, and waits until consumers can read them.</summary>
+    protected virtual async Task DeleteKeysAsync(
+        string topic, IReadOnlyCollection<PlacedKey> keys, CancellationToken cancellation)
+    {
+        foreach (var (key, partition) in keys)
+        {
+            await Producer.PostAsync(topic, key, value: null, partition: partition, cancellation: cancellation);
+            ConnectMetrics.CountWritten(Setup);
+        }
+
+        await Producer.FlushAsync(cancellation);
+    }
+
     protected static string Describe(SourceRecord record) =>
         $"topic='{record.Topic}', sourcePartition={SourceMap.ToCanonicalText(record.SourcePartition)}, sourceOffset={SourceMap.ToCanonicalText(record.SourceOffset)}";
+
+    private async Task RunRefreshStepAsync(string topic, RefreshStep step, CancellationToken cancellation)
+    {
+        if (!_waitsForAllReplicas)
+        {
+            // An acknowledged record might not be readable yet, and its key would be deleted.
+            throw new ConnectException($"To refresh the topic {topic}, the source's producer needs acks=all.");
+        }
+
+        Setup.Owner.Require(Operation.Read, Resource.Topic(topic));
+        Setup.Owner.Require(Operation.Write, Resource.Topic(topic));
+        await FlushRecordsAsync(cancellation);
+        if (_standby.IsCheckDue(topic))
+        {
+            await _standby.WaitUntilActiveAsync([topic], cancellation);
+        }
+
+        if (step == RefreshStep.Begin)
+        {
+            await _refreshes.BeginAsync(topic, cancellation);
+        }
+        else
+        {
+            await _refreshes.EndAsync(topic, keys => DeleteKeysAsync(topic, keys, cancellation), cancellation);
+        }
+    }
 
     /// <returns>Null for a record that a transform has left out.</returns>
     private async ValueTask<OutgoingRecord?> TransformAndConvertAsync(SourceRecord source, ProcessingContext processing)

@@ -59,6 +59,8 @@ internal sealed partial class SourceTaskRunner : SourceRunner
 
     protected override IReadOnlyList<SourceRecord> TakeArrived() => _sent.TakeArrived();
 
+    protected override Task FlushRecordsAsync(CancellationToken cancellation) => Producer.FlushAsync(cancellation);
+
     private async Task RunPollLoopAsync(CancellationToken ending)
     {
         // Send all polled records, even if the task is stopped meanwhile: not every source can deliver them again.
