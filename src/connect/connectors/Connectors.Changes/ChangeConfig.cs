@@ -210,15 +210,16 @@ internal static class ChangeConfig
     /// <summary>
     /// Says in the status which settings are ignored, and whether the converter makes values unreadable.
     /// </summary>
-    public static void ReportNotes(IConnectorContext context, ConfigValues config, IEnumerable<string> withoutEffect)
+    public static void ReportNotes(
+        IConnectorContext context, IReadOnlyDictionary<string, string?> settings, IEnumerable<string> withoutEffect)
     {
-        var ignored = withoutEffect.Where(name => config.Settings.GetValueOrDefault(name) is not null).ToList();
+        var ignored = withoutEffect.Where(name => settings.GetValueOrDefault(name) is not null).ToList();
         var ignoredNote = ignored.Count == 0 ? null : $"These settings have no effect: {string.Join(", ", ignored)}.";
         context.ReportStatus("settings", ignoredNote);
 
         string? typesNote = null;
-        var hasChosenModes = config.Settings.ContainsKey(DecimalMode) && config.Settings.ContainsKey(TimePrecisionMode);
-        if (LogicalTypes.MayLoseSchemas(config.Settings) && !hasChosenModes)
+        var hasChosenModes = settings.ContainsKey(DecimalMode) && settings.ContainsKey(TimePrecisionMode);
+        if (LogicalTypes.MayLoseSchemas(settings) && !hasChosenModes)
         {
             typesNote = $"JSON without a schema has decimals as Base64, and dates and times as numbers. {DecimalMode}=string and "
                 + $"{TimePrecisionMode}=isostring make them readable, which changes the form of the records.";

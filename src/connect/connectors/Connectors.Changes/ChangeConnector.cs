@@ -27,14 +27,15 @@ public abstract class ChangeConnector : SourceConnector
         }
 
         StartedConfig = config;
-        ChangeConfig.ReportNotes(context, config, FindIgnored(config).Union(ChangeConfig.FindUnneeded(config, Config)));
+        var withoutEffect = FindIgnored(config).Union(ChangeConfig.FindUnneeded(config, Config));
+        ChangeConfig.ReportNotes(context, GetTaskSettings(config), withoutEffect);
         return Task.CompletedTask;
     }
 
     /// <summary>A single task, because the database's log must be read in order.</summary>
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
         int max, CancellationToken cancellation) =>
-        new([StartedConfig.Settings]);
+        new([GetTaskSettings(StartedConfig)]);
 
     public override bool? IsExactlyOnce(ConfigValues config) => true;
 
@@ -56,4 +57,7 @@ public abstract class ChangeConnector : SourceConnector
 
     /// <exception cref="ConnectException">The offset has no valid position.</exception>
     private protected abstract void CheckPosition(IReadOnlyDictionary<string, object?> offset);
+
+    private IReadOnlyDictionary<string, string?> GetTaskSettings(ConfigValues config) =>
+        TableSync.IsEnabled(config, Config) ? TableSync.AddDefaults(config.Settings) : config.Settings;
 }

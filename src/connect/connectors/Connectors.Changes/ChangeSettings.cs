@@ -34,7 +34,10 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     public string Snapshot { get; } = ReadLowerCase(config, ChangeConfig.Snapshot);
 
     /// <summary>Whether a table that is added after the initial snapshot gets a snapshot of its own.</summary>
-    public bool HasIncrementalSnapshots => Snapshot is "initial" or "when_needed" or "always";
+    public bool HasIncrementalSnapshots { get; } = ReadsAddedTables(config);
+
+    /// <summary>Whether <see cref="TableSync"/> is enabled.</summary>
+    public virtual bool SyncsTables => false;
 
     public int ChunkRows { get; } = config.GetInt(ChangeConfig.ChunkRows);
 
@@ -70,6 +73,10 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     public int BatchRows { get; } = config.GetInt(ChangeConfig.BatchRows);
 
+    /// <inheritdoc cref="HasIncrementalSnapshots"/>
+    public static bool ReadsAddedTables(ConfigValues config) =>
+        ReadLowerCase(config, ChangeConfig.Snapshot) is "initial" or "when_needed" or "always";
+
     public bool IsTableIncluded(string schema, string table) =>
         _schemas.Matches(schema) && _tables.Matches($"{schema}.{table}");
 
@@ -94,7 +101,7 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     public bool IsColumnIncluded(string schema, string table, string column) =>
         _columns.Matches($"{schema}.{table}.{column}");
 
-    public bool Skips(string operation) => _skippedOperations.Contains(operation);
+    public bool Skips(string operation) => !SyncsTables && _skippedOperations.Contains(operation);
 
     public string FullNameOf(string schema, string table) =>
         NamedDatabase is null ? $"{schema}.{table}" : $"{NamedDatabase}.{schema}.{table}";

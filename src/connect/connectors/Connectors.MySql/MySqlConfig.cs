@@ -104,6 +104,7 @@ internal static class MySqlConfig
             FindProblem = ConfigChecks.AtLeast(1)
         },
         .. ChangeConfig.RecordKeys("adaptive_time_microseconds", "connect", "isostring"),
+        TableSync.Key,
         new(Unsigned, ConfigType.String, "What becomes of BIGINT UNSIGNED: an int64, which holds only half of its values, or a decimal.")
         {
             Default = "long", Group = ChangeConfig.RecordsGroup, AllowedValues = ["long", "precise"]
@@ -114,6 +115,7 @@ internal static class MySqlConfig
         [
             .. ChangeConfig.FindProblems(config, DatabaseInclude, DatabaseExclude),
             .. ChangeConfig.Reject(config, UnsupportedSettings),
+            .. TableSync.FindProblems(config),
         ];
 
     private static string? FindServerIdProblem(object value) =>

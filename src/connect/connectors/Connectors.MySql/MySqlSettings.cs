@@ -19,6 +19,8 @@ internal sealed class MySqlSettings(ConfigValues config, string connector)
 
     public bool HasPreciseUnsigned { get; } = ReadLowerCase(config, MySqlConfig.Unsigned) == "precise";
 
+    public override bool SyncsTables { get; } = config.GetBoolean(TableSync.Setting);
+
     public bool IsCaptured(TableName table) =>
         table.Database is not ("mysql" or "sys" or "information_schema" or "performance_schema")
         && IsTableIncluded(table.Database, table.Name);

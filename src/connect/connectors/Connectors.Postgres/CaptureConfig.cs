@@ -126,6 +126,7 @@ internal static class CaptureConfig
         ChangeConfig.DefinePatternList(SchemaExclude, "Regular expressions for the schemas to leave out."),
         .. ChangeConfig.TableKeys("SCHEMA.TABLE"),
         .. ChangeConfig.RecordKeys("adaptive", "adaptive_time_microseconds", "connect", "isostring"),
+        TableSync.Key,
         new(Intervals, ConfigType.String, "What becomes of INTERVAL: microseconds, with months of 30.4375 days, or texts such as P1Y2M3DT4H5M6.7S.")
         {
             Default = "numeric", Group = ChangeConfig.RecordsGroup, AllowedValues = ["numeric", "string"]
@@ -137,7 +138,7 @@ internal static class CaptureConfig
     ];
 
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config) =>
-        ChangeConfig.FindProblems(config, SchemaInclude, SchemaExclude);
+        ChangeConfig.FindProblems(config, SchemaInclude, SchemaExclude).Concat(TableSync.FindProblems(config));
 
     private static string? FindPluginProblem(object value) =>
         (string)value == "pgoutput" ? null : "Only pgoutput is supported: every server since PostgreSQL 10 has it";

@@ -16,7 +16,9 @@ internal sealed class CaptureSettings(ConfigValues config)
 
     public bool PublishesThroughRoot { get; } = config.GetBoolean(CaptureConfig.PublishViaPartitionRoot);
 
-    public bool HasNumericIntervals { get; } = ReadLowerCase(config, CaptureConfig.Intervals) == "numeric";
+    public override bool SyncsTables { get; } = config.GetBoolean(TableSync.Setting);
+
+    public bool HasNumericIntervals { get; } = ReadHasNumericIntervals(config);
 
     public string UnavailablePlaceholder { get; } = config.GetString(CaptureConfig.UnavailablePlaceholder);
 
@@ -26,4 +28,16 @@ internal sealed class CaptureSettings(ConfigValues config)
     public TimeSpan ListInterval => TimeSpan.FromSeconds(Math.Clamp(StatusInterval.TotalSeconds * 3, 1, 60));
 
     public override string Scope => $"{base.Scope}\n{Publication}";
+
+    /// <summary>A number has no months, so a copy of a table gets texts unless the user has chosen otherwise.</summary>
+    private static bool ReadHasNumericIntervals(ConfigValues config)
+    {
+        var isChosen = config.Settings.ContainsKey(CaptureConfig.Intervals);
+        if (config.GetBoolean(TableSync.Setting) && !isChosen)
+        {
+            return false;
+        }
+
+        return ReadLowerCase(config, CaptureConfig.Intervals) == "numeric";
+    }
 }

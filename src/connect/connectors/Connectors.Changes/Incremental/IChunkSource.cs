@@ -31,6 +31,9 @@ internal record ListedTable(string Schema, string Name, string Id)
     /// </summary>
     public bool MayPauseLogging { get; init; }
 
+    /// <summary>Whether two tables are the same, or partitions whose records go to one topic.</summary>
+    public bool HasSameName(ListedTable other) => Schema == other.Schema && Name == other.Name;
+
     public sealed override string ToString() => $"{Schema}.{Name}";
 }
 

@@ -25,6 +25,8 @@ internal sealed class IncrementalSnapshot(
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly CancellationTokenSource _disposing = new();
+    private readonly TableRefreshes _refreshes = new(settings);
+    private IReadOnlyList<ListedTable> _listedTables = [];
     private List<ListedTable> _pendingTables = [];
     private Task<IReadOnlyList<ListedTable>>? _listing;
     private long _nextListing;
@@ -85,11 +87,15 @@ internal sealed class IncrementalSnapshot(
     public void Restart(ListedTable table)
     {
         progress.Forget(table);
+        _refreshes.Cancel(table);
         // Discard the pending chunk, because it may belong to this table. A chunk of another table is then read again.
         _window = null;
         _upperBound = null;
         _nextListing = 0;
     }
+
+    /// <summary>Lists the tables without waiting for the interval, because one of them may have been altered.</summary>
+    public void RequestListing() => _nextListing = 0;
 
     /// <summary>Runs the snapshot steps that are due. Call it between transactions.</summary>
     /// <param name="offset">
@@ -110,7 +116,11 @@ internal sealed class IncrementalSnapshot(
                     table, "r", table.KeyOf(values), before: null, table.RowOf(values), source.SourceOf(table), offset);
             }
 
-            if (progress.Current != reportedProgress)
+            if (_refreshes.TakeStep() is var (topic, step))
+            {
+                yield return envelope.CreateRefreshStep(topic, step, offset);
+            }
+            else if (progress.Current != reportedProgress)
             {
                 yield return SourceRecord.OfOffset(envelope.Partition, offset);
             }
@@ -127,7 +137,12 @@ internal sealed class IncrementalSnapshot(
     private async IAsyncEnumerable<SnapshotRow> RunNextStepAsync(
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        if (_window is { } window)
+        if (_window is { BeginsRefresh: true } caughtUp)
+        {
+            _window = null;
+            BeginRefresh(caughtUp.Table);
+        }
+        else if (_window is { } window)
         {
             _window = null;
             foreach (var row in EmitChunkRows(window))
@@ -138,6 +153,12 @@ internal sealed class IncrementalSnapshot(
         else if (IsListingDue)
         {
             await RefreshTableListAsync(cancellation);
+        }
+        else if (_refreshes.MustBegin(_pendingTables[0]))
+        {
+            // Let the stream catch up first. Changes from before the table was altered must not count as refreshed.
+            var isClosed = await source.FindHighWatermarkAsync(cancellation);
+            _window = new Window(_pendingTables[0], Chunk: null, isClosed) { BeginsRefresh = true };
         }
         else if (_upperBound?.Table != _pendingTables[0])
         {
@@ -220,10 +241,22 @@ internal sealed class IncrementalSnapshot(
         var positions = _pendingTables.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
         _pendingTables = [.. progress.Update(listed).OrderBy(table => positions.GetValueOrDefault(table, -1))
             .OrderBy(table => progress.FindLastKey(table) is null)];
+        _listedTables = listed;
+        _refreshes.CancelAllExcept(_pendingTables);
         if (_pendingTables.Count == 0)
         {
             context.ReportStatus(Subject, null);
         }
+    }
+
+    /// <summary>Starts over with all partitions of a table, whose earlier records precede the refresh.</summary>
+    private void BeginRefresh(ListedTable table)
+    {
+        var parts = _listedTables.Where(table.HasSameName).ToList();
+        parts.ForEach(progress.Forget);
+        _pendingTables = [.. parts.Union(_pendingTables)];
+        _upperBound = null;
+        _refreshes.Begin(table);
     }
 
     private async Task BeginTableAsync(ListedTable table, CancellationToken cancellation)
@@ -298,6 +331,11 @@ internal sealed class IncrementalSnapshot(
     {
         progress.Complete(table);
         _pendingTables.Remove(table);
+        if (!_pendingTables.Exists(table.HasSameName))
+        {
+            _refreshes.End(table);
+        }
+
         _upperBound = null;
         if (_pendingTables.Count == 0)
         {
@@ -350,5 +388,8 @@ internal sealed class IncrementalSnapshot(
     /// <summary>The stretch of the log between a chunk's low and high watermarks.</summary>
     /// <param name="Chunk">Null before the first chunk of a table.</param>
     /// <param name="IsClosed">Whether the changes have reached the high watermark.</param>
-    private sealed record Window(ListedTable Table, Chunk? Chunk, Func<bool> IsClosed);
+    private sealed record Window(ListedTable Table, Chunk? Chunk, Func<bool> IsClosed)
+    {
+        public bool BeginsRefresh { get; init; }
+    }
 }

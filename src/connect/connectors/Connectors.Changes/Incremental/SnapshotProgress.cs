@@ -26,6 +26,9 @@ internal sealed class SnapshotProgress
     private const int EntryLength = 2 * HashLength;
     private const int PartLength = HashLength / 2;
 
+    /// <summary>The storage version of a table that was read with <see cref="TableSync"/>. No hash equals it.</summary>
+    private const string SyncedMark = "~~~~";
+
     private readonly ChangeSettings _settings;
     private readonly string _scope;
     private Dictionary<string, string> _readTableVersions = [];
@@ -42,6 +45,14 @@ internal sealed class SnapshotProgress
             foreach (var entry in stored.Tables.Chunk(EntryLength).Select(letters => new string(letters)))
             {
                 _readTableVersions[entry[..HashLength]] = entry[HashLength..];
+            }
+
+            if (settings.SyncsTables)
+            {
+                _readTableVersions = _readTableVersions
+                    .Where(entry => entry.Value.StartsWith(SyncedMark, StringComparison.Ordinal))
+                    .ToDictionary();
+                Current = new Stored(JoinTables(), stored.Scope);
             }
         }
     }
@@ -86,11 +97,13 @@ internal sealed class SnapshotProgress
     /// <summary>
     /// Marks the tables of a starting full snapshot as read. That is safe because an interrupted snapshot starts over.
     /// </summary>
+    /// <remarks>With <see cref="TableSync"/>, only an incremental snapshot makes a table count as read.</remarks>
     public void Reset(IEnumerable<ListedTable> tables)
     {
         if (_settings.HasIncrementalSnapshots)
         {
-            _readTableVersions = tables.Where(IsInSnapshot).ToDictionary(HashTable, HashVersion);
+            var read = _settings.SyncsTables ? [] : tables.Where(IsInSnapshot);
+            _readTableVersions = read.ToDictionary(HashTable, HashVersion);
             Current = new Stored(JoinTables(), _scope);
         }
     }
@@ -131,8 +144,10 @@ internal sealed class SnapshotProgress
         }
 
         var isSameScope = Current!.Scope == _scope;
+        // The topic of a new table may still have the rows of an earlier table with its name.
+        var trustsLog = isSameScope && !_settings.SyncsTables;
         var tablesByIsRead = listed.Where(IsInSnapshot)
-            .ToLookup(table => IsRead(table) || (isSameScope && table.IsLoggedSinceCreation));
+            .ToLookup(table => IsRead(table) || (trustsLog && table.IsLoggedSinceCreation));
         _readTableVersions = tablesByIsRead[true].ToDictionary(HashTable, HashVersion);
         var pending = tablesByIsRead[false].OrderBy(table => FindLastKey(table) is null).ToList();
         var scope = isSameScope || pending.Count == 0 ? _scope : null;
@@ -188,6 +203,11 @@ internal sealed class SnapshotProgress
             return true;
         }
 
+        if (_settings.SyncsTables)
+        {
+            return readVersion == version;
+        }
+
         var hasSameStorage = readVersion[..PartLength] == version[..PartLength];
         var hasSameColumns = readVersion[PartLength..] == version[PartLength..];
         return hasSameStorage || hasSameColumns;
@@ -196,8 +216,11 @@ internal sealed class SnapshotProgress
     private string JoinTables() =>
         string.Concat(_readTableVersions.Select(entry => entry.Key + entry.Value).Order(StringComparer.Ordinal));
 
-    private static string HashVersion(ListedTable table) =>
-        HashText(table.Version.Storage)[..PartLength] + HashText(table.Version.Columns)[..PartLength];
+    private string HashVersion(ListedTable table)
+    {
+        var storage = _settings.SyncsTables ? SyncedMark : HashText(table.Version.Storage)[..PartLength];
+        return storage + HashText(table.Version.Columns)[..PartLength];
+    }
 
     private static string?[]? ParseKey(string json) => JsonSerializer.Deserialize<string?[]>(json);
 

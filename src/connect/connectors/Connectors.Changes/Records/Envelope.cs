@@ -125,6 +125,10 @@ internal sealed class Envelope(ChangeSettings settings)
     public SourceRecord CreateTombstone(CapturedTable table, Struct key, IReadOnlyDictionary<string, object?> offset) =>
         new(Partition, offset, table.Topic, ValueSchema: null, Value: null, key.Schema, key);
 
+    public SourceRecord CreateRefreshStep(
+        string topic, RefreshStep step, IReadOnlyDictionary<string, object?> offset) =>
+        SourceRecord.OfRefresh(Partition, offset, topic, step);
+
     public SourceRecord CreateHeartbeat(IReadOnlyDictionary<string, object?> offset) => new(
         Partition, offset, settings.HeartbeatTopic, Heartbeat, new Struct(Heartbeat) { ["ts_ms"] = NowUs / 1000 },
         HeartbeatKey, new Struct(HeartbeatKey) { ["serverName"] = settings.Prefix });

@@ -83,8 +83,19 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
     }
 
     public IReadOnlyList<SourceRecord> Truncate(
-        CapturedTable table, Struct source, IReadOnlyDictionary<string, object?> offset) =>
-        CreateChangeRecords(table, "t", key: null, before: null, after: null, source, offset);
+        CapturedTable table, Struct source, IReadOnlyDictionary<string, object?> offset)
+    {
+        if (!settings.SyncsTables || table.KeySchema is null)
+        {
+            return CreateChangeRecords(table, "t", key: null, before: null, after: null, source, offset);
+        }
+
+        return
+        [
+            envelope.CreateRefreshStep(table.Topic, RefreshStep.Begin, offset),
+            envelope.CreateRefreshStep(table.Topic, RefreshStep.End, offset),
+        ];
+    }
 
     /// <param name="offset">The offset after the transaction.</param>
     /// <returns>Null if the transaction had no BEGIN record.</returns>

@@ -85,6 +85,12 @@ internal sealed class CapturedTable
         }
 
         Envelope = Changes.Envelope.SchemaOf($"{schemaPrefix}.Envelope", _row, source);
+        if (settings.SyncsTables)
+        {
+            // Readers learn from it that the topic is complete.
+            Envelope = Envelope with { Parameters = new Dictionary<string, string> { [TableSync.Setting] = "true" } };
+        }
+
         CollectWarnings(settings);
     }
 

@@ -121,7 +121,8 @@ internal sealed class ChangeSource(
                 (streamStart, rewrites) = await ChooseStreamStartAsync(session, state, streamStart, cancellation);
             }
 
-            var snapshotTables = await snapshot.ListAsync(cancellation);
+            // With TableSync, incremental snapshots read all tables: only they delete what a topic has in excess.
+            var snapshotTables = settings.SyncsTables && StreamsChanges ? [] : await snapshot.ListAsync(cancellation);
             // Replaying older changes can overwrite rows that later DDL converted or added. Leave such tables out of
             // the progress, so that an incremental snapshot reads them again after the replay.
             progress.Reset(

@@ -218,7 +218,8 @@ internal sealed class ChangeStream(
         else if (statement.Kind == StatementKind.Truncate || statement.RewritesRows)
         {
             var tables = history.Names.Where(statement.Touches).ToList();
-            if (tables.Count > 0)
+            var isReadAgain = settings.SyncsTables && !statement.DropsTables && !statement.RenamesTable;
+            if (tables.Count > 0 && !isReadAgain)
             {
                 warnings.WarnOfChangesWithoutRecords(tables, logEvent.End);
             }

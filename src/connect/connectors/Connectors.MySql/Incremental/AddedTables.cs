@@ -68,7 +68,7 @@ internal sealed class AddedTables : IAsyncDisposable
         var affected = definition.IsUnknown ? known : definition.Tables;
         var names = affected.Select(_state.NormalizeName).Where(_settings.IsCaptured).ToList();
         var changesTableList = definition.CreatesTable || definition.RenamesTable || definition.DropsTables;
-        if (!_settings.HasIncrementalSnapshots || !changesTableList)
+        if (!_settings.HasIncrementalSnapshots || !(changesTableList || _settings.SyncsTables))
         {
             return false;
         }
@@ -82,6 +82,16 @@ internal sealed class AddedTables : IAsyncDisposable
         await Snapshot.DisposeAsync();
         Snapshot = _createSnapshot();
         var before = _progress.Current;
+        if (_settings.SyncsTables)
+        {
+            foreach (var name in names.Union(known.Where(definition.Touches)))
+            {
+                _progress.Forget(ChunkSource.ToListedTable(name));
+            }
+
+            return _progress.Current != before;
+        }
+
         foreach (var name in names)
         {
             var mayHaveExisted = definition.IsCreateIfNotExists && known.Contains(name);

@@ -64,7 +64,7 @@ internal sealed class ChangeStream(
         var xid = 0u;
         var timeUs = 0L;
         var options = new PgOutputReplicationOptions(settings.Publication, PgOutputProtocolVersion.V1);
-        await using var largeValues = new LargeValues(server, context);
+        await using var largeValues = new LargeValues(server, context, allowsPlaceholders: !settings.SyncsTables);
         await using var chunks = new ChunkSource(
             server,
             settings,
@@ -108,6 +108,11 @@ internal sealed class ChangeStream(
                     break;
                 case RelationMessage relation:
                     _tables[relation.RelationId] = await catalog.DescribeAsync(relation, cancellation);
+                    if (settings.SyncsTables)
+                    {
+                        incremental.RequestListing();
+                    }
+
                     // While a table is renamed, its changes do not reach the topic of its listed name. Restart its
                     // snapshot now, because the next listing would not notice a table that was renamed back.
                     if (chunks.FindRenamed(relation) is [_, ..] renamed)
@@ -122,12 +127,11 @@ internal sealed class ChangeStream(
                     ReportSkippedTruncate(message);
                     var isDelivered = IsAlreadyDelivered(message);
                     var next = new Position(Position.Commit, (ulong)message.WalStart, xid, _changeCount, timeUs);
-                    var changes = await RowChange.ReadAsync(message, FindCapturedTable, cancellation);
-                    var newChanges = isDelivered ? [] : changes;
-                    foreach (var change in newChanges)
+                    var changes = (await RowChange.ReadAsync(message, FindCapturedTable, cancellation)).ToArray();
+                    for (var i = 0; i < changes.Length && !isDelivered; i++)
                     {
-                        await largeValues.FillMissingValuesAsync(change, xid, cancellation);
-                        incremental.Apply(change.Table, change.Before, change.After);
+                        changes[i] = await largeValues.FillMissingValuesAsync(changes[i], xid, cancellation);
+                        incremental.Apply(changes[i].Table, changes[i].Before, changes[i].After);
                     }
 
                     // Build the records even if the change was already delivered, so that later records get the
@@ -212,7 +216,7 @@ internal sealed class ChangeStream(
         }
     }
 
-    private List<SourceRecord> CreateRecords(IReadOnlyList<RowChange> changes, Origin origin)
+    private List<SourceRecord> CreateRecords(RowChange[] changes, Origin origin)
     {
         var offset = Position.ToOffset();
         var records = new List<SourceRecord>();

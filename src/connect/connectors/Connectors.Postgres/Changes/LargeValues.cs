@@ -9,8 +9,11 @@ namespace Milena.Connectors.Postgres;
 /// The query may see newer values than the change being processed. In that case, the changes that wrote them come later
 /// in the stream.
 /// </remarks>
-internal sealed class LargeValues(Server server, IPluginContext context) : IAsyncDisposable
+/// <param name="allowsPlaceholders">False if no record may have a placeholder that can be avoided.</param>
+internal sealed class LargeValues(Server server, IPluginContext context, bool allowsPlaceholders) : IAsyncDisposable
 {
+    private const string RowIsGone = "the row has been deleted since, or has another key";
+
     /// <summary>
     /// Limits the wait for a commit's visibility to about ten seconds. A limit is needed because the commit may itself
     /// be waiting for this connector as a synchronous standby.
@@ -27,12 +30,16 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
     /// <summary>
     /// Fills in the values of the new row. Values that cannot be read stay unavailable, and are reported in the status.
     /// </summary>
-    public async ValueTask FillMissingValuesAsync(RowChange change, uint transaction, CancellationToken cancellation)
+    /// <returns>
+    /// The change. If its row is gone and placeholders are not allowed: a delete, which would follow anyway.
+    /// </returns>
+    public async ValueTask<RowChange> FillMissingValuesAsync(
+        RowChange change, uint transaction, CancellationToken cancellation)
     {
-        var positions = change.FindValuesToQuery();
+        var positions = change.FindValuesToQuery(allowsPlaceholders);
         if (positions.Count == 0)
         {
-            return;
+            return change;
         }
 
         var connection = await WaitForTransactionAsync(transaction, cancellation);
@@ -42,7 +49,11 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
             var reason = _isVisible
                 ? await ReadMissingValuesAsync(connection, change, positions, cancellation)
                 : "queries do not see its transaction yet";
-            if (reason is not null)
+            if (reason == RowIsGone && !allowsPlaceholders)
+            {
+                change = change with { Operation = "d", Before = change.Before ?? change.After, After = null };
+            }
+            else if (reason is not null)
             {
                 ReportMissingValues(table, reason);
             }
@@ -58,6 +69,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
 
         _lastUse = Environment.TickCount64;
+        return change;
     }
 
     /// <summary>An idle connection would delay the server's shutdown, and the server may time it out.</summary>
@@ -93,7 +105,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
     }
 
     /// <returns>The reason why some values could not be read; null if there is nothing to report.</returns>
-    private static async Task<string?> ReadMissingValuesAsync(
+    private async Task<string?> ReadMissingValuesAsync(
         NpgsqlConnection connection, RowChange change, IReadOnlyList<int> positions, CancellationToken cancellation)
     {
         var relation = change.Relation;
@@ -144,7 +156,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         var query = new RowQuery(from, columnsToRead).Where(key, "=", keyValues);
         if (await query.ReadAsync(connection, cancellation).FirstOrDefaultAsync(cancellation) is not { } row)
         {
-            return lacksPlaceholder ? "the row has been deleted since, or has another key" : null;
+            return lacksPlaceholder || !allowsPlaceholders ? RowIsGone : null;
         }
 
         foreach (var (index, value) in valueIndexes.Zip(row))

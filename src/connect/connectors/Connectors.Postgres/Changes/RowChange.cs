@@ -19,8 +19,9 @@ internal sealed record RowChange(
     /// Finds the omitted TOAST values that consumers cannot take from an earlier record: all of them if the row has a
     /// new key, and otherwise those whose type has no placeholder.
     /// </summary>
+    /// <param name="allowsPlaceholders">False to find all omitted values.</param>
     /// <returns>Their positions in <see cref="After"/>.</returns>
-    public IReadOnlyList<int> FindValuesToQuery()
+    public IReadOnlyList<int> FindValuesToQuery(bool allowsPlaceholders)
     {
         if (After is null || !After.Any(CapturedTable.IsUnavailable))
         {
@@ -30,7 +31,7 @@ internal sealed record RowChange(
         // An update is sent as an insert when the row starts to match a row filter.
         var hasNewKey = Operation == "c"
             || (Before is not null && !Table.KeyValuesOf(Before).SequenceEqual(Table.KeyValuesOf(After)));
-        return Table.FindOmittedValues(After, allowsPlaceholders: !hasNewKey);
+        return Table.FindOmittedValues(After, allowsPlaceholders && !hasNewKey);
     }
 
     /// <param name="find">

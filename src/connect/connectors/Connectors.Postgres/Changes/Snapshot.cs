@@ -73,6 +73,13 @@ internal sealed class Snapshot(
     {
         var listed = await StoredTable.ListAsync(connection, settings, publication, cancellation);
         var tables = listed.FindAll(table => settings.IsInSnapshot(table.Schema, table.Name));
+        if (settings.SyncsTables && publication is not null)
+        {
+            // Incremental snapshots read all tables, because only they delete the rows that a topic has in excess.
+            progress.Reset([]);
+            return [];
+        }
+
         if (isRepeated)
         {
             return [.. tables.Except(progress.Update(tables).Cast<StoredTable>())];

@@ -167,7 +167,8 @@ internal sealed record StoredTable(
             });
         }
 
-        return tables.FindAll(table => settings.IsTableIncluded(table.Schema, table.Name));
+        var included = tables.FindAll(table => settings.IsTableIncluded(table.Schema, table.Name));
+        return settings.SyncsTables ? TableSync.ShareVersions(included) : included;
 
         string? ReadText(int column) => reader.IsDBNull(column) ? null : reader.GetString(column);
     }
