@@ -74,6 +74,12 @@ internal sealed partial class ClusterHost(
         return _deferredTopics.TryGetValue(topic, out var deferred) ? deferred.Partitions : null;
     }
 
+    public TopicSample SampleTopic(string topic) => WaitForResult(new SourceTopics(client).SampleAsync(topic));
+
+    public bool MayExpireRecords(string topic) => WaitForResult(new SourceTopics(client).MayExpireRecordsAsync(topic));
+
+    public bool TryCompactTopic(string topic) => WaitForResult(new SourceTopics(client).TryCompactAsync(topic));
+
     public void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings)
     {
         if (!_hasCaughtUp)

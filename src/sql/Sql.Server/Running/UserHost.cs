@@ -15,6 +15,23 @@ internal sealed class UserHost(IStreamHost host, ISchemaRegistry schemas, UserPe
 
     public int? PartitionsOf(string topic) => host.PartitionsOf(topic);
 
+    /// <remarks><see cref="UserPermissions.Check"/> has required the right to read the topic.</remarks>
+    public TopicSample SampleTopic(string topic) => host.SampleTopic(topic);
+
+    public bool MayExpireRecords(string topic) => host.MayExpireRecords(topic);
+
+    public bool TryCompactTopic(string topic)
+    {
+        if (rights.Caller?.WouldAllow(Operation.AlterConfigs, Resource.Topic(topic)) == false)
+        {
+            return false;
+        }
+
+        // This check is the one that the audit log records.
+        rights.Require(Operation.AlterConfigs, topic);
+        return host.TryCompactTopic(topic);
+    }
+
     public void CheckRead(Source source) => rights.Require(Operation.Read, source);
 
     public void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings)

@@ -535,6 +535,12 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             }
         }
 
+        // The general reader takes the columns of such a record from its payload.
+        if (JsonWithSchema.MayMatch(bytes[..length]))
+        {
+            return false;
+        }
+
         _learningCredit++;
         if (_learningCredit < MissesPerShape)
         {

@@ -11,6 +11,16 @@ internal interface IStreamHost
     /// <returns>The topic's partition count, or null if the topic does not exist.</returns>
     int? PartitionsOf(string topic);
 
+    /// <returns>An empty sample if the topic does not exist.</returns>
+    TopicSample SampleTopic(string topic) => TopicSample.Empty;
+
+    /// <summary>Whether retention may delete the last record of a key.</summary>
+    bool MayExpireRecords(string topic) => false;
+
+    /// <summary>Replaces a topic's retention by compaction.</summary>
+    /// <returns>False if that is not allowed.</returns>
+    bool TryCompactTopic(string topic) => false;
+
     /// <summary>Throws if the statement's user may not read a source of its query.</summary>
     void CheckRead(Source source)
     {

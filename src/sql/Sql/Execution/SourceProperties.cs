@@ -17,6 +17,7 @@ internal sealed class SourceProperties
         "KEY_SCHEMA_FULL_NAME", "VALUE_SCHEMA_FULL_NAME", "VALUE_AVRO_SCHEMA_FULL_NAME",
         "KEY_PROTOBUF_NULLABLE_REPRESENTATION",
         "VALUE_PROTOBUF_NULLABLE_REPRESENTATION", "SOURCE_CONNECTOR", "SOURCED_BY_CONNECTOR", "QUERY_ID",
+        "KEY_ENCODINGS", "VALUE_ENCODINGS",
     };
 
     private readonly IReadOnlyDictionary<string, object?> _properties;

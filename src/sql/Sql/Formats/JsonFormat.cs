@@ -32,6 +32,7 @@ internal sealed class JsonFormat : RowFormat
     private readonly ColumnName[] _names;
     private readonly bool _isKey;
     private readonly FlatJson? _fastPath;
+    private readonly JsonPayloads? _payloads;
 
     /// <summary>Shared between threads without a lock: a race affects only performance, not results.</summary>
     private int _remainingFastPathSkips;
@@ -44,6 +45,12 @@ internal sealed class JsonFormat : RowFormat
         _isKey = isKey;
         IsBare = columns.Count == 1 && !isWrapped;
         _fastPath = IsBare ? null : FlatJson.Of(columns, isNeeded);
+        var type = IsBare ? columns[0].Type : new StructType([.. columns.Select(column => (column.Name, column.Type))]);
+        if (type is StructType { Fields.Count: > 0 } fields && JsonPayloads.IsMeantBy(fields))
+        {
+            _payloads = new JsonPayloads(fields, isKey);
+        }
+
         _names = [.. columns.Select(column => new ColumnName(
             Text: JsonEncodedText.Encode(column.Name, Options.Encoder),
             Utf8: Encoding.UTF8.GetBytes(column.Name),
@@ -58,6 +65,9 @@ internal sealed class JsonFormat : RowFormat
     }
 
     public override bool IsBare { get; }
+
+    /// <summary>Whether the columns are taken from the payload if a record has its schema beside it.</summary>
+    public bool ReadsPayloads => _payloads is not null;
 
     public override RowFormat Only(Func<string, bool> isNeeded) => new JsonFormat(Columns, !IsBare, _isKey, isNeeded);
 
@@ -100,6 +110,11 @@ internal sealed class JsonFormat : RowFormat
             }
 
             _remainingFastPathSkips = _remainingFastPathSkips <= 0 ? SkipsAfterDecline : _remainingFastPathSkips - 1;
+        }
+
+        if (_payloads?.TryRead(bytes) is { } payload)
+        {
+            return IsBare ? [payload] : payload;
         }
 
         try

@@ -11,6 +11,12 @@ internal sealed record Column(string Name, SqlType Type);
 /// <summary>How the columns of a key or value are written in a topic.</summary>
 internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object?[]>
 {
+    /// <summary>The format of a table that reads the changes of a CDC source.</summary>
+    public const string Captured = "CDC";
+
+    /// <summary>What <see cref="Read"/> returns for a value that deletes its key, as a tombstone does.</summary>
+    protected static readonly object?[] Deletion = [new object()];
+
     protected List<Column> Columns { get; } = [.. columns];
 
     /// <summary>
@@ -20,11 +26,15 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
 
     public abstract void Write(object?[] value, IBufferWriter<byte> destination);
 
+    /// <returns>The values of the columns, unless <see cref="IsDeletion"/> holds for the result.</returns>
     public abstract object?[] Read(ReadOnlySpan<byte> bytes);
+
+    /// <summary>Whether a value that was read is no row, and must be treated as a tombstone.</summary>
+    public static bool IsDeletion(object?[] value) => ReferenceEquals(value, Deletion);
 
     /// <summary>
     /// Returns a variant of this format that reads only the needed columns. Other columns may be returned as null. The
-    /// variant still rejects the same invalid records.
+    /// variant still rejects the same invalid records, except in the format <see cref="Captured"/>.
     /// </summary>
     public virtual RowFormat Only(Func<string, bool> isNeeded) => this;
 
@@ -37,6 +47,8 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
         string format, IReadOnlyList<Column> columns, bool isWrapped, string delimiter, SchemaLocation place) =>
         format switch
         {
+            _ when place.Settings.Encodings is { } encodings => new EncodedFormat(
+                columns, encodings, stored => Create(format, stored, isWrapped, delimiter, place.WithoutEncodings())),
             not ("AVRO" or "PROTOBUF" or "JSON_SR") when place.Settings.Name is not null =>
                 throw new SqlException(
                     $"{format} has no named schemas. Remove KEY_SCHEMA_FULL_NAME or VALUE_SCHEMA_FULL_NAME."),
@@ -53,8 +65,11 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
                 $"{format} is no format. Use JSON, JSON_SR, AVRO, PROTOBUF, PROTOBUF_NOSR, DELIMITED, KAFKA or NONE."),
         };
 
-    /// <summary>Whether records begin with the id of a registered schema.</summary>
-    public static bool HasSchemas(string format) => format is "AVRO" or "PROTOBUF" or "JSON_SR";
+    /// <summary>Whether records may begin with a schema or its id.</summary>
+    public static bool HasSchemas(string format) => format is "AVRO" or "PROTOBUF" or "JSON_SR" or Captured;
+
+    /// <summary>The format in which a query writes its results, if its source has this one.</summary>
+    public static string GetInherited(string format) => format == Captured ? "JSON" : format;
 
     /// <summary>Checks that a format supports the given WRAP_SINGLE_VALUE.</summary>
     /// <exception cref="SqlException">

@@ -234,6 +234,8 @@ internal static class SqlJsonCodec
                 }
 
                 return entries;
+            case { IsNumber: true } when FindVariableDecimal(json) is { } number:
+                return ReadRules.FitNumber(number, type);
             case DecimalType digits:
                 return ParseNumber(json, type, text => Casts.ParseDecimal(text, digits));
             case FloatType:
@@ -270,12 +272,32 @@ internal static class SqlJsonCodec
             return ParseNumber(json, type, text => double.Parse(text, CultureInfo.InvariantCulture));
         }
 
+        var isTimeText = json.ValueKind == JsonValueKind.String && LogicalTypes.IsTemporal(type);
+        if (isTimeText && IsoTimes.IsUnambiguous(json.GetString()!))
+        {
+            return IsoTimes.Read(json.GetString()!, type);
+        }
+
         if (type == SqlType.Bigint || type == SqlType.Timestamp)
         {
             return ReadInteger<long>(json, type);
         }
 
         return ReadInteger<int>(json, type);
+    }
+
+    /// <summary>Reads what CDC sources write for a decimal without a fixed scale.</summary>
+    /// <returns>Null unless the JSON is like <c>{"scale":2,"value":"BNI="}</c>.</returns>
+    private static object? FindVariableDecimal(JsonElement json)
+    {
+        if (json.ValueKind != JsonValueKind.Object
+            || FindProperty(json, "scale") is not { ValueKind: JsonValueKind.Number } scale
+            || FindProperty(json, "value") is not { ValueKind: JsonValueKind.String } digits)
+        {
+            return null;
+        }
+
+        return new UnscaledDecimal(scale.GetInt32()).Read(digits.GetBytesFromBase64());
     }
 
     private static object? ReadField(JsonElement parent, string name, SqlType type)

@@ -268,7 +268,7 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
 
     private DataType? ApplyAnnotations(JsonSchemaNode node, DataType? type)
     {
-        if (type is null || !rules.IsConnect)
+        if (type is null)
         {
             return type;
         }

@@ -7,7 +7,8 @@ using Milena.Schemas;
 namespace Milena.Sql.Formats;
 
 /// <summary>Reads and writes JSON in the shape that a schema describes.</summary>
-internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : SchemaCodec(shape.Type)
+internal sealed class JsonDocumentCodec(DataType schema, JsonShape shape, bool padsDecimals)
+    : SchemaCodec(schema, shape.Type)
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
@@ -141,6 +142,9 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
 
                 choice[chosenIndex] = Read(shape.Parts[chosenIndex], ref json);
                 return choice;
+            case (JsonForm.Value, JsonTokenType.String)
+                when shape.Base64 is { } stored && json.TryGetBytesFromBase64(out var digits):
+                return stored.Read(digits);
             default:
                 return SqlJsonCodec.Read(ref json, shape.Type);
         }

@@ -28,6 +28,9 @@ internal sealed record JsonShape(SqlType Type, JsonForm Form = JsonForm.Value, p
 {
     /// <summary>Whether the schema allows null for the field. If not, a field without a value is omitted.</summary>
     public bool AcceptsNull { get; init; } = true;
+
+    /// <summary>How a decimal is read if it is written as Base64, as Connect's converters do by default.</summary>
+    public UnscaledDecimal? Base64 { get; init; }
 }
 
 /// <summary>Creates and caches the <see cref="JsonShape"/> of each type in one schema.</summary>
@@ -39,11 +42,7 @@ internal sealed class JsonShapes
     /// </summary>
     private readonly Dictionary<object, JsonShape> _shapeCache = new(ReferenceEqualityComparer.Instance);
 
-    /// <exception cref="FormatException">SQL has no such type.</exception>
-    public JsonShape Of(JsonSchemaNode node) =>
-        GetOrCreateShape(new JsonSchemaTypes(SqlForm.Instance.Rules).MapType(node));
-
-    private JsonShape GetOrCreateShape(DataType type)
+    public JsonShape GetOrCreateShape(DataType type)
     {
         var key = type.Fields.Count > 0 ? type.Fields : (object)type;
         if (!_shapeCache.TryGetValue(key, out var shape))
@@ -73,6 +72,9 @@ internal sealed class JsonShapes
                     field => GetOrCreateShape(field.Type) with { AcceptsNull = field.Type.IsOptional });
                 var structForm = type.Kind == DataKind.Struct ? JsonForm.Fields : JsonForm.Choice;
                 return new JsonShape(new StructType([.. fieldTypes]), structForm, [.. fieldShapes]);
+            case DataKind.Decimal:
+                var digits = LogicalTypes.ToDecimalType(type.Precision, type.Scale);
+                return new JsonShape(digits) { Base64 = new UnscaledDecimal(type.Scale) };
             default:
                 return new JsonShape(SqlForm.ToSqlType(type));
         }

@@ -5,13 +5,15 @@ namespace Milena.Sql.Formats;
 /// <summary>Converts values between the types of a registered schema and the types of columns.</summary>
 internal static class Conversion
 {
+    /// <param name="rules">Null if the values are written.</param>
     /// <exception cref="FormatException">There is no conversion between the types.</exception>
-    public static Func<object, object?> Find(SqlType from, SqlType to) => (from, to) switch
+    public static Func<object, object?> Find(SqlType from, SqlType to, ReadRules? rules = null) => (from, to) switch
     {
-        (StructType source, StructType target) => CreateStructConverter(source, target),
-        (ArrayType source, ArrayType target) => CreateArrayConverter(Find(source.Item, target.Item)),
+        (StructType source, StructType target) => CreateStructConverter(source, target, rules),
+        (ArrayType source, ArrayType target) => CreateArrayConverter(Find(source.Item, target.Item, rules)),
         (MapType source, MapType target) =>
-            CreateMapConverter(Find(source.Key, target.Key), Find(source.Value, target.Value)),
+            CreateMapConverter(Find(source.Key, target.Key), Find(source.Value, target.Value, rules)),
+        _ when rules?.Find(from, to) is { } convert => convert,
         (DecimalType, DecimalType targetDecimal) => value => Decimals.Fit(value, targetDecimal),
         // A column may have been declared before the schema said that its bytes are a decimal.
         (DecimalType sourceDecimal, _) when to == SqlType.Bytes =>
@@ -125,7 +127,7 @@ internal static class Conversion
     /// Matches fields by name. An upper-case column also matches a field that differs only in case. A field that the
     /// source lacks is null.
     /// </summary>
-    private static Func<object, object?> CreateStructConverter(StructType source, StructType target)
+    private static Func<object, object?> CreateStructConverter(StructType source, StructType target, ReadRules? rules)
     {
         var targetNames = target.Fields.Select(field => field.Name).ToHashSet();
         string ToTargetName(string name) => targetNames.Contains(name) ? name : name.ToUpperInvariant();
@@ -138,7 +140,8 @@ internal static class Conversion
             Func<object, object?>? convert = null;
             if (index >= 0)
             {
-                convert = FieldException.Convert(name, type, source.Fields[index].Type, from => Find(from, type));
+                var sourceType = source.Fields[index].Type;
+                convert = FieldException.Convert(name, type, sourceType, from => Find(from, type, rules));
             }
 
             fields.Add(new FieldConversion(name, type, index, convert));

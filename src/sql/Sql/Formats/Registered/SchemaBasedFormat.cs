@@ -280,7 +280,8 @@ internal sealed class SchemaBasedFormat : RowFormat
         var codec = SchemaCodec.Create(registered.Schema, frame.MessageIndexes);
         // PublicationOnly does not cache exceptions: running out of memory once must not be permanent.
         var convert = new Lazy<Func<object, object?>>(
-            () => Conversion.Find(codec.Type, _type), LazyThreadSafetyMode.PublicationOnly);
+            () => ReadRules.CreateConverter(codec.Schema, _type, _location.IsKey),
+            LazyThreadSafetyMode.PublicationOnly);
         return new SchemaReader(codec, convert)
         {
             Rules = DataRules.Of(registered, RuleMode.Read),

@@ -4,9 +4,12 @@ using Milena.Schemas;
 namespace Milena.Sql.Formats;
 
 /// <summary>Serializes and deserializes values with one schema. Thread-safe.</summary>
+/// <param name="schema">The schema in Connect's terms, with the names of its logical types.</param>
 /// <param name="type">The SQL type that corresponds to the schema, with the schema's own field names.</param>
-internal abstract class SchemaCodec(SqlType type)
+internal abstract class SchemaCodec(DataType schema, SqlType type)
 {
+    public DataType Schema => schema;
+
     public SqlType Type => type;
 
     /// <exception cref="FormatException">The value does not fit the schema.</exception>
@@ -22,13 +25,16 @@ internal abstract class SchemaCodec(SqlType type)
     {
         if (schema is JsonSchema json)
         {
-            return new JsonDocumentCodec(new JsonShapes().Of(json.Root), padsDecimals);
+            return ForJson(new JsonSchemaTypes(SqlForm.Instance.Rules).MapType(json.Root), padsDecimals);
         }
 
         return new BinaryCodec(ValueCodec.Create(schema, messageIndexes, SqlForm.Instance));
     }
 
-    private sealed class BinaryCodec(ValueCodec codec) : SchemaCodec(SqlForm.ToSqlType(codec.Type))
+    public static SchemaCodec ForJson(DataType schema, bool padsDecimals = false) =>
+        new JsonDocumentCodec(schema, new JsonShapes().GetOrCreateShape(schema), padsDecimals);
+
+    private sealed class BinaryCodec(ValueCodec codec) : SchemaCodec(codec.Type, SqlForm.ToSqlType(codec.Type))
     {
         public override void Write(object? value, IBufferWriter<byte> destination) => codec.Write(value, destination);
 

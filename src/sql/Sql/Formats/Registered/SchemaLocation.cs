@@ -16,6 +16,14 @@ internal sealed record SchemaSettings(int? Id = null, string? Name = null, strin
     /// </summary>
     public int? Version { get; init; }
 
+    /// <summary>The <see cref="Formats.Encodings"/> of columns, by path; null for none.</summary>
+    public IReadOnlyDictionary<string, string>? Encodings { get; init; }
+
+    /// <summary>
+    /// For the keys of a captured table: their schema when it was created, as a <see cref="ConnectJsonSchema"/>.
+    /// </summary>
+    public string? ConnectSchema { get; init; }
+
     /// <summary>
     /// The settings that a query's results inherit from its source: only the message name, and only for Protobuf.
     /// </summary>
@@ -33,6 +41,8 @@ internal sealed record SchemaLocation(ISchemaRegistry? Registry, string Topic, b
     public string Subject => $"{Topic}-{Part}";
 
     public string Part => IsKey ? "key" : "value";
+
+    public SchemaLocation WithoutEncodings() => this with { Settings = Settings with { Encodings = null } };
 
     /// <exception cref="SqlException">There is no schema registry.</exception>
     public ISchemaRegistry RequireRegistry(string format) =>

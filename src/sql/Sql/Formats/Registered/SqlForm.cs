@@ -15,7 +15,10 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 
     public static SqlForm Instance { get; } = new();
 
-    public static SqlType ToSqlType(DataType type) => ToSqlType(type, new(ReferenceEqualityComparer.Instance));
+    public static SqlType ToSqlType(DataType type) => new TypeMapper(keepsLogicalTypes: false).Map(type);
+
+    /// <summary>As <see cref="ToSqlType"/>, but with the types of <see cref="LogicalTypes.Find"/>.</summary>
+    public static SqlType ToLogicalType(DataType type) => new TypeMapper(keepsLogicalTypes: true).Map(type);
 
     /// <summary>Returns the index of the union's non-null alternative, or -1 if all alternatives are null.</summary>
     /// <exception cref="FormatException">More than one alternative is set.</exception>
@@ -95,13 +98,28 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 
     public override string Describe(object value) => Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
-    /// <param name="structs">
-    /// A cache of converted structs. Without it, a struct type that is used twice would be converted twice, at every
-    /// level of nesting.
-    /// </param>
-    private static SqlType ToSqlType(DataType type, Dictionary<IReadOnlyList<DataField>, StructType> structs) =>
-        type.Kind switch
+    /// <exception cref="FormatException">The number has more digits than a DECIMAL holds here.</exception>
+    private static object DecodeDecimal(ReadOnlySpan<byte> bytes, int scale)
+    {
+        if (bytes.Length >= MaxDecimalBytes || scale is < -Decimals.MaxDigits or > Decimals.MaxDigits)
         {
+            throw new FormatException($"A decimal of {bytes.Length} bytes with {scale} decimals has too many digits.");
+        }
+
+        return Decimals.Of(new BigInteger(bytes, isBigEndian: true), scale);
+    }
+
+    private sealed class TypeMapper(bool keepsLogicalTypes)
+    {
+        /// <summary>
+        /// Without this cache, a struct type that is used twice would be converted twice, at every level of nesting.
+        /// </summary>
+        private readonly Dictionary<IReadOnlyList<DataField>, StructType> _structs =
+            new(ReferenceEqualityComparer.Instance);
+
+        public SqlType Map(DataType type) => type.Kind switch
+        {
+            _ when keepsLogicalTypes && LogicalTypes.Find(type) is { } logical => logical,
             DataKind.Boolean => SqlType.Boolean,
             DataKind.Int8 or DataKind.Int16 or DataKind.Int32 => SqlType.Integer,
             DataKind.Int64 => SqlType.Bigint,
@@ -113,37 +131,20 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
             DataKind.Date => SqlType.Date,
             DataKind.Time => SqlType.Time,
             DataKind.Timestamp => SqlType.Timestamp,
-            DataKind.List => new ArrayType(ToSqlType(type.Item!, structs)),
-            DataKind.Map => new MapType(ToSqlType(type.Key!, structs), ToSqlType(type.Item!, structs)),
-            _ => GetOrCreateStruct(type, structs),
+            DataKind.List => new ArrayType(Map(type.Item!)),
+            DataKind.Map => new MapType(Map(type.Key!), Map(type.Item!)),
+            _ => GetOrCreateStruct(type),
         };
 
-    private static StructType GetOrCreateStruct(DataType type, Dictionary<IReadOnlyList<DataField>, StructType> structs)
-    {
-        if (structs.TryGetValue(type.Fields, out var structType))
+        private StructType GetOrCreateStruct(DataType type)
         {
+            if (!_structs.TryGetValue(type.Fields, out var structType))
+            {
+                structType = new StructType([.. type.Fields.Select(field => (field.Name, Map(field.Type)))]);
+                _structs[type.Fields] = structType;
+            }
+
             return structType;
         }
-
-        var fields = new List<(string Name, SqlType Type)>();
-        foreach (var field in type.Fields)
-        {
-            fields.Add((field.Name, ToSqlType(field.Type, structs)));
-        }
-
-        structType = new StructType([.. fields]);
-        structs[type.Fields] = structType;
-        return structType;
-    }
-
-    /// <exception cref="FormatException">The number has more digits than a DECIMAL holds here.</exception>
-    private static object DecodeDecimal(ReadOnlySpan<byte> bytes, int scale)
-    {
-        if (bytes.Length >= MaxDecimalBytes || scale is < -Decimals.MaxDigits or > Decimals.MaxDigits)
-        {
-            throw new FormatException($"A decimal of {bytes.Length} bytes with {scale} decimals has too many digits.");
-        }
-
-        return Decimals.Of(new BigInteger(bytes, isBigEndian: true), scale);
     }
 }

@@ -1,0 +1,176 @@
+using System.Buffers.Text;
+using System.Collections;
+using System.Globalization;
+
+namespace Milena.Sql.Formats;
+
+/// <summary>Finds the <see cref="Encodings"/> of columns from a sample of keys or values in JSON or Protobuf.</summary>
+/// <remarks>
+/// The guess is made once for each column, and not for each value, because 1975 in microseconds is also a date in
+/// milliseconds. Each value that has only one sensible reading votes for it.
+/// </remarks>
+internal sealed class EncodingGuess
+{
+    /// <summary>The vote for reading a column as its format does by itself.</summary>
+    private const string Plain = "";
+
+    // The distances from 1970, in microseconds, at which a timestamp votes: about 10 to 230 years. In any other of the
+    // three units, such a number is within three months of 1970, or beyond the year 11,000.
+    private const double MinMicros = 3e14;
+    private const double MaxMicros = 7.3e15;
+
+    private readonly bool _isJson;
+    private readonly IReadOnlyList<Column> _columns;
+    private readonly Dictionary<string, Dictionary<string, int>> _votesByPath = [];
+
+    public EncodingGuess(string format, IReadOnlyList<Column> columns)
+    {
+        _isJson = format == "JSON";
+        _columns = columns;
+        if (format is "JSON" or "PROTOBUF")
+        {
+            Candidates = Encodings.ListLeaves(columns).FindAll(leaf => MayBeEncoded(leaf.Type));
+        }
+    }
+
+    /// <summary>The columns and fields whose types have encodings in this format.</summary>
+    public IReadOnlyList<Column> Candidates { get; } = [];
+
+    /// <summary>The paths of the times for which no value has voted.</summary>
+    public IEnumerable<string> UndecidedTimes => Candidates
+        .Where(leaf => leaf.Type is not DecimalType && !_votesByPath.ContainsKey(leaf.Name))
+        .Select(leaf => leaf.Name);
+
+    /// <summary>The encodings that have won, by path.</summary>
+    public Dictionary<string, string> GetEncodings() => _votesByPath
+        .Select(entry => KeyValuePair.Create(entry.Key, entry.Value.MaxBy(votes => votes.Value).Key))
+        .Where(entry => entry.Value != Plain)
+        .ToDictionary();
+
+    /// <param name="createFormat">Creates the format of the records for other columns.</param>
+    public void Learn(IEnumerable<byte[]> records, Func<IReadOnlyList<Column>, RowFormat> createFormat)
+    {
+        var format = createFormat(
+            Encodings.ReplaceLeafTypes(_columns, leaf => MayBeEncoded(leaf.Type) ? SqlType.String : leaf.Type));
+        foreach (var bytes in records)
+        {
+            if (format is JsonFormat { ReadsPayloads: true } && JsonWithSchema.MayMatch(bytes))
+            {
+                // The record's own schema has the encodings.
+                foreach (var leaf in Candidates)
+                {
+                    AddVote(leaf.Name, Plain);
+                }
+            }
+            else if (TryRead(format, bytes) is { } row)
+            {
+                foreach (var (column, value) in _columns.Zip(row))
+                {
+                    CollectVotes(column.Name, column.Type, value);
+                }
+            }
+        }
+    }
+
+    private static object?[]? TryRead(RowFormat format, byte[] bytes)
+    {
+        try
+        {
+            return format.Read(bytes);
+        }
+        catch (Exception e) when (!FailureClassifier.MayRecordBeValid(e))
+        {
+            // The queries that read this record report it.
+            return null;
+        }
+    }
+
+    /// <returns>Null if the text says nothing about the encoding.</returns>
+    private static string? FindVote(string text, SqlType type)
+    {
+        var isNumber = double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number);
+        if (type is DecimalType digits)
+        {
+            return isNumber ? Plain : FindBase64Vote(text, digits);
+        }
+
+        if (!isNumber)
+        {
+            return IsoTimes.IsUnambiguous(text) ? Plain : null;
+        }
+
+        return type == SqlType.Time ? FindTimeVote(number) : FindTimestampVote(Math.Abs(number));
+    }
+
+    /// <summary>Words such as "none" are Base64 too, but are rarely numbers that fit the column.</summary>
+    private static string? FindBase64Vote(string text, DecimalType type)
+    {
+        // A byte holds more than two digits, and takes less than two characters.
+        var mayFit = text.Length <= type.Precision + 4;
+        var isWord = text.All(char.IsAsciiLetterLower);
+        return mayFit && !isWord && Base64.IsValid(text) ? Encodings.FormatBase64(type.Scale) : null;
+    }
+
+    private static string? FindTimeVote(double number) => number switch
+    {
+        <= 0 => null,
+        <= Values.MsPerDay => Plain,
+        <= Values.MsPerDay * 1e3 => Encodings.Microseconds,
+        <= Values.MsPerDay * 1e6 => Encodings.Nanoseconds,
+        _ => null,
+    };
+
+    private static string? FindTimestampVote(double distance) => distance switch
+    {
+        >= MinMicros / 1000 and <= MaxMicros / 1000 => Plain,
+        >= MinMicros and <= MaxMicros => Encodings.Microseconds,
+        >= MinMicros * 1000 and <= MaxMicros * 1000 => Encodings.Nanoseconds,
+        _ => null,
+    };
+
+    private bool MayBeEncoded(SqlType type) =>
+        type == SqlType.Timestamp || type == SqlType.Time || (_isJson && type is DecimalType);
+
+    private void CollectVotes(string path, SqlType type, object? value)
+    {
+        switch (type, value)
+        {
+            case (StructType parent, object?[] fields):
+                foreach (var (field, member) in parent.Fields.Zip(fields))
+                {
+                    CollectVotes(Encodings.JoinPath(path, field.Name), field.Type, member);
+                }
+
+                break;
+            case (ArrayType array, IList items):
+                foreach (var item in items)
+                {
+                    CollectVotes(path, array.Item, item);
+                }
+
+                break;
+            case (MapType map, IDictionary<object, object?> entries):
+                foreach (var item in entries.Values)
+                {
+                    CollectVotes(path, map.Value, item);
+                }
+
+                break;
+            case (_, string text) when MayBeEncoded(type) && FindVote(text, type) is { } vote:
+                AddVote(path, vote);
+                break;
+        }
+    }
+
+    private void AddVote(string path, string encoding)
+    {
+        if (!_votesByPath.TryGetValue(path, out var votes))
+        {
+            // The plain reading is first, so it wins a tie.
+            votes = new Dictionary<string, int> { [Plain] = 0 };
+            _votesByPath[path] = votes;
+        }
+
+        votes[encoding] = votes.GetValueOrDefault(encoding) + 1;
+    }
+}
