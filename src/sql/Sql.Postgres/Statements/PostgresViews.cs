@@ -3,6 +3,7 @@ using Milena.Sql.Dialects;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Captured;
 using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Postgres.Parsing;
 
@@ -78,6 +79,11 @@ internal sealed class PostgresViews : IPostgresViews
     };
 
     public RowFormat CreateFormat(IReadOnlyList<Column> columns, bool isKey) => new PgJsonFormat(columns, isKey);
+
+    public AddSource PrepareCapturedTable(CreateSource create, Catalog catalog, IStreamHost host) =>
+        CapturedTables.Prepare(create, catalog, host);
+
+    public RowFormat CreateCapturedFormat(Source table, bool isKey) => CapturedTables.CreateFormat(table, isKey);
 
     /// <summary>Maps a PostgreSQL type to the closest type that the columns of streams and tables support.</summary>
     public static SqlType RecordTypeOf(SqlType type) => type switch

@@ -40,4 +40,9 @@ internal interface IPostgresViews
     /// read its output, using the record types.
     /// </summary>
     RowFormat CreateFormat(IReadOnlyList<Column> columns, bool isKey);
+
+    /// <summary>Prepares a table in the format <see cref="RowFormat.Captured"/>, with its database's types.</summary>
+    AddSource PrepareCapturedTable(CreateSource create, Catalog catalog, IStreamHost host);
+
+    RowFormat CreateCapturedFormat(Source table, bool isKey);
 }
