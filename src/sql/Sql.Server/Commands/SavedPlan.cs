@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Captured;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Types;
 
@@ -56,6 +57,7 @@ namespace Milena.Sql.Server.Commands;
 /// until that node is upgraded.
 /// </param>
 /// <param name="Owner">See <see cref="Plan.Owner"/>. Older nodes ignore it.</param>
+/// <param name="CapturedTypes">Null unless the kind is <see cref="CapturedTable"/>.</param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
     string? Id = null,
@@ -79,13 +81,18 @@ internal sealed record SavedPlan(
     SavedViewQuery? View = null,
     IReadOnlyDictionary<string, LogMark>? Logs = null,
     SavedRecovery? Recovery = null,
-    string? Owner = null)
+    string? Owner = null,
+    IReadOnlyList<string?>? CapturedTypes = null)
 {
     /// <summary>The name of the record header that holds the plan.</summary>
     public const string Header = "milena.plan";
 
     private const string ExactLiterals = "-with-exact-literals";
     private const string ResumeInNewGroups = "resume-in-new-groups";
+
+    // An older node would misread the records of these sources, so it must not know their kinds.
+    private const string EncodedSource = "source-with-encodings";
+    private const string CapturedTable = "captured-table";
 
     public static byte[] Write(Change change) => JsonSerializer.SerializeToUtf8Bytes(
         FromChange(change) with { Owner = change.Owner }, SavedPlanJson.Default.SavedPlan);
@@ -98,7 +105,10 @@ internal sealed record SavedPlan(
         var plan = JsonSerializer.Deserialize(json, SavedPlanJson.Default.SavedPlan)!;
         Change change = (plan.Change, statement) switch
         {
-            ("source", _) => new AddSource(plan.Sink!.ToSource(statement.Text), plan.OrReplace),
+            ("source" or EncodedSource, _) => new AddSource(plan.Sink!.ToSource(statement.Text), plan.OrReplace),
+            (CapturedTable, _) => new AddSource(
+                CapturedTables.RestoreExactTypes(plan.Sink!.ToSource(statement.Text), plan.CapturedTypes!),
+                plan.OrReplace),
             ("query" or "replace" or $"query{ExactLiterals}" or $"replace{ExactLiterals}", CreateAs create) =>
                 plan.ToAddQuery(create.Query, statement.Text),
             ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.ToAddQuery(insert.Query, statement.Text),
@@ -128,12 +138,23 @@ internal sealed record SavedPlan(
     public static short? FindRequiredRelease(Change change) => change switch
     {
         RecoverQuery => Model.ReleaseLevels.Release05,
+        AddSource add when add.Source.IsCaptured || HasEncodings(add.Source) => Model.ReleaseLevels.Release05,
         AddQuery { View: not null } or PauseOrResume { NewGroups: not null } => Model.ReleaseLevels.Release04,
         _ => null,
     };
 
+    private static bool HasEncodings(Source source) =>
+        source.KeySchema.Encodings is not null || source.ValueSchema.Encodings is not null;
+
     private static SavedPlan FromChange(Change change) => change switch
     {
+        AddSource { Source.IsCaptured: true } add => new SavedPlan(
+            CapturedTable,
+            Sink: SavedSource.Of(add.Source),
+            OrReplace: add.OrReplace,
+            CapturedTypes: CapturedTables.FormatExactTypes(add.Source)),
+        AddSource add when HasEncodings(add.Source) =>
+            new SavedPlan(EncodedSource, Sink: SavedSource.Of(add.Source), OrReplace: add.OrReplace),
         AddSource add => new SavedPlan("source", Sink: SavedSource.Of(add.Source), OrReplace: add.OrReplace),
         AddQuery add => FromAddQuery(add),
         RemoveSource remove => FromRemoveSource(remove),
@@ -256,7 +277,13 @@ internal sealed class LaterVersionException(string kind)
 /// <param name="Header">The record header that the column is read from.</param>
 internal sealed record SavedColumn(string Name, string Type, string? Header = null);
 
-internal sealed record SavedSchema(int? Id, string? Name, string? Nulls, int? Version = null);
+internal sealed record SavedSchema(
+    int? Id,
+    string? Name,
+    string? Nulls,
+    int? Version = null,
+    IReadOnlyDictionary<string, string>? Encodings = null,
+    string? ConnectSchema = null);
 
 /// <param name="AdvanceMs">The advance of hopping windows; for other windows, their size.</param>
 internal sealed record SavedWindow(string Kind, long SizeMs, long AdvanceMs, long? RetentionMs, long? GraceMs);
@@ -348,10 +375,16 @@ internal sealed record SavedSource(
 
     private static SavedColumn Of(Column column) => new(column.Name, column.Type.ToString());
 
-    private static SavedSchema Of(SchemaSettings schema) => new(schema.Id, schema.Name, schema.Nulls, schema.Version);
+    private static SavedSchema Of(SchemaSettings schema) =>
+        new(schema.Id, schema.Name, schema.Nulls, schema.Version, schema.Encodings, schema.ConnectSchema);
 
     private static SchemaSettings ToSchemaSettings(SavedSchema? schema) =>
-        new(schema?.Id, schema?.Name, schema?.Nulls) { Version = schema?.Version };
+        new(schema?.Id, schema?.Name, schema?.Nulls)
+        {
+            Version = schema?.Version,
+            Encodings = schema?.Encodings,
+            ConnectSchema = schema?.ConnectSchema,
+        };
 
     private static Column ToColumn(SavedColumn column) => new(column.Name, ParseType(column.Type));
 

@@ -36,6 +36,11 @@ internal static class Messages
     /// <returns>Null if there is no warning.</returns>
     public static string? FindWarning(Change change, Catalog before)
     {
+        if (change is AddSource source)
+        {
+            return source.Warning;
+        }
+
         if (change is AddQuery { PlannedView.View.Plan.Warnings: { Count: > 0 } warnings })
         {
             return string.Join('\n', warnings);

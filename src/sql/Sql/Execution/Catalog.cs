@@ -90,7 +90,8 @@ internal sealed record Catalog
     public bool MayCreate(string name, bool isTable, bool orReplace, bool ifNotExists, bool isReadOnly = false)
     {
         var kind = isTable ? "table" : "stream";
-        var involvesReadOnlySource = isReadOnly || Sources.GetValueOrDefault(name) is { IsReadOnly: true };
+        var involvesReadOnlySource = isReadOnly
+            || Sources.GetValueOrDefault(name) is { IsReadOnly: true, IsCaptured: false };
         if (orReplace && involvesReadOnlySource)
         {
             throw new SqlException(

@@ -16,7 +16,11 @@ internal abstract record Change
 }
 
 /// <summary>CREATE STREAM or TABLE with columns.</summary>
-internal sealed record AddSource(Source Source, bool OrReplace) : Change;
+internal sealed record AddSource(Source Source, bool OrReplace) : Change
+{
+    /// <summary>What the statement's user must know about the topic, one line for each fact. It is not saved.</summary>
+    public string? Warning { get; init; }
+}
 
 /// <summary>CREATE … AS SELECT and INSERT INTO.</summary>
 /// <param name="Id">Null to derive the id from the statement's number.</param>

@@ -254,6 +254,11 @@ internal sealed class Engine(
         }
 
         var catalog = Catalog;
+        if (postgres is not null && new SourceProperties(create.Properties).ValueFormat == Formats.RowFormat.Captured)
+        {
+            return postgres.PrepareCapturedTable(create, catalog, topicCreator);
+        }
+
         var change = SourceCreation.Prepare(
             ViewCreation.CheckDoesNotWriteToViewTopic(create, catalog), settings, topicCreator, isReplayed);
         return Replacement.Check(catalog, change);

@@ -109,7 +109,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         var sink = new Source(create.Name, create.IsTable, GetSinkTopic(create, settings), query.Keys, query.Values)
         {
             KeyFormat = InferKeyFormat(query, from),
-            ValueFormat = from.ValueFormat,
+            ValueFormat = RowFormat.GetInherited(from.ValueFormat),
             KeyDelimiter = from.KeyDelimiter,
             ValueDelimiter = from.ValueDelimiter,
             Window = query.Window,
@@ -129,7 +129,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
             return "NONE";
         }
 
-        return from.KeyFormat == "NONE" ? settings.KeyFormat : from.KeyFormat;
+        return from.KeyFormat == "NONE" ? settings.KeyFormat : RowFormat.GetInherited(from.KeyFormat);
     }
 
     private static void CheckSinkAcceptsResults(Source sink, PlannedQuery query)

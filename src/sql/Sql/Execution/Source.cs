@@ -66,6 +66,9 @@ internal sealed record Source(
     /// </summary>
     public ExactColumns? Exact { get; init; }
 
+    /// <summary>Whether the source reads the changes of a CDC source. It then has <see cref="Exact"/>.</summary>
+    public bool IsCaptured => KeyFormat == RowFormat.Captured && Exact is not null;
+
     /// <summary>The kind of source, as named in messages.</summary>
     public string Kind => this switch
     {
@@ -103,6 +106,11 @@ internal sealed record Source(
     public RowFormat CreateKeyFormat()
     {
         Formats.KeyFormat.Check(Keys);
+        if (IsCaptured)
+        {
+            return Exact!.Dialect.CreateCapturedFormat(this, isKey: true);
+        }
+
         if (Exact is not null && Keys.Count > 0)
         {
             if (ValueFormat == ExactColumns.Format)
@@ -125,6 +133,11 @@ internal sealed record Source(
 
     public RowFormat CreateValueFormat()
     {
+        if (IsCaptured)
+        {
+            return Exact!.Dialect.CreateCapturedFormat(this, isKey: false);
+        }
+
         if (Exact is not null && ValueFormat == ExactColumns.Format)
         {
             return Exact.Dialect.CreateFormat(Values, isKey: false);

@@ -92,6 +92,9 @@ internal static class SourceCreation
         source.Validate();
         // Called only to validate the TIMESTAMP column.
         RowTime.Of(source);
+        var encodings = new SourceEncodings(source, properties, host);
+        // A replayed statement must mean the same on every node, whatever its topic holds by now.
+        source = isOld ? source : encodings.Apply();
         CreateTopicIfMissing(source, properties, host);
         if (!isOld)
         {
@@ -99,7 +102,7 @@ internal static class SourceCreation
             source = PinKeySchemaVersion(source);
         }
 
-        return new AddSource(source, create.OrReplace);
+        return new AddSource(source, create.OrReplace) { Warning = encodings.Warning };
     }
 
     /// <exception cref="SqlException">The name is reserved for a pseudocolumn or a window bound.</exception>
