@@ -136,6 +136,12 @@ internal sealed class SourceInput : Input
                 return;
             }
 
+            if (RowFormat.IsDeletion(record.Value))
+            {
+                Context.Forward(record.WithValue<object?[]>(null));
+                return;
+            }
+
             var row = new object?[columnCount];
             if (record.HasKey)
             {

@@ -323,12 +323,19 @@ internal sealed partial class SourceRows
             {
                 problem = RowProblems.TakeFailure(row, null);
             }
-            else if (TryReadValue(record, row, key, valueFormat))
-            {
-                return true;
-            }
             else
             {
+                var value = valueFormat.Read(record.Value!);
+                if (RowFormat.IsDeletion(value))
+                {
+                    return false;
+                }
+
+                if (TryAddValue(record, row, key, value))
+                {
+                    return true;
+                }
+
                 problem = new RowProblem(DropCauses.NoTime(_source), null, row);
             }
         }
@@ -369,9 +376,8 @@ internal sealed partial class SourceRows
         return values;
     }
 
-    private bool TryReadValue(in StoredRecord record, object?[] row, object?[] key, RowFormat valueFormat)
+    private bool TryAddValue(in StoredRecord record, object?[] row, object?[] key, object?[] value)
     {
-        var value = valueFormat.Read(record.Value!);
         value.AsSpan(0, _source.Values.Count).CopyTo(row.AsSpan(_firstValueIndex));
         if (_timeColumn is not null)
         {

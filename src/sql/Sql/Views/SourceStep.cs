@@ -135,6 +135,11 @@ internal static class SourceStep
                 return null;
             }
 
+            if (RowFormat.IsDeletion(value))
+            {
+                return null;
+            }
+
             value.AsSpan(0, source.Values.Count).CopyTo(row.AsSpan(_firstValueIndex));
             var time = _timeColumn?.Read(
                 new Record<SqlKey, object?[]>(new SqlKey(key), value, record.Timestamp), default)
