@@ -12,6 +12,11 @@ internal static class DropCauses
     /// <param name="source">The source of the record; null for an internal topic.</param>
     public static DropCause Unreadable(Source? source, bool isKey, Exception error)
     {
+        if (error is ChangeException change)
+        {
+            return new DropCause(change.Reason, change.Column);
+        }
+
         var field = error as FieldException;
         var part = isKey ? "key" : "value";
         var format = isKey ? source?.KeyFormat : source?.ValueFormat;

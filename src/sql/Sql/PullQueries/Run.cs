@@ -100,7 +100,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
             return;
         }
 
-        var error = problem.Error is FieldException fieldError ? fieldError.InnerException : problem.Error;
+        var error = problem.Error is FieldException or ChangeException ? problem.Error.InnerException : problem.Error;
         if (error is not null)
         {
             drop = drop with { Cause = $"{drop.Cause}: {error.Message}" };
