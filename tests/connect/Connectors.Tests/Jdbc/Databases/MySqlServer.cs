@@ -4,7 +4,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.Jdbc;
 
 /// <summary>A server of MariaDB or MySQL with a binary log, in a folder of its own.</summary>
-internal sealed class MySqlServer : IDisposable
+internal sealed partial class MySqlServer : IDisposable
 {
     private const string MariaDb = "/usr/sbin/mariadbd";
 
@@ -54,15 +54,6 @@ internal sealed class MySqlServer : IDisposable
     }
 
     public int Port { get; } = FreePorts.One();
-
-    public TestDatabase Open(string database = "") =>
-        new(_kind, $"jdbc:mysql://127.0.0.1:{Port}/{database}?connectTimeout={Wait.Timeout.TotalMilliseconds}&user=root");
-
-    public TestDatabase Create(string database)
-    {
-        Open().Run($"CREATE DATABASE {database} CHARACTER SET utf8mb4");
-        return Open(database);
-    }
 
     public void Start()
     {
