@@ -100,7 +100,8 @@ internal sealed partial record Catalog
         }
 
         var kind = isTable ? "table" : "stream";
-        var involvesReadOnlySource = isReadOnly || Sources.GetValueOrDefault(name) is { IsReadOnly: true };
+        var involvesReadOnlySource = isReadOnly
+            || Sources.GetValueOrDefault(name) is { IsReadOnly: true, IsCaptured: false };
         if (orReplace && involvesReadOnlySource)
         {
             throw new SqlException(

@@ -109,6 +109,9 @@ internal sealed record Source(
         && !Keys.Select(key => key.Name)
             .SequenceEqual(definition.Columns.Take(Keys.Count).Select(column => column.Name));
 
+    /// <summary>Whether the source reads the changes of a CDC source. It then has <see cref="Exact"/>.</summary>
+    public bool IsCaptured => KeyFormat == RowFormat.Captured && Exact is not null;
+
     /// <summary>The kind of source, as named in messages.</summary>
     public string Kind => this switch
     {
@@ -159,6 +162,11 @@ internal sealed record Source(
     public RowFormat CreateKeyFormat()
     {
         Formats.KeyFormat.Check(Keys);
+        if (IsCaptured)
+        {
+            return Exact!.Dialect.CreateCapturedFormat(this, isKey: true);
+        }
+
         if (Definition is not null && KeyFormat == "KAFKA")
         {
             return new KafkaFormat([.. Keys.Select(Exact!.Dialect.RecordColumnOf)]);
@@ -186,6 +194,11 @@ internal sealed record Source(
 
     public RowFormat CreateValueFormat()
     {
+        if (IsCaptured)
+        {
+            return Exact!.Dialect.CreateCapturedFormat(this, isKey: false);
+        }
+
         if (Definition is not null)
         {
             return Exact!.Dialect.CreateTableFormat(this);
