@@ -37,6 +37,9 @@ internal sealed record Source(
     /// </summary>
     public bool IsReadOnly { get; init; }
 
+    /// <summary>Whether an INSERT in PostgreSQL's dialect fails for an existing key, or replaces its row.</summary>
+    public bool RejectsDuplicateKeys { get; init; }
+
     /// <summary>The schema registry, for formats that have schemas; null if there is none.</summary>
     public ISchemaRegistry? Registry { get; init; }
 
