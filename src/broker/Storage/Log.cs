@@ -632,14 +632,19 @@ public sealed partial class Log : IDisposable
     /// <summary>Up to this offset a cleaner may have removed records.</summary>
     public long CompactedOffset => Math.Max(Compaction.CleanedOffset, PurgedOffset);
 
-    /// <summary>Whether a cleaner may have removed records below an offset in favor of records from it on.</summary>
+    /// <summary>No record from this offset on has made a cleaner remove an earlier one.</summary>
     /// <remarks>Every sealed segment counts, because a pass that runs or was interrupted is recorded nowhere.</remarks>
-    public bool MayBeCompactedAcross(long offset)
+    public long CleanableEndOffset
     {
-        var hasCleaner = Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
-        var cleanableEnd = hasCleaner ? Segments.Active.BaseOffset : 0;
-        return LogStartOffset < offset && offset < Math.Max(CompactedOffset, cleanableEnd);
+        get
+        {
+            var hasCleaner = Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
+            return Math.Max(CompactedOffset, hasCleaner ? Segments.Active.BaseOffset : 0);
+        }
     }
+
+    /// <summary>Whether a cleaner may have removed records below an offset in favor of records from it on.</summary>
+    public bool MayBeCompactedAcross(long offset) => LogStartOffset < offset && offset < CleanableEndOffset;
 
     /// <summary>
     /// Whether an offset from the log start up to this one may lack a readable record, as after compaction. Blocks on

@@ -16,3 +16,4 @@ response
     Epoch int32 0+                                            # the leader epoch
     StartOffset int64 0+                                      # where it begins
   Batches bytes 0+                                            # record batches as they lie in the log; the last one may be cut
+  CleanableEndOffset int64 0+ tag 0 0+ = -1                   # no record from here on has made the cleaner remove an earlier one; -1 for unknown
