@@ -19,7 +19,13 @@ internal static class SqlError
     public const string InvalidParameterValue = "22023";
     public const string InvalidEscapeSequence = "22025";
     public const string InvalidTextRepresentation = "22P02";
+    public const string BadCopyFileFormat = "22P04";
+    public const string NotNullViolation = "23502";
+    public const string UniqueViolation = "23505";
     public const string InvalidSchemaName = "3F000";
+    public const string TransactionRollback = "40000";
+    public const string SerializationFailure = "40001";
+    public const string StatementCompletionUnknown = "40003";
     public const string InsufficientPrivilege = "42501";
     public const string SyntaxError = "42601";
     public const string DuplicateColumn = "42701";
@@ -38,6 +44,7 @@ internal static class SqlError
     public const string InvalidColumnReference = "42P10";
     public const string IndeterminateDatatype = "42P18";
     public const string WindowingError = "42P20";
+    public const string DiskFull = "53100";
     public const string OutOfMemory = "53200";
     public const string ProgramLimitExceeded = "54000";
     public const string StatementTooComplex = "54001";

@@ -74,30 +74,39 @@ internal static class RowInsertion
         }
 
         var keys = sink.Keys.Select(valueOf).ToArray();
-        if (sink.IsTable && Array.Exists(keys, key => key is null))
-        {
-            throw new SqlException(
-                $"A row of the table '{sink.Name}' needs its primary key. Give a value for "
-                    + $"{string.Join(", ", sink.Keys.Select(column => $"`{column.Name}`"))}.");
-        }
-
+        CheckKey(sink, keys);
         var time = (long?)valueOf(new Column(RowTimeName, SqlType.Bigint));
-        if (time is < 0 or > MaxTimestampMs)
-        {
-            throw new SqlException(
-                $"{RowTimeName} is in milliseconds since 1970, until the year 9999. {time} is outside.");
-        }
-
+        CheckTime(time);
         var hasKey = Array.Exists(keys, key => key is not null);
         var keyBytes = hasKey ? SerializeRow(sink.CreateKeyFormat(), keys) : null;
         var valueBytes = SerializeRow(sink.CreateValueFormat(), [.. sink.Values.Select(valueOf)]);
         return new InsertedRecord(sink.Topic, keyBytes, valueBytes, time);
     }
 
-    private static bool IsInsertableColumn(Source sink, string name) =>
-        name == RowTimeName || sink.Keys.Concat(sink.Values).Any(column => column.Name == name);
+    /// <exception cref="SqlException">A table's key lacks a value.</exception>
+    public static void CheckKey(Source sink, object?[] keys)
+    {
+        if (sink.IsTable && Array.Exists(keys, key => key is null))
+        {
+            throw SqlError.Of(
+                SqlError.NotNullViolation,
+                $"A row of the table '{sink.Name}' needs its primary key. Give a value for "
+                    + $"{string.Join(", ", sink.Keys.Select(column => $"`{column.Name}`"))}.");
+        }
+    }
 
-    private static void CheckWritable(Source sink)
+    /// <exception cref="SqlException">No record can have this timestamp.</exception>
+    public static void CheckTime(long? timestampMs)
+    {
+        if (timestampMs is < 0 or > MaxTimestampMs)
+        {
+            throw new SqlException(
+                $"{RowTimeName} is in milliseconds since 1970, until the year 9999. {timestampMs} is outside.");
+        }
+    }
+
+    /// <exception cref="SqlException">The source takes no INSERT.</exception>
+    public static void CheckWritable(Source sink)
     {
         sink.CheckNotMaintained("INSERT");
         if (sink.IsReadOnly)
@@ -113,7 +122,9 @@ internal static class RowInsertion
         }
     }
 
-    private static byte[]? SerializeRow(RowFormat format, object?[] values)
+    /// <returns>Null for a single unwrapped column that is null.</returns>
+    /// <exception cref="SqlException">The format cannot write the values.</exception>
+    public static byte[]? SerializeRow(RowFormat format, object?[] values)
     {
         if (format.IsBare && values is [null])
         {
@@ -136,4 +147,7 @@ internal static class RowInsertion
 
         return writer.WrittenSpan.ToArray();
     }
+
+    private static bool IsInsertableColumn(Source sink, string name) =>
+        name == RowTimeName || sink.Keys.Concat(sink.Values).Any(column => column.Name == name);
 }
