@@ -1,0 +1,110 @@
+using Milena.Sql.Execution;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Server.Transactions;
+
+/// <summary>The open transaction of a client's session. Nothing reaches the cluster before it commits.</summary>
+/// <param name="memory">The session's account.</param>
+/// <param name="warn">Sends a warning to the client. Any thread may call it.</param>
+internal sealed class SessionTransaction(
+    TransactionHost host, MemoryAccount memory, DateTimeOffset start, Action<string> warn) : IDisposable
+{
+    private readonly List<TopicEnds> _tableReads = [];
+    private readonly HashSet<string> _claimedTopics = [];
+    private long _tableReadBytes;
+
+    public TransactionHost Host => host;
+
+    public WriteLog Writes { get; } = new(memory, host.SpillDirectory);
+
+    /// <summary>Null unless the isolation level has one, and a statement has run.</summary>
+    public Snapshot? Snapshot { get; private set; }
+
+    /// <summary>Null unless the transaction is serializable.</summary>
+    public ReadSet? Reads { get; private set; }
+
+    /// <summary>For the statements that change tables, up to which offsets they have at least seen them.</summary>
+    public IReadOnlyList<TopicEnds> TableReads => _tableReads;
+
+    public TransactionMark Mark => new(Writes.Length, _tableReads.Count);
+
+    public void Warn(string message) => warn(message);
+
+    /// <exception cref="Client.ClientException">The cluster does not respond.</exception>
+    public async Task TakeSnapshotAsync(Catalog catalog, bool isSerializable, CancellationToken cancellation)
+    {
+        Snapshot = await Snapshot.TakeAsync(host, catalog, warn, cancellation);
+        Reads = isSerializable ? new ReadSet() : null;
+    }
+
+    /// <summary>The reader for a statement. It does not see what is written after this call.</summary>
+    public ITopicReader OpenReader(bool seesOwnRows = true)
+    {
+        var writtenLength = seesOwnRows ? Writes.Length : 0;
+        return Snapshot is null && writtenLength == 0 ? host.Reader : new TransactionReader(this, writtenLength);
+    }
+
+    /// <summary>Begins a statement whose writes depend on a table's rows. Call it before they are read.</summary>
+    /// <exception cref="Client.ClientException">The cluster does not respond, or the topic is missing.</exception>
+    public async Task<TableChanges> BeginChangesAsync(Source table, CancellationToken cancellation)
+    {
+        var ends = Snapshot is null
+            ? await host.Logs.FetchEndsAsync(table.Topic, isStable: true, cancellation)
+            : await Snapshot.GetEndsAsync(table.Topic, cancellation);
+        var view = await host.Logs.GetViewAsync(ends, cancellation);
+        return new TableChanges(this, table, view, AddTableRead(ends));
+    }
+
+    /// <inheritdoc cref="WriteLog.Append"/>
+    public void Add(PendingRecord record)
+    {
+        // All records of a key follow its first claim, so that they go to one partition and stay in order.
+        if (record.Key is not null
+            && _claimedTopics.Contains(record.Topic)
+            && Writes.FindLatest(record.Topic, record.Key, Writes.Length)?.Claim is { } claim)
+        {
+            record = record with { Claim = claim };
+        }
+
+        Writes.Append(record);
+    }
+
+    public StoredRecord ToStoredRecord(PendingRecord record) => record.ToStoredRecord(start.ToUnixTimeMilliseconds());
+
+    public void RollBackTo(TransactionMark mark)
+    {
+        Writes.Truncate(mark.WrittenLength);
+        _tableReads.RemoveRange(mark.TableReadCount, _tableReads.Count - mark.TableReadCount);
+    }
+
+    /// <inheritdoc cref="Commit.RunAsync"/>
+    public Task CommitAsync(CancellationToken cancellation) =>
+        Writes.Length == 0 ? Task.CompletedTask : new Commit(this).RunAsync(cancellation);
+
+    public void Dispose()
+    {
+        Writes.Dispose();
+        memory.Add(-_tableReadBytes);
+        _tableReadBytes = 0;
+    }
+
+    /// <returns>The index in <see cref="TableReads"/>.</returns>
+    private int AddTableRead(TopicEnds ends)
+    {
+        var last = _tableReads.FindLastIndex(read => read.Topic == ends.Topic);
+        if (last >= 0 && _tableReads[last].Id == ends.Id && _tableReads[last].Offsets.SequenceEqual(ends.Offsets))
+        {
+            return last;
+        }
+
+        var bytes = (2 * Sizes.Entry) + (sizeof(long) * ends.Offsets.LongLength);
+        memory.Add(bytes);
+        _tableReadBytes += bytes;
+        _tableReads.Add(ends);
+        _claimedTopics.Add(ends.Topic);
+        return _tableReads.Count - 1;
+    }
+}
+
+/// <summary>How far a transaction had come, as at a savepoint.</summary>
+internal readonly record struct TransactionMark(long WrittenLength, int TableReadCount);
