@@ -17,6 +17,7 @@ using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Entities;
 using Milena.Sql.Server.Mirroring;
 using Milena.Sql.Server.Recovery;
+using Milena.Sql.Server.Transactions;
 
 namespace Milena.Sql.Server.Running;
 
@@ -118,6 +119,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _sweepLoop = SupervisedLoop.Restarts((error, _) => NotSwept(_logger, error.Message))
             .Start(SweepIdleTablesAsync, _stopping.Token);
         Printer = new TopicPrinter(client, schemas);
+        Transactions = new TransactionHost(client, _reader, options, _logger);
         if (options.QueriesFile is { } file)
         {
             _startupTask = SupervisedLoop.Ends(OnStatementsFileFailed).On(ServiceThreads.Scheduler)
@@ -141,6 +143,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public ReaderQueries Readers { get; }
 
     public TopicPrinter Printer { get; }
+
+    public TransactionHost Transactions { get; }
 
     /// <summary>The address at which other nodes reach this node.</summary>
     public string Address { get; }
@@ -280,10 +284,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <summary>Serves a pull query in another dialect.</summary>
     /// <inheritdoc cref="QueryAsync"/>
     public PullQueries.PullQueryResult RunPullQuery(
-        Select select, IDialect dialect, IReadOnlyDictionary<string, string> settings, ReadAccess access)
+        Select select,
+        IDialect dialect,
+        IReadOnlyDictionary<string, string> settings,
+        ReadAccess access,
+        PullQueries.ITopicReader? reader = null)
     {
         QueryOptions.CheckDenyList(settings, Engine.Settings);
-        var response = Engine.Ask(select, _reader, dialect, Engine.Settings.With(settings), access.Require);
+        var response = Engine.Ask(select, reader ?? _reader, dialect, Engine.Settings.With(settings), access.Require);
         return response with { Rows = access.Guard(_results.Guard(response.Rows, access)) };
     }
 
@@ -427,6 +435,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _ready.TrySetCanceled();
         await Task.WhenAll(_topicDeletions.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _commandTopic.DisposeAsync();
+        await Transactions.DisposeAsync();
         await _reader.DisposeAsync();
         await _host.DisposeAsync();
         _connect.Dispose();
