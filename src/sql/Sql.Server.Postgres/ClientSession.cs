@@ -1,43 +1,32 @@
+using System.Collections.Concurrent;
 using Milena.Model;
-using Milena.Sql.Execution;
-using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
-using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.Server.Running;
+using Milena.Sql.Server.Transactions;
 
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>
 /// The state of a connection between statements: settings, prepared statements, portals and the transaction.
 /// </summary>
-/// <remarks>
-/// A transaction only buffers inserted rows and changed settings; it provides no snapshot isolation. As in the
-/// protocol, the empty name denotes the unnamed prepared statement or portal.
-/// </remarks>
+/// <remarks>As in the protocol, the empty name denotes the unnamed prepared statement or portal.</remarks>
 internal sealed class ClientSession : IPgSession, IAsyncDisposable
 {
     private const int MaxPortals = 100;
     private const int MaxStatements = 10_000;
     private const int MaxSavepoints = 10_000;
     private const int MaxSavepointName = 1000;
-    private const int MaxConcurrentInserts = 1000;
 
-    /// <summary>
-    /// The size limit for a transaction's buffered rows and, separately, for the text of all prepared statements.
-    /// </summary>
+    /// <summary>The size limit for the text of all prepared statements.</summary>
     private const int MaxBytes = 64 << 20;
-
-    /// <summary>The estimated bytes that a buffered row uses in addition to its key and value.</summary>
-    private const int RowOverhead = 100;
 
     private readonly Dictionary<string, Portal> _portals = [];
     private readonly Dictionary<string, Prepared> _statements = [];
-    private readonly List<InsertedRecord> _pendingRows = [];
-    private readonly List<(string Name, int Rows, SessionSettings Settings)> _savepoints = [];
+    private readonly List<(string Name, TransactionMark Mark, SessionSettings Settings)> _savepoints = [];
     private SessionSettings _settings;
     private SessionSettings _committedSettings;
-    private long _rowBytes;
+    private SessionTransaction? _transaction;
     private long _statementBytes;
 
     /// <param name="startup">The parameters of the startup message.</param>
@@ -65,6 +54,13 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
 
     /// <summary>The memory account for the uncommitted rows.</summary>
     public MemoryAccount Memory { get; }
+
+    /// <summary>The rows and the snapshot of the open transaction.</summary>
+    public SessionTransaction Transaction =>
+        _transaction ??= new SessionTransaction(Node.Transactions, Memory, TransactionStart, Warnings.Enqueue);
+
+    /// <summary>The warnings that the client has not got yet.</summary>
+    public ConcurrentQueue<string> Warnings { get; } = [];
 
     public UserPermissions Rights { get; }
 
@@ -145,6 +141,12 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     public void Change(string name, string? value, bool isLocal)
     {
         var changed = _settings.With(name, value, isLocal);
+        var changesIsolation = changed[SessionSettings.Isolation] != _settings[SessionSettings.Isolation];
+        if (changesIsolation && _transaction?.Snapshot is not null)
+        {
+            throw SqlError.Of(States.InTransaction, "the isolation level cannot change after the first query");
+        }
+
         QueryOptions.CheckDenyList(changed.OfQueries, Node.Engine.Settings);
         Settings = changed;
     }
@@ -218,6 +220,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         }
 
         var portal = await OpenPortalAsync(name, open);
+        portal.WrittenLength = _transaction?.Writes.Length ?? 0;
         _portals[name] = portal;
         return portal;
     }
@@ -244,59 +247,39 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         }
     }
 
-    /// <summary>Buffers a row until the transaction commits.</summary>
-    public void Insert(InsertedRecord row)
+    /// <summary>Takes the snapshot of the transaction, if its isolation level has one and it has none yet.</summary>
+    /// <param name="readsRows">Whether the statement may read a topic. In a block, any query counts.</param>
+    public Task EnsureSnapshotAsync(bool readsRows, CancellationToken cancellation)
     {
-        RecordSize.Check("row", GetRowSize(row) - RowOverhead);
-        if (_rowBytes + GetRowSize(row) > MaxBytes)
+        var level = _settings[SessionSettings.Isolation];
+        var needsSnapshot = level is "repeatable read" or "serializable" && (readsRows || IsInBlock);
+        if (!needsSnapshot || Transaction.Snapshot is not null)
         {
-            throw SqlError.Of(
-                SqlError.ProgramLimitExceeded, $"a transaction may insert {MaxBytes >> 20} MiB. Commit more often.");
+            return Task.CompletedTask;
         }
 
-        Memory.Add(GetRowSize(row));
-        _rowBytes += GetRowSize(row);
-        _pendingRows.Add(row);
+        var catalog = Rights.FilterVisible(Node.Engine.Catalog);
+        return Transaction.TakeSnapshotAsync(catalog, isSerializable: level == "serializable", cancellation);
     }
 
     /// <summary>
-    /// Whether the query reads a topic that has buffered rows, either directly or through a stream or table.
-    /// </summary>
-    public bool HasRowsFor(Select select)
-    {
-        var topics = _pendingRows.Select(row => row.Topic).ToHashSet();
-        if (topics.Count == 0)
-        {
-            return false;
-        }
-
-        var sourceNames = Node.Engine.Catalog.Sources.Values
-            .Where(source => topics.Contains(source.Topic))
-            .SelectMany(source => new[] { source.Name, PgNames.ToDisplayName(source.Name) });
-        var queriedNames = select.Relations.Select(relation => relation.Name);
-        return sourceNames.Concat(topics).Intersect(queriedNames).Any();
-    }
-
-    /// <summary>
-    /// Writes the buffered rows. This is not atomic: if one is rejected, others may still be written.
+    /// Commits the rows of an implicit transaction before its end, for a statement that works on the topics themselves.
+    /// Does nothing within a block.
     /// </summary>
     public async Task WriteRowsAsync(CancellationToken closing)
     {
+        if (IsInBlock)
+        {
+            return;
+        }
+
         try
         {
-            foreach (var topic in _pendingRows.Select(row => row.Topic).Distinct())
-            {
-                Rights.Reauthorize(Security.Operation.Write, topic);
-            }
-
-            foreach (var batch in _pendingRows.Chunk(MaxConcurrentInserts))
-            {
-                await Task.WhenAll(batch.Select(row => Node.InsertAsync(row, closing)));
-            }
+            await CommitRowsAsync(closing);
         }
         finally
         {
-            DiscardPendingRows(keepCount: 0);
+            DiscardTransaction();
         }
     }
 
@@ -308,13 +291,13 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         {
             if (commits)
             {
-                await WriteRowsAsync(closing);
+                await CommitRowsAsync(closing);
                 isCommitted = true;
             }
         }
         finally
         {
-            DiscardPendingRows(keepCount: 0);
+            DiscardTransaction();
             _savepoints.Clear();
             IsInBlock = false;
             HasFailed = false;
@@ -362,34 +345,39 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
                 $"a transaction may have {MaxSavepoints} savepoints, with names of {MaxSavepointName} characters");
         }
 
-        _savepoints.Add((name, _pendingRows.Count, _settings));
+        _savepoints.Add((name, Transaction.Mark, _settings));
     }
 
-    /// <summary>
-    /// Releases a savepoint or rolls back to it. Both remove all later savepoints; a release also removes the savepoint
-    /// itself.
-    /// </summary>
-    public void ReleaseOrRollBackSavepoint(string savepoint, bool rollsBack)
+    /// <summary>Removes a savepoint and all later ones.</summary>
+    public void ReleaseSavepoint(string name)
     {
-        var index = _savepoints.FindLastIndex(entry => entry.Name == savepoint);
-        if (index < 0)
+        var index = FindSavepoint(name);
+        _savepoints.RemoveRange(index, _savepoints.Count - index);
+    }
+
+    /// <summary>Undoes what followed a savepoint, and removes the later ones.</summary>
+    public async Task RollBackToSavepointAsync(string name)
+    {
+        var index = FindSavepoint(name);
+        var (_, mark, settings) = _savepoints[index];
+        foreach (var (portalName, portal) in _portals.ToList())
         {
-            throw SqlError.Of(States.UnknownSavepoint, $"savepoint \"{savepoint}\" does not exist");
+            var readsOwnRows = portal is { Rows: not null, IsHeld: false };
+            if (readsOwnRows && portal.WrittenLength > mark.WrittenLength)
+            {
+                await ClosePortalAsync(portalName);
+            }
         }
 
-        if (rollsBack)
-        {
-            DiscardPendingRows(_savepoints[index].Rows);
-            Settings = _savepoints[index].Settings;
-            HasFailed = false;
-        }
-
-        var firstDropped = rollsBack ? index + 1 : index;
-        _savepoints.RemoveRange(firstDropped, _savepoints.Count - firstDropped);
+        Transaction.RollBackTo(mark);
+        Settings = settings;
+        HasFailed = false;
+        _savepoints.RemoveRange(index + 1, _savepoints.Count - index - 1);
     }
 
     public async ValueTask DisposeAsync()
     {
+        DiscardTransaction();
         Memory.Dispose();
         Deallocate(null);
         Deallocate("");
@@ -419,15 +407,35 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         }
     }
 
-    private static long GetRowSize(InsertedRecord row) =>
-        (long)(row.Key?.Length ?? 0) + (row.Value?.Length ?? 0) + RowOverhead;
-
-    private void DiscardPendingRows(int keepCount)
+    private int FindSavepoint(string name)
     {
-        var bytes = _pendingRows.Skip(keepCount).Sum(GetRowSize);
-        Memory.Add(-bytes);
-        _rowBytes -= bytes;
-        _pendingRows.RemoveRange(keepCount, _pendingRows.Count - keepCount);
-        _pendingRows.TrimExcess();
+        var index = _savepoints.FindLastIndex(entry => entry.Name == name);
+        if (index < 0)
+        {
+            throw SqlError.Of(States.UnknownSavepoint, $"savepoint \"{name}\" does not exist");
+        }
+
+        return index;
+    }
+
+    private async Task CommitRowsAsync(CancellationToken closing)
+    {
+        if (_transaction is null)
+        {
+            return;
+        }
+
+        foreach (var topic in _transaction.Writes.Topics)
+        {
+            Rights.Reauthorize(Security.Operation.Write, topic);
+        }
+
+        await _transaction.CommitAsync(closing);
+    }
+
+    private void DiscardTransaction()
+    {
+        _transaction?.Dispose();
+        _transaction = null;
     }
 }

@@ -135,11 +135,11 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
         var pipe = new Pipe(new PipeOptions(useSynchronizationContext: false));
         _conversation = new Conversation(
-            session, listener.GetOrCreateSampler(node), _output, CheckLoginAsync, listener.Log);
+            session, listener.GetOrCreateSampler(node), pipe.Reader.AsStream(), _output, CheckLoginAsync, listener.Log);
         Task[] backgroundTasks = [ReceiveAsync(pipe.Writer, closing), WatchLoginAsync(login, closing)];
         try
         {
-            await _conversation.RunAsync(pipe.Reader.AsStream(), token);
+            await _conversation.RunAsync(token);
         }
         finally
         {

@@ -15,7 +15,7 @@ namespace Milena.Sql.Server.Postgres;
 /// every request.
 /// </param>
 internal sealed class Conversation(
-    ClientSession session, TopicSampler sampler, Output output, Func<ValueTask> checkLogin, ILogger log)
+    ClientSession session, TopicSampler sampler, Stream input, Output output, Func<ValueTask> checkLogin, ILogger log)
 {
     /// <summary>
     /// The OID of the type <c>unknown</c>. Like OID 0, it asks the server to infer a parameter's type.
@@ -52,7 +52,7 @@ internal sealed class Conversation(
     /// <exception cref="FatalException">
     /// The client has broken the protocol, or its login is no longer accepted.
     /// </exception>
-    public async Task RunAsync(Stream input, CancellationToken closing)
+    public async Task RunAsync(CancellationToken closing)
     {
         await SendReadyForQueryAsync();
         while (true)
@@ -126,7 +126,7 @@ internal sealed class Conversation(
         Frontend.FunctionCall =>
             throw SqlError.Of(SqlError.FeatureNotSupported, "function calls of the fast path are not supported"),
         Frontend.Flush => Task.CompletedTask,
-        // A client may still send these for a COPY FROM that was refused.
+        // A client may still send these for a COPY FROM that has failed.
         Frontend.CopyData or Frontend.CopyDone or Frontend.CopyFail => Task.CompletedTask,
         _ => throw new FatalException(States.ProtocolViolation, $"invalid frontend message type {(int)message.Type}"),
     };
@@ -146,7 +146,10 @@ internal sealed class Conversation(
         foreach (var (index, (statement, offset)) in statements.Index())
         {
             _statementOffset = offset;
-            var execution = new Execution(session, _planner, output, closing) { IsInScript = statements.Count > 1 };
+            var execution = new Execution(session, _planner, input, output, closing)
+            {
+                IsInScript = statements.Count > 1,
+            };
             var isLast = index == statements.Count - 1;
             await RunCancelableAsync(
                 token => RunSimpleStatementAsync(statement, execution, isLast, token, closing), closing);
@@ -356,7 +359,8 @@ internal sealed class Conversation(
 
     private async Task HandleExecuteAsync(
         Portal portal, int maxRows, CancellationToken cancellation, CancellationToken closing) =>
-        SendCompletion(await new Execution(session, _planner, output, closing).RunAsync(portal, maxRows, cancellation));
+        SendCompletion(
+            await new Execution(session, _planner, input, output, closing).RunAsync(portal, maxRows, cancellation));
 
     private async Task HandleCloseAsync(Message message)
     {
@@ -382,6 +386,7 @@ internal sealed class Conversation(
     /// <param name="tag">The result of <see cref="Execution.RunAsync"/>.</param>
     private void SendCompletion(string? tag)
     {
+        SendWarnings();
         switch (tag)
         {
             case null:
@@ -440,8 +445,17 @@ internal sealed class Conversation(
         }
     }
 
+    private void SendWarnings()
+    {
+        while (session.Warnings.TryDequeue(out var warning))
+        {
+            output.Report("WARNING", States.Warning, warning);
+        }
+    }
+
     private void SendErrorResponse(Exception error)
     {
+        SendWarnings();
         if (States.Of(error) is not { } state)
         {
             PostgresListener.Failed(log, error);
@@ -462,6 +476,7 @@ internal sealed class Conversation(
 
     private ValueTask SendReadyForQueryAsync()
     {
+        SendWarnings();
         foreach (var name in SessionSettings.Reported)
         {
             var value = session.Setting(name);

@@ -4,90 +4,20 @@ using Milena.Sql.Postgres.Types;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>How COPY TO writes rows: as text, as CSV, or in PostgreSQL's binary format.</summary>
-internal sealed class CopyFormat
+internal sealed class CopyFormat(CopyOptions options)
 {
     // Message types of the COPY protocol.
     private const char CopyOutResponse = 'H';
     private const char CopyData = 'd';
     private const char CopyDone = 'c';
 
-    private static readonly string[] BinaryOptions = ["format", "encoding"];
-    private static readonly string[] TextOptions = [.. BinaryOptions, "header", "delimiter", "null"];
-    private static readonly string[] CsvOptions = [.. TextOptions, "quote", "escape", "force_quote"];
-
-    private readonly bool _isBinary;
-    private readonly bool _isCsv;
-    private readonly bool _hasHeader;
-    private readonly char _delimiter;
-    private readonly char _quote;
-    private readonly char _escape;
-    private readonly string _nullText;
-    private readonly IReadOnlyList<string> _forceQuotedColumns;
-
-    /// <param name="options">
-    /// The options, keyed by lowercase name. Only force_quote can have several values: column names, or <c>*</c>.
-    /// </param>
-    /// <exception cref="SqlException">An option is unknown, or does not fit the others.</exception>
-    public CopyFormat(IReadOnlyDictionary<string, IReadOnlyList<string>> options)
-    {
-        var format = FindOption("format")?.ToLowerInvariant() ?? "text";
-        var allowedOptions = format switch
-        {
-            "text" => TextOptions,
-            "csv" => CsvOptions,
-            "binary" => BinaryOptions,
-            _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"COPY format \"{format}\" not recognized"),
-        };
-        if (options.Keys.Except(allowedOptions).FirstOrDefault() is { } unknownOption)
-        {
-            throw SqlError.Of(
-                SqlError.FeatureNotSupported, $"COPY has no option \"{unknownOption}\" for the format {format}");
-        }
-
-        if (FindOption("encoding")?.ToUpperInvariant() is not (null or "UTF8" or "UTF-8"))
-        {
-            throw SqlError.Of(SqlError.FeatureNotSupported, "COPY writes only the encoding UTF8");
-        }
-
-        _isBinary = format == "binary";
-        _isCsv = format == "csv";
-        _hasHeader = FindOption("header") is { } header && SessionSettings.ParseFlag("header", header);
-        _delimiter = GetCharacterOption("delimiter", _isCsv ? ',' : '\t');
-        _quote = GetCharacterOption("quote", '"');
-        _escape = GetCharacterOption("escape", _quote);
-        var defaultNullText = _isCsv ? "" : "\\N";
-        _nullText = FindOption("null") ?? defaultNullText;
-        _forceQuotedColumns = options.GetValueOrDefault("force_quote") ?? [];
-        if (HasAmbiguousSeparators())
-        {
-            throw SqlError.Of(
-                SqlError.InvalidParameterValue,
-                "the delimiter, the quote and the null string of COPY do not fit each other");
-        }
-
-        string? FindOption(string name) => options.GetValueOrDefault(name) is [var value, ..] ? value : null;
-
-        char GetCharacterOption(string name, char defaultValue) => FindOption(name) switch
-        {
-            null => defaultValue,
-            [var letter and < '\u0080' and not ('\r' or '\n')] => letter,
-            _ => throw SqlError.Of(
-                SqlError.FeatureNotSupported, $"the {name} of COPY takes one ASCII character other than a line break"),
-        };
-    }
-
     /// <summary>Writes CopyOutResponse and the header.</summary>
     /// <returns>A callback that writes one row, and a callback that ends the copy.</returns>
     public (Action<object?[]> Write, Action End) Begin(Output output, Cursor rows)
     {
         var columns = rows.Columns;
-        if (_forceQuotedColumns.FirstOrDefault(name => name != "*" && !columns.Any(column => column.Name == name))
-            is { } unknown)
-        {
-            throw SqlError.Of(SqlError.UndefinedColumn, $"column \"{unknown}\" does not exist");
-        }
-
-        var format = _isBinary ? 1 : 0;
+        var isQuoted = options.SelectColumns("force_quote", [.. columns.Select(column => column.Name)]);
+        var format = options.IsBinary ? 1 : 0;
         output.Begin(CopyOutResponse).Byte((byte)format).Int16(columns.Count);
         foreach (var _ in columns)
         {
@@ -95,19 +25,17 @@ internal sealed class CopyFormat
         }
 
         output.End();
-        if (_isBinary)
+        if (options.IsBinary)
         {
             return BeginBinary(output, rows);
         }
 
         var line = new StringBuilder();
-        if (_hasHeader)
+        if (options.HasHeader)
         {
             WriteLine(index => (columns[index].Name, false));
         }
 
-        var isQuoted = columns.Select(
-            column => _forceQuotedColumns.Contains("*") || _forceQuotedColumns.Contains(column.Name)).ToArray();
         return (WriteRow, () => output.Send(CopyDone));
 
         void WriteRow(object?[] row) => WriteLine(index =>
@@ -124,14 +52,14 @@ internal sealed class CopyFormat
                 var (text, isForced) = getField(i);
                 if (i > 0)
                 {
-                    line.Append(_delimiter);
+                    line.Append(options.Delimiter);
                 }
 
                 if (text is null)
                 {
-                    line.Append(_nullText);
+                    line.Append(options.NullText);
                 }
-                else if (_isCsv)
+                else if (options.IsCsv)
                 {
                     AppendCsv(line, text, isForced, columns.Count);
                 }
@@ -173,24 +101,6 @@ internal sealed class CopyFormat
         }
     }
 
-    /// <summary>
-    /// Whether the delimiter, quote and null string conflict, so that the output could not be parsed unambiguously.
-    /// </summary>
-    private bool HasAmbiguousSeparators()
-    {
-        if (_nullText.AsSpan().ContainsAny(_delimiter, '\r', '\n'))
-        {
-            return true;
-        }
-
-        if (_isCsv)
-        {
-            return _delimiter == _quote || _nullText.Contains(_quote);
-        }
-
-        return _delimiter is '\\' or '.' or (>= 'a' and <= 'z') or (>= '0' and <= '9');
-    }
-
     private void AppendText(StringBuilder line, string text)
     {
         foreach (var letter in text)
@@ -200,7 +110,7 @@ internal sealed class CopyFormat
             {
                 line.Append('\\').Append("bfnrtv"[controlIndex]);
             }
-            else if (letter == '\\' || letter == _delimiter)
+            else if (letter == '\\' || letter == options.Delimiter)
             {
                 line.Append('\\').Append(letter);
             }
@@ -219,24 +129,25 @@ internal sealed class CopyFormat
             return;
         }
 
-        line.Append(_quote);
+        line.Append(options.Quote);
         foreach (var letter in text)
         {
-            if (letter == _quote || letter == _escape)
+            if (letter == options.Quote || letter == options.Escape)
             {
-                line.Append(_escape);
+                line.Append(options.Escape);
             }
 
             line.Append(letter);
         }
 
-        line.Append(_quote);
+        line.Append(options.Quote);
     }
 
     private bool NeedsCsvQuotes(string text, int columnCount)
     {
         // A line with only \. would mean the end of the data.
         var looksLikeEndMarker = columnCount <= 1 && text == "\\.";
-        return text == _nullText || looksLikeEndMarker || text.AsSpan().ContainsAny([_delimiter, _quote, '\r', '\n']);
+        var hasSeparator = text.AsSpan().ContainsAny([options.Delimiter, options.Quote, '\r', '\n']);
+        return text == options.NullText || looksLikeEndMarker || hasSeparator;
     }
 }

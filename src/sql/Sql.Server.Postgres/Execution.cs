@@ -1,6 +1,7 @@
 using System.Globalization;
 using Milena.Platform;
 using Milena.Sql.Server.Commands;
+using Milena.Sql.Server.Postgres.Writes;
 using static Milena.Sql.Server.Postgres.PgStatement;
 
 namespace Milena.Sql.Server.Postgres;
@@ -10,7 +11,7 @@ namespace Milena.Sql.Server.Postgres;
 /// Canceled when the connection closes. A commit observes only this token, not the statement's cancellation.
 /// </param>
 internal sealed class Execution(
-    ClientSession session, StatementPlanner planner, Output output, CancellationToken closing)
+    ClientSession session, StatementPlanner planner, Stream input, Output output, CancellationToken closing)
 {
     /// <summary>FETCH ALL of an endless query returns after this many rows, even if more are ready.</summary>
     private const int MaxReadyRows = 10_000;
@@ -43,7 +44,9 @@ internal sealed class Execution(
         {
             Empty => "",
             Nothing nothing => nothing.Tag,
-            Insert insert => await InsertRowsAsync(insert, portal.Arguments, cancellation),
+            Modification modification => await ModifyRowsAsync(modification, portal.Arguments, cancellation),
+            Truncate truncate => await TruncateAsync(truncate, cancellation),
+            CopyFrom copy => await CopyFromClientAsync(copy, cancellation),
             Copy copy => await CopyToClientAsync(copy, portal.Arguments, cancellation),
             Fetch move => await MoveCursorAsync(move, cancellation),
             Declare declare => await DeclareCursorAsync(declare, portal.Arguments, cancellation),
@@ -76,7 +79,7 @@ internal sealed class Execution(
 
         return portal.Statement switch
         {
-            Returning => FormatTag("INSERT 0", count),
+            Modification modification => FormatTag(modification.Tag, count),
             Show => "SHOW",
             ExplainPlan => "EXPLAIN",
             Fetch => FormatTag("FETCH", count),
@@ -84,10 +87,26 @@ internal sealed class Execution(
         };
     }
 
-    private async ValueTask<string> InsertRowsAsync(Insert insert, Arguments arguments, CancellationToken cancellation)
+    private WriteContext CreateWriteContext(Arguments arguments, CancellationToken cancellation) =>
+        planner.CreateWriteContext(planner.CreateContext(arguments.Create(), cancellation));
+
+    private async ValueTask<string> ModifyRowsAsync(
+        Modification statement, Arguments arguments, CancellationToken cancellation)
     {
-        var count = await new Insertion(session, planner, insert).RunAsync(arguments, cancellation);
-        return FormatTag("INSERT 0", count);
+        var count = await new ModificationRunner(CreateWriteContext(arguments, cancellation), statement).RunAsync();
+        return FormatTag(statement.Tag, count);
+    }
+
+    private async ValueTask<string> TruncateAsync(Truncate truncate, CancellationToken cancellation)
+    {
+        await Truncation.RunAsync(CreateWriteContext(Arguments.None, cancellation), truncate);
+        return "TRUNCATE TABLE";
+    }
+
+    private async ValueTask<string> CopyFromClientAsync(CopyFrom copy, CancellationToken cancellation)
+    {
+        var context = CreateWriteContext(Arguments.None, cancellation);
+        return FormatTag("COPY", await new CopyIn(context, copy, input, output, closing).RunAsync());
     }
 
     private async ValueTask<string> MoveCursorAsync(Fetch move, CancellationToken cancellation)
@@ -185,7 +204,7 @@ internal sealed class Execution(
         var query = declare.Query with { Sql = declare.Sql };
         await session.AddPortalAsync(declare.Name, async () =>
         {
-            var cursor = await planner.OpenAsync(query, arguments, cancellation);
+            var cursor = await planner.OpenAsync(query, arguments, cancellation, declare.IsHeld);
             IReadOnlyList<ushort> formats = declare.IsBinary ? [Portal.BinaryFormat] : [];
             return new Portal(query, arguments, cursor, formats) { IsHeld = declare.IsHeld };
         });
@@ -215,11 +234,7 @@ internal sealed class Execution(
             session.CheckWritable(command.Tag);
         }
 
-        if (!session.IsInBlock)
-        {
-            await session.WriteRowsAsync(closing);
-        }
-
+        await session.WriteRowsAsync(closing);
         await new ViewCommands(session).SubmitAsync(command.Statement, output, cancellation);
         return command.Tag;
     }
@@ -253,11 +268,11 @@ internal sealed class Execution(
                 return "SAVEPOINT";
             case Release release:
                 RequireTransactionBlock("RELEASE SAVEPOINT");
-                session.ReleaseOrRollBackSavepoint(release.Name, rollsBack: false);
+                session.ReleaseSavepoint(release.Name);
                 return "RELEASE";
             case RollbackTo rollback:
                 RequireTransactionBlock("ROLLBACK TO SAVEPOINT");
-                session.ReleaseOrRollBackSavepoint(rollback.Name, rollsBack: true);
+                await session.RollBackToSavepointAsync(rollback.Name);
                 return "ROLLBACK";
             case Close { Name: null }:
                 await session.ClosePortalAsync(null);

@@ -25,17 +25,6 @@ internal abstract record PgStatement
     /// <summary>A statement in ksqlDB's dialect that changes streams, tables or queries.</summary>
     public sealed record Define(string Text, string Tag) : PgStatement;
 
-    /// <param name="Columns">The target columns; empty if the statement has no column list.</param>
-    /// <param name="Rows">The rows of VALUES; empty if the rows come from <paramref name="Query"/>.</param>
-    public sealed record Insert(
-        SourceReference Target,
-        IReadOnlyList<string> Columns,
-        IReadOnlyList<IReadOnlyList<Expression>> Rows,
-        Select? Query)
-        : PgStatement;
-
-    public sealed record Returning(Insert Target, IReadOnlyList<SelectItem> Items) : PgStatement;
-
     public sealed record Copy(PgStatement Query, CopyFormat Format) : PgStatement;
 
     /// <param name="Values">The settings to change. A null value restores the session's default.</param>

@@ -60,6 +60,9 @@ internal sealed class Portal(PgStatement statement, Arguments arguments, Cursor?
     /// <summary>Whether this is a WITH HOLD cursor whose transaction has committed, so that it stays open.</summary>
     public bool IsCommitted { get; set; }
 
+    /// <summary>How much of the transaction's write log the portal may read.</summary>
+    public long WrittenLength { get; set; }
+
     /// <summary>The memory reservation for the portal's syntax tree and parameters.</summary>
     public IDisposable? Memory { get; set; }
 

@@ -7,6 +7,7 @@ using Milena.Sql.Postgres.Analysis;
 using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Server.Postgres.Catalogs;
+using Milena.Sql.Server.Postgres.Writes;
 using Milena.Sql.Server.Running;
 using Milena.Sql.Types;
 using static Milena.Sql.Server.Postgres.PgStatement;
@@ -77,7 +78,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         {
             Fetch { Skips: false } fetch =>
                 new Portal(fetch, arguments, GetCursor(fetch.Name), formats ?? session.GetPortal(fetch.Name).Formats),
-            Returning or Pull or Push or Show or ExplainPlan =>
+            Modification { Returned.Count: > 0 } or Pull or Push or Show or ExplainPlan =>
                 new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
             _ => new Portal(statement, arguments, rows: null, []),
         };
@@ -87,61 +88,45 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     /// Plans a query and opens a cursor on it. <paramref name="cancellation"/> applies only until this method returns,
     /// because later statements may read the rows.
     /// </summary>
-    public async Task<Cursor> OpenAsync(PgStatement query, Arguments arguments, CancellationToken cancellation)
+    /// <param name="isHeld">Whether the cursor outlasts the transaction, and with it the uncommitted rows.</param>
+    public async Task<Cursor> OpenAsync(
+        PgStatement query, Arguments arguments, CancellationToken cancellation, bool isHeld = false)
     {
-        if (!session.IsInBlock && MayReadPendingRows(query))
+        if (query is Pull pull)
         {
-            // Outside an explicit transaction, a query must see the rows inserted by earlier statements, so write them
-            // now. As a result, a later error cannot roll these rows back.
+            await session.EnsureSnapshotAsync(readsRows: pull.Select.Relations.Count > 0, cancellation);
+            var reader = session.Transaction.OpenReader(seesOwnRows: !isHeld);
+            return await OpenPullAsync(pull.Select, arguments, reader, cancellation);
+        }
+
+        if (query is Push)
+        {
+            // A push query cannot see uncommitted rows, so it would wait for them for ever.
             await session.WriteRowsAsync(cancellation);
         }
 
-        var ending = new CancellationTokenSource();
-        try
-        {
-            using var link = cancellation.Register(ending.Cancel);
-            using var budget = StatementBudget.Begin(ending.Token);
-            var context = CreateContext(arguments.Create(), ending.Token);
-            if (query is Returning returning)
-            {
-                var inserted = await new InsertedRows(session, this, returning).PlanAsync(context);
-                return new Cursor(inserted.Columns, inserted.Rows, context, ending);
-            }
+        return await OpenCursorAsync(
+            arguments, (context, ending) => OpenOtherAsync(query, context, ending), cancellation);
+    }
 
-            if (query is Pull pull)
+    /// <inheritdoc cref="OpenAsync" path="/summary"/>
+    public Task<Cursor> OpenPullAsync(
+        Select select, Arguments arguments, PullQueries.ITopicReader reader, CancellationToken cancellation) =>
+        OpenCursorAsync(
+            arguments,
+            async (context, ending) =>
             {
                 var access = new ReadAccess(session.Rights);
-                var response = await PlanPullQueryAsync(pull.Select, context, access);
+                var response = await PlanPullQueryAsync(select, context, access, reader);
                 return new Cursor(GetResultColumns(response), response.Rows, context, ending)
                 {
                     Dropped = response.Dropped,
                     Access = access,
                 };
-            }
+            },
+            cancellation);
 
-            if (query is ExplainPlan explain)
-            {
-                return new Cursor(
-                    ExplainPlan.Columns,
-                    await new ViewCommands(session).ExplainAsync(explain, context),
-                    context,
-                    ending);
-            }
-
-            if (query is Push push)
-            {
-                return await OpenPushQueryAsync(push, context, ending);
-            }
-
-            var (columns, rows) = ShowSettings((Show)query);
-            return new Cursor(columns, rows, context, ending);
-        }
-        catch
-        {
-            ending.Dispose();
-            throw;
-        }
-    }
+    public WriteContext CreateWriteContext(PgContext context) => new(session, this, context);
 
     /// <returns>Null for a statement without rows.</returns>
     public async Task<IReadOnlyList<ResultColumn>?> DescribeAsync(PgStatement statement, PgContext context)
@@ -161,11 +146,8 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             case Execute execute:
                 CompileArguments(execute, context);
                 return GetPreparedStatement(execute).Columns;
-            case Returning returning:
-                return (await new InsertedRows(session, this, returning).PlanAsync(context)).Columns;
-            case Insert insert:
-                await new Insertion(session, this, insert).DescribeAsync(context);
-                return null;
+            case Modification modification:
+                return await new ModificationRunner(CreateWriteContext(context), modification).DescribeAsync();
             case Declare declare:
                 await DescribeAsync(declare.Query, context);
                 return null;
@@ -177,12 +159,47 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         }
     }
 
-    private bool MayReadPendingRows(PgStatement query) => query switch
+    private async Task<Cursor> OpenCursorAsync(
+        Arguments arguments,
+        Func<PgContext, CancellationTokenSource, Task<Cursor>> open,
+        CancellationToken cancellation)
     {
-        Push => true,
-        Pull pull => session.HasRowsFor(pull.Select),
-        _ => false,
-    };
+        var ending = new CancellationTokenSource();
+        try
+        {
+            using var link = cancellation.Register(ending.Cancel);
+            using var budget = StatementBudget.Begin(ending.Token);
+            return await open(CreateContext(arguments.Create(), ending.Token), ending);
+        }
+        catch
+        {
+            ending.Dispose();
+            throw;
+        }
+    }
+
+    private async Task<Cursor> OpenOtherAsync(PgStatement query, PgContext context, CancellationTokenSource ending)
+    {
+        if (query is Modification modification)
+        {
+            var returned = await new ModificationRunner(CreateWriteContext(context), modification).PlanReturningAsync();
+            return new Cursor(returned.Columns, returned.Rows, context, ending);
+        }
+
+        if (query is ExplainPlan explain)
+        {
+            return new Cursor(
+                ExplainPlan.Columns, await new ViewCommands(session).ExplainAsync(explain, context), context, ending);
+        }
+
+        if (query is Push push)
+        {
+            return await OpenPushQueryAsync(push, context, ending);
+        }
+
+        var (columns, rows) = ShowSettings((Show)query);
+        return new Cursor(columns, rows, context, ending);
+    }
 
     private async Task<Cursor> OpenPushQueryAsync(Push push, PgContext context, CancellationTokenSource ending)
     {
@@ -211,12 +228,12 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         [.. response.Columns.Select(column => new ResultColumn(column.Name, column.Type))];
 
     private async Task<PullQueries.PullQueryResult> PlanPullQueryAsync(
-        Select select, PgContext context, ReadAccess access)
+        Select select, PgContext context, ReadAccess access, PullQueries.ITopicReader? reader = null)
     {
         await ((PgCatalog)context.Catalog).LoadAsync(select);
         // Planning may block on a lookup in the schema registry.
         return await ServiceThreads.Run(
-            () => session.Node.RunPullQuery(select, new PgDialect(context), session.Settings.OfQueries, access),
+            () => session.Node.RunPullQuery(select, new PgDialect(context), session.Settings.OfQueries, access, reader),
             context.Cancellation);
     }
 

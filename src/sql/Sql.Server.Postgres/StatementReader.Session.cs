@@ -54,8 +54,7 @@ internal sealed partial class StatementReader
     }
 
     /// <summary>
-    /// Parses SET CONSTRAINTS as a no-op. There is no check to defer, because the only constraints are primary keys,
-    /// and a row with a duplicate key replaces the old row.
+    /// Parses SET CONSTRAINTS as a no-op, because no constraint is deferrable.
     /// </summary>
     private Nothing ReadSetConstraints()
     {

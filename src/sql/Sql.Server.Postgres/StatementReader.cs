@@ -1,20 +1,19 @@
 using System.Globalization;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Server.Postgres.Writes;
 using static Milena.Sql.Server.Postgres.PgStatement;
 
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>
-/// Extends the query parser with COPY, INSERT, and the statements that control sessions, transactions and cursors.
+/// Extends the query parser with COPY, writes, and the statements that control sessions, transactions and cursors.
 /// </summary>
 internal sealed partial class StatementReader : PgParser
 {
     private static readonly string[] UnsupportedCommands =
     [
-        "UPDATE", "DELETE", "MERGE", "TRUNCATE", "LISTEN", "NOTIFY", "GRANT", "REVOKE", "COMMENT", "VACUUM", "ANALYZE",
-        "CALL",
-        "DO", "PRINT",
+        "MERGE", "LISTEN", "NOTIFY", "GRANT", "REVOKE", "COMMENT", "VACUUM", "ANALYZE", "CALL", "DO", "PRINT",
     ];
 
     /// <summary>
@@ -50,6 +49,11 @@ internal sealed partial class StatementReader : PgParser
 
     private PgStatement ReadStatement()
     {
+        if (!HasEmitClause(Tokens.Count - 1) && TryReadModification() is { } modification)
+        {
+            return modification;
+        }
+
         if (IsQuery || Current.Is("("))
         {
             return ReadQuery(Tokens.Count - 1);
@@ -91,8 +95,8 @@ internal sealed partial class StatementReader : PgParser
             case "CREATE" or "DROP" or "ALTER" or "TERMINATE" or "PAUSE" or "RESUME":
             case "INSERT" when HasEmitClause(Tokens.Count - 1):
                 return ReadKsqlDefinition(word);
-            case "INSERT":
-                return ReadInsert();
+            case "TRUNCATE":
+                return ReadTruncate();
             case "COPY":
                 return ReadCopy();
             case "SET" when !Peek().Is(".") && TryTake("CONSTRAINTS"):
@@ -175,7 +179,7 @@ internal sealed partial class StatementReader : PgParser
         var name = ParseName();
         var types = ReadListInParentheses(ParseTypeName);
         Expect("AS");
-        var statement = TryTake("INSERT") ? ReadInsert() : ReadQuery(Tokens.Count - 1);
+        var statement = TryReadModification() ?? ReadQuery(Tokens.Count - 1);
         return new Prepare(name, types, statement, Text.Length);
     }
 
@@ -196,67 +200,51 @@ internal sealed partial class StatementReader : PgParser
         Enumerable.Range(TokenIndex, end - TokenIndex)
             .Any(at => Tokens[at].Is("EMIT") && (Tokens[at + 1].Is("CHANGES") || Tokens[at + 1].Is("FINAL")));
 
-    private PgStatement ReadInsert()
+    private PgStatement ReadCopy()
     {
-        Expect("INTO");
-        var target = ReadRelationName();
-        var columns = IsQuery ? [] : ReadListInParentheses(ParseName);
-        Insert insert;
-        if (TryTake("VALUES"))
+        if (TryTake("("))
         {
-            insert = new Insert(target, columns, ReadSeparated(ReadInsertRow), Query: null);
-        }
-        else
-        {
-            insert = new Insert(target, columns, Rows: [], ParseSelectStatement());
+            var query = ReadQuery(FindEndOfCopyQuery());
+            Expect(")");
+            return ReadCopyTo(query);
         }
 
-        if (Current.Is("ON"))
+        var source = ReadRelationName();
+        var columns = ReadListInParentheses(ParseName);
+        if (!TryTake("FROM"))
         {
-            throw CreateUnsupportedError("ON CONFLICT");
+            return ReadCopyTo(CreateCopyQuery(source, columns));
         }
 
-        if (!TryTake("RETURNING"))
+        if (!TryTake("STDIN"))
         {
-            return insert;
+            throw CreateError(SqlError.FeatureNotSupported, @"COPY reads no file or program of the server; use \copy");
         }
 
-        if (insert.Query is not null)
-        {
-            throw CreateUnsupportedError("RETURNING after INSERT … SELECT");
-        }
-
-        return new Returning(insert, ReadSeparated(ParseSelectItem));
+        return new CopyFrom(source, columns, ReadCopyOptions(isInput: true));
     }
 
-    private List<Expression> ReadInsertRow()
+    private Copy ReadCopyTo(PgStatement query)
     {
-        if (!Current.Is("("))
-        {
-            throw Wrong();
-        }
-
-        // The default of every column is null.
-        return ReadListInParentheses(() => TryTake("DEFAULT") ? new Literal(null) : ParseExpression());
-    }
-
-    private Copy ReadCopy()
-    {
-        var query = ReadCopySource();
-        if (Current.Is("FROM"))
-        {
-            throw CreateUnsupportedError("COPY FROM");
-        }
-
         if (!TryTake("TO", "STDOUT"))
         {
             throw Current.Is("TO") ? CreateUnsupportedError("COPY to a file or program of the server") : Wrong();
         }
 
+        return new Copy(query, new CopyFormat(ReadCopyOptions(isInput: false)));
+    }
+
+    private CopyOptions ReadCopyOptions(bool isInput)
+    {
         SkipOptional("WITH");
         var options = ReadListInParentheses(() => (Name: ParseLabel(), Values: ReadCopyOptionValues()));
         while (Current.Kind == TokenKind.Word)
         {
+            if (Current.Is("WHERE"))
+            {
+                throw CreateUnsupportedError("COPY with WHERE");
+            }
+
             options.Add(ReadLegacyCopyOption());
         }
 
@@ -266,20 +254,11 @@ internal sealed partial class StatementReader : PgParser
         }
 
         var valuesByName = options.ToDictionary(option => option.Name, option => (IReadOnlyList<string>)option.Values);
-        return new Copy(query, new CopyFormat(valuesByName));
+        return new CopyOptions(valuesByName, isInput);
     }
 
-    private PgStatement ReadCopySource()
+    private static Pull CreateCopyQuery(SourceReference source, List<string> columns)
     {
-        if (TryTake("("))
-        {
-            var query = ReadQuery(FindEndOfCopyQuery());
-            Expect(")");
-            return query;
-        }
-
-        var source = ReadRelationName();
-        var columns = ReadListInParentheses(ParseName);
         var items = columns.Count == 0 ? "*" : string.Join(", ", columns.Select(PgNames.QuoteIfNeeded));
         var schema = source.Schema is null ? "" : PgNames.QuoteIfNeeded(source.Schema) + ".";
         return new Pull(ParseSelect($"SELECT {items} FROM {schema}{PgNames.QuoteIfNeeded(source.Name)}"));
@@ -335,14 +314,21 @@ internal sealed partial class StatementReader : PgParser
             return ("force_quote", TryTake("*") ? ["*"] : ReadSeparated(ParseName));
         }
 
+        if (TryTake("FORCE"))
+        {
+            var name = TryTake("NOT") ? "force_not_null" : "force_null";
+            Expect("NULL");
+            return (name, TryTake("*") ? ["*"] : ReadSeparated(ParseName));
+        }
+
         if (Current.Is("CSV") || Current.Is("BINARY"))
         {
             return ("format", [ParseLabel()]);
         }
 
-        if (TryTake("HEADER"))
+        if (Current.Is("HEADER") || Current.Is("FREEZE"))
         {
-            return ("header", ["on"]);
+            return (ParseLabel(), ["on"]);
         }
 
         return (ParseLabel(), [ReadValueAfter("AS")]);

@@ -31,7 +31,6 @@ internal static class States
     public const string InvalidPassword = "28P01";
     public const string UnknownCursor = "34000";
     public const string UnknownSavepoint = "3B001";
-    public const string DuplicateColumn = "42701";
     public const string DuplicateCursor = "42P03";
     public const string DuplicateStatement = "42P05";
     public const string TooManyConnections = "53300";

@@ -28,9 +28,9 @@ public sealed class PostgresClientTests(PostgresInTest server)
     public async Task Unsupported_statements_fail_with_the_expected_SQLSTATE() => Assert.Equal(
         ["0A000", "0A000", "0A000", "0A000", "0A000", "55000", "0A000", "42501", "25001"],
         (await PostgresInTest.PsqlAsync(server.Port, """
-            DELETE FROM orders;
+            MERGE INTO orders USING orders o ON true WHEN MATCHED THEN DELETE;
             COPY orders TO '/tmp/orders';
-            INSERT INTO orders SELECT 9 RETURNING id;
+            COPY orders FROM '/tmp/orders';
             INSERT INTO topics.orders VALUES (9);
             CREATE SOURCE CONNECTOR c WITH (a='b');
             FETCH BACKWARD 1 FROM c;

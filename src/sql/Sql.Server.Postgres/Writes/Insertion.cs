@@ -1,0 +1,170 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Analysis;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Server.Postgres.Writes;
+
+/// <summary>Computes the rows of an INSERT.</summary>
+internal sealed class Insertion : IRowStatement
+{
+    private readonly WriteContext _context;
+    private readonly Insert _insert;
+    private readonly RowEncoder _encoder;
+    private readonly OnConflict? _onConflict;
+    private readonly PgCompiler _compiler;
+
+    /// <summary>The columns that can get a value, as from <see cref="RowEncoder.ResolveColumns"/>.</summary>
+    private readonly int[] _columns;
+
+    /// <exception cref="SqlException">The target or one of its columns is unknown, or takes no such INSERT.</exception>
+    public Insertion(WriteContext context, Insert insert)
+    {
+        _context = context;
+        _insert = insert;
+        _compiler = new PgCompiler(new Scope([]), context.Context);
+        if (insert.OnConflict is null)
+        {
+            _encoder = new RowEncoder(context.ResolveSink(insert.Target, insert.Verb));
+        }
+        else
+        {
+            _encoder = new RowEncoder(context.ResolveTable(insert.Target, "ON CONFLICT"));
+            _onConflict = new OnConflict(context, insert, _encoder);
+        }
+
+        _columns = insert.Columns.Count == 0
+            ? [.. Enumerable.Range(0, _encoder.Columns.Count)]
+            : _encoder.ResolveColumns(insert.Columns, allowsTime: true);
+    }
+
+    public async Task<IReadOnlyList<NamedColumns>> DescribeAsync()
+    {
+        if (_insert.Query is { } query)
+        {
+            CompileCasts(await _context.DescribeAsync(CreateSelect(query)));
+        }
+
+        foreach (var row in _insert.Rows)
+        {
+            using var budget = StatementBudget.Begin(_context.Cancellation);
+            if (HasSubquery(row))
+            {
+                await _context.DescribeAsync(CreateSelect(row));
+            }
+            else
+            {
+                CompileRow(row);
+            }
+        }
+
+        await (_onConflict?.DescribeAsync() ?? Task.CompletedTask);
+        return [new NamedColumns(_insert.Target.Known, _encoder.Columns)];
+    }
+
+    public async Task RunAsync(AffectedRows affected)
+    {
+        // An error in DO UPDATE must not depend on whether a row conflicts.
+        await (_onConflict?.DescribeAsync() ?? Task.CompletedTask);
+        var inserter = await RowInserter.BeginAsync(_context, _encoder, _onConflict, affected);
+        if (_insert.Query is { } query)
+        {
+            await InsertResultsAsync(query, inserter);
+        }
+
+        foreach (var row in _insert.Rows)
+        {
+            // Use a separate budget per row, because only one compiled row is in memory at a time.
+            using var budget = StatementBudget.Begin(_context.Cancellation);
+            await inserter.AddAsync(_encoder.CreateRow(GetTargets(row.Count), await EvaluateRowAsync(row)));
+        }
+
+        await inserter.CompleteAsync();
+    }
+
+    private static bool HasSubquery(IReadOnlyList<Expression> row) =>
+        row.Any(value => value is not (Literal or Parameter) && value.All.Any(part => part is SubQuery));
+
+    private async Task InsertResultsAsync(QueryExpression query, RowInserter inserter)
+    {
+        await using var rows = await _context.OpenAsync(CreateSelect(query));
+        var targets = GetTargets(rows.Columns.Count);
+        var casts = CompileCasts(rows.Columns);
+        await foreach (var row in _context.ReadAsync(rows, _context.Cancellation))
+        {
+            await inserter.AddAsync(_encoder.CreateRow(targets, Array.ConvertAll(casts, cast => cast.Evaluate(row))));
+        }
+    }
+
+    private async ValueTask<object?[]> EvaluateRowAsync(IReadOnlyList<Expression> row)
+    {
+        var values = HasSubquery(row)
+            ? (await _context.QueryAsync(CreateSelect(row)))[0]
+            : Array.ConvertAll(CompileRow(row), value => value.Evaluate([]));
+        return [.. row.Zip(values, (expression, value) => expression as DefaultValue ?? value)];
+    }
+
+    private Compiled[] CompileRow(IReadOnlyList<Expression> row) => [.. AssignRow(row).Select(_compiler.Compile)];
+
+    private Compiled[] CompileCasts(IReadOnlyList<ResultColumn> results) =>
+    [
+        .. GetTargets(results.Count).Select((column, index) =>
+            _compiler.Assign(new Compiled(results[index].Type, row => row[index]), _encoder.GetColumnType(column))),
+    ];
+
+    private IEnumerable<Expression> AssignRow(IReadOnlyList<Expression> row)
+    {
+        if (row.Count != _insert.Rows[0].Count)
+        {
+            throw SqlError.Of(SqlError.SyntaxError, "the rows of VALUES differ in their number of values");
+        }
+
+        return row.Zip(
+            GetTargets(row.Count),
+            (value, column) => Assign(value is DefaultValue ? new Literal(null) : value, column));
+    }
+
+    private Expression Assign(Expression value, int column) =>
+        Syntax.Assign(value, _encoder.GetColumnType(column), _context.Context);
+
+    private Select CreateSelect(IReadOnlyList<Expression> row)
+    {
+        Syntax.CheckSingleRow(row, "VALUES");
+        return _insert.CreateSelect(AssignRow(row).Select(value => Syntax.CreateItem(value)), from: null, where: null);
+    }
+
+    /// <remarks>A literal or parameter that is selected alone takes the type of its column, as in VALUES.</remarks>
+    private Select CreateSelect(QueryExpression query)
+    {
+        if (query.Branches is [{ Select: { } select } branch]
+            && select.Items.Count <= _columns.Length
+            && !select.Items.Any(item => item.IsAll))
+        {
+            var items = select.Items.Zip(_columns, AssignIfUntyped);
+            query = query with { Branches = [branch with { Select = select with { Items = [.. items] } }] };
+        }
+
+        return _insert.CreateSelect(new QueryBranch(SetOperator.UnionAll, Select: null, query));
+
+        SelectItem AssignIfUntyped(SelectItem item, int column) =>
+            item.Value is Literal { Value: null or string } or Parameter
+                ? item with { Value = Assign(item.Value, column) }
+                : item;
+    }
+
+    /// <summary>The target column for each value of a row.</summary>
+    private int[] GetTargets(int valueCount)
+    {
+        if (valueCount > _columns.Length)
+        {
+            throw SqlError.Of(SqlError.SyntaxError, "the INSERT gives more values than it has columns");
+        }
+
+        if (valueCount < _insert.Columns.Count)
+        {
+            throw SqlError.Of(SqlError.SyntaxError, "the INSERT gives fewer values than it has columns");
+        }
+
+        return _columns[..valueCount];
+    }
+}
