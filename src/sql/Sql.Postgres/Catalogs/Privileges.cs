@@ -1,7 +1,8 @@
 namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>
-/// The functions has_…_privilege. SELECT is the right to read a topic, and INSERT the right to write it.
+/// The functions has_…_privilege. SELECT is the right to read a topic, and INSERT the right to write it. A table's rows
+/// can be changed with both.
 /// </summary>
 internal static class Privileges
 {
@@ -71,7 +72,8 @@ internal static class Privileges
 
         var insertLetter = catalog.MayInsert(relation) ? "a" : "";
         var selectLetter = catalog.MayRead(relation) ? "r" : "";
-        var letters = insertLetter + selectLetter;
+        var changeLetters = MayChange(catalog, relation) ? "wdD" : "";
+        var letters = insertLetter + selectLetter + changeLetters;
         if (letters.Length == 0)
         {
             return [];
@@ -114,9 +116,13 @@ internal static class Privileges
         {
             "SELECT" => catalog.MayRead(relation),
             "INSERT" => catalog.MayInsert(relation),
+            "UPDATE" or "DELETE" or "TRUNCATE" => MayChange(catalog, relation),
             _ => false,
         };
     }
+
+    private static bool MayChange(PgCatalog catalog, CatalogRelation relation) =>
+        relation.Source is { IsTable: true } && catalog.MayInsert(relation) && catalog.MayRead(relation);
 
     /// <param name="list">Comma-separated privileges. No user holds any with the grant option.</param>
     private static bool? HasAnyPrivilege(object list, Func<string, bool?> hasPrivilege)

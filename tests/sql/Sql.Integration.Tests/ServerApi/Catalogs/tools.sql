@@ -68,7 +68,7 @@ SELECT n.nspname, r.rolname, array_agg(granted.privilege_type ORDER BY granted.p
 FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace, pg_catalog.aclexplode(c.relacl) granted
   JOIN pg_catalog.pg_roles r ON r.oid = granted.grantee
 WHERE c.relname = 'users' GROUP BY 1, 2 ORDER BY 1
-=> public|alice|{INSERT,SELECT}
+=> public|alice|{DELETE,INSERT,SELECT,TRUNCATE,UPDATE}
 => topics|alice|{SELECT}
 
 -- pgAdmin counts sessions for its dashboard
@@ -137,7 +137,7 @@ FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamesp
   LEFT JOIN pg_stat_user_tables s ON s.schemaname = n.nspname AND s.relname = c.relname
 WHERE n.nspname !~ '^pg_' AND n.nspname IN ('public') AND c.relkind IN ('r', 'v') ORDER BY 1
 => orders||t|f
-=> users||t|f
+=> users||t|t
 
 -- Metabase lists columns with their keys and comments
 SELECT c.column_name, format('%s', c.udt_name), k.column_name IS NOT NULL,
