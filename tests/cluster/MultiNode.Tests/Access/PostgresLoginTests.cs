@@ -42,8 +42,9 @@ public sealed class PostgresLoginTests : IDisposable
         [
             new(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read),
             new(AclResourceType.Topic, "wages", "User:alice", AclOperation.Describe),
+            new(AclResourceType.Topic, "votes", "User:alice", AclOperation.Write),
         ])).ThrowIfFailed();
-        await node.WhenAsync(image => image.Access is { Users.Count: 2, Rules.Count: 2 });
+        await node.WhenAsync(image => image.Access is { Users.Count: 2, Rules.Count: 3 });
 
         const string Scram = "Require Auth=ScramSHA256";
         Assert.Equal("28P01", await GetLoginErrorAsync(node, $"Username=alice;Password=wrong;{Scram}"));
@@ -60,6 +61,11 @@ public sealed class PostgresLoginTests : IDisposable
         await using var alice = await OpenAsync(node, $"Username=alice;Password=secret;{Scram}");
         Assert.Equal("alice 7", await RequestAsync(alice, "SELECT current_user || ' ' || id FROM orders"));
         Assert.Equal("42P01", await RequestAsync(alice, "SELECT * FROM hidden"));
+
+        // To change rows, a user must read and write. The transactional id is the service's.
+        const string Table = "(id INT PRIMARY KEY, n INT) WITH (VALUE_FORMAT='JSON', PARTITIONS=1, KAFKA_TOPIC=";
+        await RequestAsync(admin, $"CREATE TABLE votes {Table}'votes'); CREATE TABLE latest {Table}'orders')");
+        Assert.Null(await RequestAsync(alice, "INSERT INTO votes VALUES (1, 1), (2, 2)"));
         foreach (var denied in new[]
         {
             "SELECT (SELECT max(id) FROM wages) FROM orders",
@@ -67,6 +73,11 @@ public sealed class PostgresLoginTests : IDisposable
             "SELECT * FROM wages EMIT CHANGES",
             "DECLARE c CURSOR WITH HOLD FOR TABLE wages",
             "INSERT INTO orders VALUES (8)",
+            "UPDATE votes SET n = 0",
+            "INSERT INTO votes VALUES (1, 0) ON CONFLICT DO NOTHING",
+            "TRUNCATE votes",
+            "DELETE FROM latest",
+            "COPY latest FROM STDIN",
             "DROP STREAM orders",
         })
         {

@@ -17,6 +17,9 @@ public sealed class BrokerFixture : IAsyncLifetime
         "transaction.state.log.num.partitions=1",
     ];
 
+    /// <summary>Further arguments of <c>milena start</c>.</summary>
+    public IReadOnlyList<string> MoreArguments { get; init; } = [];
+
     public MilenaClient Client { get; private set; } = null!;
 
     public string BootstrapServers => _cluster.BootstrapServers;
@@ -28,7 +31,7 @@ public sealed class BrokerFixture : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _cluster = await InProcessCluster.StartedAsync(nodes: 1, [.. Arguments]);
+        _cluster = await InProcessCluster.StartedAsync(nodes: 1, [.. Arguments, .. MoreArguments]);
         Client = CreateClient();
     }
 
