@@ -43,7 +43,12 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         await _node.WhenAsync(image => image.Access is { Users.Count: 2, Rules.Count: 1 });
         _admin = await OpenAsync("admin");
         await CreateStreamAsync("pay", "pay");
-        await RunAsync(_admin, "INSERT INTO pay VALUES ('a'), ('b'), ('c')");
+
+        // Single rows have consecutive offsets, because no transaction's marker follows them.
+        foreach (var value in "abc")
+        {
+            await RunAsync(_admin, $"INSERT INTO pay VALUES ('{value}')");
+        }
     }
 
     public async Task DisposeAsync()
