@@ -2,9 +2,6 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>The keyword DEFAULT in a row of VALUES.</summary>
-internal sealed record ColumnDefault : Expression;
-
 /// <summary>A parsed statement from a PostgreSQL client.</summary>
 internal abstract record PgStatement
 {
@@ -27,17 +24,6 @@ internal abstract record PgStatement
 
     /// <summary>A statement in ksqlDB's dialect that changes streams, tables or queries.</summary>
     public sealed record Define(string Text, string Tag) : PgStatement;
-
-    /// <param name="Columns">The target columns; empty if the statement has no column list.</param>
-    /// <param name="Rows">The rows of VALUES; empty if the rows come from <paramref name="Query"/>.</param>
-    public sealed record Insert(
-        SourceReference Target,
-        IReadOnlyList<string> Columns,
-        IReadOnlyList<IReadOnlyList<Expression>> Rows,
-        Select? Query)
-        : PgStatement;
-
-    public sealed record Returning(Insert Target, IReadOnlyList<SelectItem> Items) : PgStatement;
 
     public sealed record Copy(PgStatement Query, CopyFormat Format) : PgStatement;
 

@@ -55,7 +55,10 @@ internal sealed class HttpScript(ClientSession session, StatementPlanner planner
         {
             OnReport = (severity, message) => reports.Add((severity, message)),
         };
-        var execution = new Execution(session, planner, output, CancellationToken.None) { IsInScript = isInScript };
+        var execution = new Execution(session, planner, Stream.Null, output, CancellationToken.None)
+        {
+            IsInScript = isInScript,
+        };
         var tag = await execution.RunAsync(portal, maxRows: 0, cancellation);
         var textsByIsWarning = reports.ToLookup(report => report.Severity == "WARNING", report => report.Message);
         return new StatementResult(

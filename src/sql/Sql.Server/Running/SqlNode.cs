@@ -19,6 +19,7 @@ using Milena.Sql.Server.Entities;
 using Milena.Sql.Server.Mirroring;
 using Milena.Sql.Server.Recovery;
 using Milena.Sql.Server.Status;
+using Milena.Sql.Server.Transactions;
 
 namespace Milena.Sql.Server.Running;
 
@@ -42,6 +43,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly ClusterHost _host;
     private readonly ProcessingLog? _processingLog;
     private readonly PullQueryReader _reader;
+    private readonly RivalFinder _rivals;
     private readonly TableWriter _tableWriter;
     private readonly ConnectWorker _connect;
     private readonly QueryView _queries;
@@ -113,8 +115,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
             PollsCompaction = !options.ReportsTopicSettings,
             Cuts = new Streams.CutFinder(client.Admin, topic => _catalog.FindCutGroup(topic, options)),
         };
-        Rivals = new RivalFinder(client, _reader, options.ResponseTimeout, _logger, _stopping.Token);
-        _tableWriter = new TableWriter(client, Rivals);
+        _rivals = new RivalFinder(client, _reader, options.ResponseTimeout, _logger, _stopping.Token);
+        _tableWriter = new TableWriter(client, _rivals);
         // Evict cached columns whenever a topic's settings change. Checking at query time is not enough, because
         // compaction may be turned on and off again between two queries.
         options.ObserveTopicSettings(_reader.Cache.Forget);
@@ -143,6 +145,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             .Start(PollCompactionAsync, _stopping.Token);
         Printer = new TopicPrinter(client, schemas);
         Staging = new StagingAreas(this, _catalog.Changes, _logger, _stopping.Token);
+        Transactions = new TransactionHost(client, _reader, options, _logger, FindRivalTombstonesAsync);
         if (options.QueriesFile is { } file)
         {
             _startupTask = SupervisedLoop.Ends(OnStatementsFileFailed).On(ServiceThreads.Scheduler)
@@ -167,7 +170,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     public TopicPrinter Printer { get; }
 
-    public RivalFinder Rivals { get; }
+    public TransactionHost Transactions { get; }
 
     /// <summary>The address at which other nodes reach this node.</summary>
     public string Address { get; }
@@ -316,10 +319,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <summary>Serves a pull query in another dialect.</summary>
     /// <inheritdoc cref="QueryAsync"/>
     public PullQueries.PullQueryResult RunPullQuery(
-        Select select, IDialect dialect, IReadOnlyDictionary<string, string> settings, ReadAccess access)
+        Select select,
+        IDialect dialect,
+        IReadOnlyDictionary<string, string> settings,
+        ReadAccess access,
+        PullQueries.ITopicReader? reader = null)
     {
         QueryOptions.CheckDenyList(settings, Engine.Settings);
-        var response = Engine.Ask(select, _reader, dialect, Engine.Settings.With(settings), access.Require);
+        var response = Engine.Ask(select, reader ?? _reader, dialect, Engine.Settings.With(settings), access.Require);
         return response with { Rows = access.Guard(_results.Guard(response.Rows, access)) };
     }
 
@@ -474,6 +481,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _ready.TrySetCanceled();
         await Task.WhenAll(_topicDeletions.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _commandTopic.DisposeAsync();
+        await Transactions.DisposeAsync();
         await _reader.DisposeAsync();
         await _host.DisposeAsync();
         _connect.Dispose();
@@ -526,6 +534,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
         var expiry = await new ExpiryWarning(_client, Engine, _reader, _logger)
             .FindAsync(query, _options.ResponseTimeout, cancellation);
         return expiry is null ? warning : $"{warning}\n{expiry}".TrimStart();
+    }
+
+    private async Task<IEnumerable<IEnumerable<RivalTombstone>>> FindRivalTombstonesAsync(
+        string topic, IReadOnlyList<InsertedRecord> rows)
+    {
+        var contested = await _rivals.FindRivalsAsync(topic, rows);
+        return contested.Select(
+            row => row.Rivals.Select(rival => new RivalTombstone(rival.Partition, rival.TombstoneTimestampMs)));
     }
 
     /// <returns>Null if the statement has nothing to change.</returns>

@@ -37,6 +37,9 @@ internal sealed record Source(
     /// </summary>
     public bool IsReadOnly { get; init; }
 
+    /// <summary>Whether an INSERT in PostgreSQL's dialect fails for an existing key, or replaces its row.</summary>
+    public bool RejectsDuplicateKeys { get; init; }
+
     /// <summary>The schema registry, for formats that have schemas; null if there is none.</summary>
     public ISchemaRegistry? Registry { get; init; }
 
@@ -71,9 +74,6 @@ internal sealed record Source(
     /// always has <see cref="Exact"/> columns.
     /// </summary>
     public TableDefinition? Definition { get; init; }
-
-    /// <summary>Whether an INSERT of an existing key fails, instead of replacing the row.</summary>
-    public bool RejectsDuplicateKeys { get; init; }
 
     /// <summary>Whether DROP on PostgreSQL's port also deletes the topic.</summary>
     public bool IsDroppedWithTopic
