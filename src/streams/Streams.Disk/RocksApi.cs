@@ -147,6 +147,9 @@ internal static unsafe partial class RocksApi
     [LibraryImport(Library, EntryPoint = "rocksdb_writebatch_delete")]
     public static partial void DeleteInBatch(nint batch, byte[] key, nuint keyLength);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_writebatch_clear")]
+    public static partial void ClearBatch(nint batch);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_writebatch_destroy")]
     public static partial void DestroyBatch(nint batch);
 

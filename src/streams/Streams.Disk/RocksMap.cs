@@ -6,9 +6,6 @@ internal sealed class RocksMap : IDiskMap
     /// <summary>The fewest sorted changes that get a table file of their own, which is synced to the disk.</summary>
     private const int MinChangesPerFile = 10_000;
 
-    /// <summary>The approximate memory of an entry in a write buffer, without its key and value.</summary>
-    private const int BufferedEntryBytes = 32;
-
     private readonly string _path;
     private readonly WriteBuffers _writeBuffers;
 
@@ -103,21 +100,13 @@ internal sealed class RocksMap : IDiskMap
 
     public void Write(IEnumerable<KeyValuePair<byte[], byte[]?>> changes)
     {
-        var batch = RocksApi.CreateBatch();
         long bytes;
-        try
+        lock (_lock)
         {
-            bytes = FillBatch(batch, changes);
-            lock (_lock)
-            {
-                nint error = 0;
-                RocksApi.Write(Database, RocksOptions.ForWrites, batch, ref error);
-                RocksApi.ThrowIfFailed(error);
-            }
-        }
-        finally
-        {
-            RocksApi.DestroyBatch(batch);
+            using var batch = new RocksBatch(Database);
+            ForEachChange(changes, batch.Add);
+            batch.Write();
+            bytes = batch.WrittenBytes;
         }
 
         _writeBuffers.RecordWrite(this, bytes)?.BeginFlush();
@@ -187,25 +176,6 @@ internal sealed class RocksMap : IDiskMap
         {
             write(key, value);
         }
-    }
-
-    /// <returns>The memory that the changes will take in the write buffer.</returns>
-    private static long FillBatch(nint batch, IEnumerable<KeyValuePair<byte[], byte[]?>> changes)
-    {
-        var bytes = 0L;
-        ForEachChange(changes, (key, value) =>
-        {
-            bytes += BufferedEntryBytes + key.Length + (value?.Length ?? 0);
-            if (value is null)
-            {
-                RocksApi.DeleteInBatch(batch, key, (nuint)key.Length);
-            }
-            else
-            {
-                RocksApi.PutInBatch(batch, key, (nuint)key.Length, value, (nuint)value.Length);
-            }
-        });
-        return bytes;
     }
 
     private static void WriteTableFile(string path, IEnumerable<KeyValuePair<byte[], byte[]?>> changes)

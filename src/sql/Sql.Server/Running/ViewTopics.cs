@@ -81,8 +81,7 @@ internal sealed class ViewTopics(MilenaClient client)
             return false;
         }
 
-        await using var consumer = client.CreateConsumer<byte[], byte[]>(
-            null, QueryOptions.Reading with { OffsetReset = OffsetReset.Earliest });
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, Streams.UnreadRecords.ProbeOptions);
         consumer.Assign(nonEmptyRanges.ToDictionary(range => range.Key, range => range.Value.From));
         while (!nonEmptyRanges.All(
             range => consumer.Position(range.Key) is { } position && position >= range.Value.End))
