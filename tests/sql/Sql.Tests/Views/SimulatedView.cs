@@ -46,7 +46,7 @@ internal sealed class SimulatedView : IDisposable
         TimeSpan? grace,
         Random random,
         bool isPostgres = true,
-        ViewLayout layout = ViewLayout.Partitioned,
+        ViewLayout layout = ViewLayout.SingleTask,
         TimeProvider? time = null)
     {
         _engine = new Engine(_host, new Dictionary<string, string>());

@@ -90,8 +90,7 @@ public sealed class ViewConsistencyTests
     public void A_row_is_late_only_by_the_time_of_its_own_partition()
     {
         const string Sql = "SELECT count(*) FROM tumble(s, t, '1 second') GROUP BY window_start";
-        using var view = new SimulatedView(
-            Sql, [2, 1, 1], TimeSpan.FromSeconds(1), new Random(1), layout: ViewLayout.SingleTask);
+        using var view = new SimulatedView(Sql, [2, 1, 1], TimeSpan.FromSeconds(1), new Random(1));
         view.Write(new InputRow("s", Id: 0, K: 1, G: null, V: 1, TimeMs: 100_000));
         view.ProcessAndGetRows();
         view.Tasks.RunRandomSteps(50);

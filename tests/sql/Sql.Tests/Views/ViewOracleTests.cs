@@ -16,7 +16,12 @@ public sealed class ViewOracleTests
     private const int InputRows = 70;
     private const string Separator = "end of result";
 
-    private static readonly ViewLayout[] Layouts = Enum.GetValues<ViewLayout>();
+    /// <summary>Most queries get the layout of new views.</summary>
+    private static readonly ViewLayout[] Layouts =
+    [
+        ViewLayout.SingleTask, ViewLayout.Partitioned, ViewLayout.SingleTask, ViewLayout.Parallel,
+        ViewLayout.SingleTask,
+    ];
 
     public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 6, nightly: 200)];
 
@@ -38,16 +43,24 @@ public sealed class ViewOracleTests
         "SELECT id, (SELECT count(*) FROM s WHERE s.k = u.k AND u.v > 5), (SELECT count(*) FROM s WHERE u.v > 5) FROM u")]
     public void Views_of_edge_case_queries_match_their_pull_queries(string sql)
     {
-        using var view =
-            new SimulatedView(sql, [2, 1, 2], TimeSpan.FromMilliseconds(RandomViews.MaxLateMs), new Random(1));
-        foreach (var rows in new RandomViews(new Random(3)).GenerateInputs(50).Chunk(6))
-        {
-            Array.ForEach(rows, view.Write);
-            view.Tasks.RunRandomSteps(10);
-            view.ProcessAndGetRows();
-        }
+        CompareQuery(sql, ViewLayout.SingleTask);
+        CompareQuery(sql, ViewLayout.Partitioned);
+    }
 
-        AssertEqual(view.RunPullQuery(), view.ProcessAndGetRows(), sql);
+    [Theory]
+    [InlineData("SELECT (SELECT sum(u.v)) FROM u")]
+    [InlineData("SELECT g, (SELECT count(*) FILTER (WHERE u.v > 5)), (SELECT (SELECT max(k))) FROM u GROUP BY g")]
+    [InlineData("SELECT g, (SELECT count(*) FROM s WHERE s.k = max(u.k)) FROM u GROUP BY g")]
+    [InlineData("SELECT (SELECT sum(s.v) FROM s WHERE s.k = min(u.k)), count(*) FROM u")]
+    [InlineData("SELECT g FROM u GROUP BY g HAVING EXISTS (SELECT 1 FROM r WHERE r.k = max(u.k) AND r.v > min(u.v))")]
+    [InlineData("SELECT g FROM s GROUP BY g HAVING g NOT IN (SELECT u.g FROM u WHERE u.k = count(s.v))")]
+    [InlineData("SELECT id, (SELECT (SELECT sum(s.v)) FROM s WHERE s.k = u.k) FROM u")]
+    [InlineData("SELECT k, (SELECT sum(n + max(s.v)) FROM (VALUES (1), (2)) x (n)) FROM s GROUP BY k")]
+    [InlineData("SELECT g FROM u GROUP BY g ORDER BY (SELECT sum(u.v)), g LIMIT 2")]
+    public void Views_with_aggregates_of_outer_columns_match_their_pull_queries(string sql)
+    {
+        CompareQuery(sql, ViewLayout.SingleTask);
+        CompareQuery(sql, ViewLayout.Parallel);
     }
 
     [SkippableFact]
@@ -81,6 +94,18 @@ public sealed class ViewOracleTests
                     rows,
                     $"Seed {seed}, beside PostgreSQL: {sql}");
             }
+        }
+    }
+
+    private static void CompareQuery(string sql, ViewLayout layout)
+    {
+        var grace = TimeSpan.FromMilliseconds(RandomViews.MaxLateMs);
+        using var view = new SimulatedView(sql, [2, 1, 2], grace, new Random(1), layout: layout);
+        foreach (var rows in new RandomViews(new Random(3)).GenerateInputs(50).Chunk(6))
+        {
+            Array.ForEach(rows, view.Write);
+            view.Tasks.RunRandomSteps(10);
+            AssertEqual(view.RunPullQuery(), view.ProcessAndGetRows(), $"{layout}: {sql}");
         }
     }
 

@@ -120,6 +120,7 @@ public sealed class ViewPlanTests
         "WITH RECURSIVE")]
     [InlineData("SELECT (SELECT count(*) FROM r WHERE r.v > s.v) FROM s", "by other than =")]
     [InlineData("SELECT (SELECT max(r.v + s.v) FROM r) FROM s", "names the outer row")]
+    [InlineData("SELECT (SELECT max(r.v) + sum(u.v) FROM r) FROM u", "names the outer row")]
     [InlineData("SELECT nothing FROM s", "\"nothing\" does not exist")]
     [InlineData(
         "SELECT id FROM u WHERE EXISTS (SELECT 1 FROM (SELECT 1 FROM s, r WHERE r.k = u.k) x)", "names the outer row")]
@@ -231,7 +232,8 @@ public sealed class ViewPlanTests
                 + "FROM s JOIN u ON s.v = u.id WHERE s.k > 0 GROUP BY 1, 2) x WHERE place <= 3",
             [2, 2, 2],
             null,
-            new Random(1));
+            new Random(1),
+            layout: ViewLayout.Partitioned);
         new RandomViews(new Random(1)).GenerateInputs(60).ForEach(view.Write);
         view.ProcessAndGetRows();
         var stored = view.Topology.Stores.Keys.SelectMany(store => view.Tasks.GetOrCreateLog($"app-{store}-changelog"))
