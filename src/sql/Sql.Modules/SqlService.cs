@@ -4,6 +4,7 @@ using Milena.Data.Modules;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Host.Remote;
+using Milena.Metadata.Releases;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Postgres;
 using Milena.Streams;
@@ -129,10 +130,14 @@ internal sealed class SqlService(
         ObserveTopicSettings = ObserveTopicSettings,
         ReportsTopicSettings = Node.Broker is not null,
         RequireRelease = (level, use) => Node.Broker?.Releases.Require(level, use),
+        FindBrokerBelow = FindBrokerBelow,
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
         OpenDisk = openDisk,
     };
+
+    private int? FindBrokerBelow(short level) =>
+        Node.Broker is { } broker ? ReleaseFeatures.FindBrokerBelow(broker.Metadata.Current, level)?.Id : null;
 
     /// <param name="changed">
     /// Called with the name of the changed topic, or with null if a broker's settings changed.

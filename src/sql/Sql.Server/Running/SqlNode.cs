@@ -524,7 +524,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private async Task<string?> FindWarningsAsync(
         Change change, Catalog before, Outcome outcome, CancellationToken cancellation)
     {
-        var warning = Messages.FindWarning(change, before);
+        var warning = Messages.AddReleaseWarning(Messages.FindWarning(change, before), change, _options);
         warning = await TableRetention.AddWarningsAsync(warning, _client.Admin, change, cancellation);
         if (change is not AddQuery query || outcome.Status != Outcome.Success)
         {
