@@ -40,8 +40,11 @@ internal sealed class ViewStatementParser : PgParser
     {
         var parser = new ViewStatementParser(text);
         var start = parser.Current.Start;
-        parser.Expect("CREATE", "TABLE");
-        var create = parser.ParseCreateView() with { IsPostgresTable = true, Text = parser.GetTextFrom(start) };
+        parser.Expect("CREATE");
+        var orReplace = parser.TryTake("OR", "REPLACE");
+        parser.Expect("TABLE");
+        var create = parser.ParseCreateView() with { IsPostgresTable = true, OrReplace = orReplace };
+        create.Text = parser.GetTextFrom(start);
         parser.ExpectEnd();
         return create;
     }

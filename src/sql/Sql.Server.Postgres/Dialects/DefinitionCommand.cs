@@ -1,82 +1,72 @@
-using System.Globalization;
-using Milena.Client;
 using Milena.Security;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
+using Milena.Sql.Server.Postgres.Definitions;
 
 namespace Milena.Sql.Server.Postgres.Dialects;
 
 /// <summary>Runs a statement whose dialect <see cref="DefinitionDialect"/> has chosen.</summary>
-internal sealed class DefinitionCommand(ClientSession session, Output output)
+internal sealed class DefinitionCommand(ClientSession session, Output output, CancellationToken cancellation)
 {
-    private readonly Engine _engine = session.Node.Engine;
-    private readonly ViewCommands _commands = new(session);
+    private readonly DefinitionScope _scope = new(session, output, cancellation);
 
-    public async Task RunAsync(DialectChoice<Statement> definition, CancellationToken cancellation)
+    public async Task RunAsync(DialectChoice<Statement> definition)
     {
-        if (definition.Statement is not CreateView { IsPostgresTable: true } table)
+        if (definition.Statement is CreateView { IsPostgresTable: true } table)
         {
-            await _commands.SubmitAsync(definition.Statement, output, cancellation);
-            SendNotice(definition.Notice);
+            await CreateTableAsync(table, definition.Notice);
             return;
         }
 
-        if (_engine.Catalog.Sources.ContainsKey(table.Name))
-        {
-            // The statement fails, or has IF NOT EXISTS and changes nothing.
-            await _commands.SubmitAsync(table, output, cancellation);
-            return;
-        }
-
-        var otherTopic = await FindOtherTopicAsync(table, cancellation);
-        if (otherTopic is not null)
-        {
-            table = TableOptions.Add(table, "KAFKA_TOPIC", otherTopic);
-        }
-
-        await _commands.SubmitAsync(table, output, cancellation);
+        await SubmitAsync(definition.Statement);
         SendNotice(definition.Notice);
-        SendNotice(otherTopic is null ? null : $"A topic of the table's name exists, so its topic is {otherTopic}.");
-        await WaitForRowsAsync(table.Name, cancellation);
     }
 
-    /// <summary>
-    /// A dropped table of ksqlDB leaves its topic behind. Its records must not count as rows of the new table.
-    /// </summary>
-    /// <returns>Null if the statement names its topic, or the default name is free.</returns>
-    private async Task<string?> FindOtherTopicAsync(CreateView table, CancellationToken cancellation)
+    private async Task CreateTableAsync(CreateView create, string? notice)
     {
-        var properties = new ViewProperties(table);
-        if (properties.Common.Topic is not null)
+        var name = new SessionNames(session).GetCreatedName(create);
+        var earlierIdentity = _scope.Catalog.FindIdentity(name);
+
+        // A dropped table of ksqlDB leaves its topic behind, whose records must not count as rows of the new table.
+        await SubmitAsync(create with { NeedsNewTopic = true });
+        if (_scope.Catalog.Sources.GetValueOrDefault(name) is not { } table || table.Topic == earlierIdentity)
         {
-            return null;
+            // The statement is still queued, or has IF NOT EXISTS and has changed nothing.
+            return;
         }
 
-        var topic = properties.GetSinkTopic(_engine.Settings.With(session.Settings.OfQueries));
-        var existing = await session.Node.Client.Admin.ListTopicsAsync(cancellation: cancellation);
-        var names = existing.Select(other => other.Name).ToHashSet();
-        if (!names.Contains(topic))
+        SendNotice(notice);
+        if (earlierIdentity is not null)
         {
-            return null;
+            // A replacement has named the new topic, and waited for the rows.
+            return;
         }
 
-        return Enumerable.Range(2, names.Count)
-            .Select(number => string.Create(CultureInfo.InvariantCulture, $"{topic}_{number}"))
-            .First(candidate => !names.Contains(candidate));
+        var settings = session.Node.Engine.Settings.With(session.Settings.OfQueries);
+        var expectedTopic = new ViewProperties(create with { Name = name }).GetSinkTopic(settings);
+        if (table.Topic != expectedTopic)
+        {
+            SendNotice($"The rows of {name} are in the topic {table.Topic}, and not in {expectedTopic}.");
+        }
+
+        // In a block, the staged table has caught up already.
+        if (!session.IsInBlock)
+        {
+            await WaitForRowsAsync(table);
+        }
     }
 
     /// <summary>In PostgreSQL, the table has its rows when the statement returns.</summary>
-    private async Task WaitForRowsAsync(string name, CancellationToken cancellation)
+    private async Task WaitForRowsAsync(Source table)
     {
-        if (_engine.Catalog.Sources.GetValueOrDefault(name) is not { } table
-            || session.Rights.Caller?.WouldAllow(Operation.Read, Resource.Topic(table.Topic)) == false)
+        if (session.Rights.Caller?.WouldAllow(Operation.Read, Resource.Topic(table.Topic)) == false)
         {
             return;
         }
 
         try
         {
-            await _commands.SubmitAsync(new RefreshView(name), output, cancellation);
+            await _scope.SubmitAsync(new RefreshView(table.Name));
         }
         catch (SqlException e)
         {
@@ -84,11 +74,14 @@ internal sealed class DefinitionCommand(ClientSession session, Output output)
         }
     }
 
+    private Task SubmitAsync(Statement statement) =>
+        new ViewCommands(session).SubmitAsync(statement, output, cancellation);
+
     private void SendNotice(string? notice)
     {
         if (notice is not null)
         {
-            output.Report("NOTICE", States.Success, notice);
+            _scope.SendNotice(notice);
         }
     }
 }

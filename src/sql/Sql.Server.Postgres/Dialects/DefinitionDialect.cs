@@ -1,7 +1,9 @@
+using Milena.Model;
 using Milena.Sql.Execution;
+using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
-using Milena.Sql.Server.Entities;
+using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres.Dialects;
@@ -14,9 +16,14 @@ internal sealed class DefinitionDialect(ClientSession session)
 {
     private const string PostgresNotice =
         "The table has the rows that its query gives in PostgreSQL's dialect, and stays current. It takes no "
-            + $"INSERT, ALTER or OR REPLACE. {DialectNotices.HowToGetKsql}";
+            + $"INSERT or ALTER, and DROP TABLE deletes its topic. {DialectNotices.HowToGetKsql}";
+
+    private const string ReplacementNotice =
+        "The table is in PostgreSQL's dialect, so it was computed again from what its sources hold now. "
+            + "Its earlier topic is deleted after a minute.";
 
     private readonly Engine _engine = session.Node.Engine;
+    private readonly SessionNames _names = new(session);
     private readonly string? _dialect = session.Setting(DialectSetting.Name);
 
     /// <param name="text">One statement.</param>
@@ -39,17 +46,14 @@ internal sealed class DefinitionDialect(ClientSession session)
             return new(table);
         }
 
-        if (_dialect == DialectSetting.Postgres)
+        if (table.OrReplace
+            && session.Draft.Catalog.Sources.GetValueOrDefault(_names.GetCreatedName(table)) is { } replaced)
         {
-            return new(WithDialectOption(table));
+            return ChooseForReplacement(table, replaced);
         }
 
-        return ChooseForTableAs(table);
+        return _dialect == DialectSetting.Postgres ? new(WithDialectOption(table)) : ChooseForNewTable(table);
     }
-
-    /// <summary>Whether PostgreSQL's CREATE TABLE … AS made the source. DROP TABLE then deletes its topic.</summary>
-    public static bool IsPostgresTable(Source? source) =>
-        source is { IsMaintained: true, View: null } && ViewRouter.HasDialectOption(source.Text);
 
     private static CreateView WithDialectOption(CreateView table) =>
         TableOptions.Add(table, CreateView.DialectOption, DialectSetting.Postgres);
@@ -74,15 +78,7 @@ internal sealed class DefinitionDialect(ClientSession session)
             throw postgresError.Position > error.Position ? postgresError : error;
         }
 
-        var statement = ParseAsOverHttp(text);
-        if (statement is DropSource { IsTable: true } drop
-            && IsPostgresTable(_engine.Catalog.Sources.GetValueOrDefault(drop.Name)))
-        {
-            // As in PostgreSQL, the rows go with the table. A later table of this name could not reuse the topic.
-            return new(drop with { DeletesTopic = true });
-        }
-
-        return AddSyntaxNotice(statement);
+        return AddSyntaxNotice(ParseAsOverHttp(text));
     }
 
     private DialectChoice<Statement> AddSyntaxNotice(Statement statement)
@@ -100,10 +96,24 @@ internal sealed class DefinitionDialect(ClientSession session)
         return new(statement, DialectNotices.DescribeKsql(reason));
     }
 
-    private DialectChoice<Statement> ChooseForTableAs(CreateView table)
+    /// <summary>A table keeps its dialect.</summary>
+    private DialectChoice<Statement> ChooseForReplacement(CreateView table, Source replaced)
+    {
+        var isNamedAsInKsql = replaced.Name == table.Name && table.Schema is null;
+        if (!replaced.IsPostgresTable && isNamedAsInKsql)
+        {
+            return AddSyntaxNotice(ParseAsOverHttp(table.Text));
+        }
+
+        var keyFormat = replaced.KeyFormat == "KAFKA" ? replaced.KeyFormat : "JSON";
+        var postgres = TableOptions.AddFormats(WithDialectOption(table), keyFormat, replaced.ValueFormat, session);
+        return new(postgres, ReplacementNotice);
+    }
+
+    private DialectChoice<Statement> ChooseForNewTable(CreateView table)
     {
         var postgres = WithDialectOption(table);
-        if (Validation.FindError(() => ParseAsOverHttp(table.Text)) is not null)
+        if (NeedsPostgres(table))
         {
             return new(postgres, PostgresNotice);
         }
@@ -114,12 +124,27 @@ internal sealed class DefinitionDialect(ClientSession session)
             return AddSyntaxNotice(overHttp);
         }
 
-        if (FindKsqlSyntax(overHttp) is null || FindPlanError(overHttp) is not null)
+        if (FindKsqlSyntax(overHttp) is null || Validation.FindPlanError(overHttp, session) is not null)
         {
             return new(postgres, PostgresNotice);
         }
 
-        postgres = WithInheritedFormat(postgres, overHttp);
+        if (table.OrReplace)
+        {
+            return AddSyntaxNotice(overHttp);
+        }
+
+        if (overHttp is CreateAs create && RunsOnKsqlPlanner(create))
+        {
+            if (session.Node.Options.FindBrokerBelow(ReleaseLevels.Release05) is { } broker)
+            {
+                var wait = $"node {broker} runs a release before 0.5.0, and would wait at a table in PostgreSQL's";
+                return new(overHttp, DialectNotices.DescribeKsql(wait));
+            }
+
+            postgres = WithInheritedFormats(postgres, _engine.Find(create.Query.From.Name));
+        }
+
         if (FindNeedForKsql(postgres) is { } reason)
         {
             return new(overHttp, DialectNotices.DescribeKsql(reason));
@@ -128,9 +153,18 @@ internal sealed class DefinitionDialect(ClientSession session)
         return new(postgres, PostgresNotice);
     }
 
+    /// <summary>ksqlDB's dialect has no transactions, schemas or plain views, and lacks some syntax.</summary>
+    private bool NeedsPostgres(CreateView table) => session.IsInBlock
+        || _names.GetCreatedName(table) != table.Name
+        || _names.NeedsExpansion(PgParser.ParseSelect(table.Query.Text))
+        || Validation.FindError(() => ParseAsOverHttp(table.Text)) is not null;
+
+    private bool RunsOnKsqlPlanner(CreateAs create) =>
+        ViewRouting.FindPlannerLimitation(create.Query, _engine.Catalog, _engine.Functions, isPush: false) is null;
+
     private string? FindNeedForKsql(CreateView table)
     {
-        if (FindPlanError(table) is { } error)
+        if (Validation.FindPlanError(table, session) is { } error)
         {
             return DialectNotices.ToReason(error);
         }
@@ -138,25 +172,11 @@ internal sealed class DefinitionDialect(ClientSession session)
         return Validation.FindKsqlName(PostgresViews.Instance.Parse(table.Query.Text), _engine.Functions);
     }
 
-    /// <summary>ksqlDB's planner gives a result the value format of its first source. Consumers rely on that.</summary>
-    private CreateView WithInheritedFormat(CreateView table, Statement overHttp)
+    /// <summary>ksqlDB's planner gives a result the formats of its first source. Consumers rely on that.</summary>
+    private CreateView WithInheritedFormats(CreateView table, Source from)
     {
-        if (overHttp is not CreateAs create
-            || ViewRouting.FindPlannerLimitation(create.Query, _engine.Catalog, _engine.Functions, isPush: false)
-                is not null)
-        {
-            return table;
-        }
-
-        var format = _engine.Find(create.Query.From.Name).ValueFormat;
-        return format == "JSON" ? table : TableOptions.Add(table, "VALUE_FORMAT", format);
-    }
-
-    private SqlException? FindPlanError(Statement statement)
-    {
-        var settings = _engine.Settings.With(session.Settings.OfQueries);
-        return Validation.FindError(
-            () => QueryResponses.Explain(statement.Text, statement, _engine.Catalog, settings, session.Node.Schemas));
+        var keyFormat = QueryCreation.GetInheritedKeyFormat(from, _engine.Settings.With(session.Settings.OfQueries));
+        return TableOptions.AddFormats(table, keyFormat, RowFormat.GetInherited(from.ValueFormat), session);
     }
 
     private Statement ParseAsOverHttp(string text)

@@ -2,7 +2,6 @@ using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Catalogs;
-using Milena.Sql.Postgres.Definitions;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Server.Running;
 
@@ -63,18 +62,8 @@ internal sealed class PushDialect(ClientSession session, PgContext context)
 
     private Select BindForKsql(string text) => PushTexts.BindForKsql(text, _engine, context.Parameters);
 
-    private bool ReadsPostgresRelation(Select parsed) => ReadsMaterializedView(parsed) || NeedsExpansion(parsed);
-
-    /// <summary>Whether the query names a plain view, or a relation outside of the schema public.</summary>
-    private bool NeedsExpansion(Select parsed)
-    {
-        var catalog = _engine.Catalog;
-        var names = new PgRelationNames(catalog, session.Setting("search_path")!);
-        return parsed.Relations
-            .Select(relation => names.Find(new QualifiedName(relation.Schema, relation.Name)))
-            .OfType<string>()
-            .Any(name => catalog.PlainViews.ContainsKey(name) || catalog.FindSchemaOf(name) is not null);
-    }
+    private bool ReadsPostgresRelation(Select parsed) =>
+        ReadsMaterializedView(parsed) || new SessionNames(session).NeedsExpansion(parsed);
 
     private bool ReadsMaterializedView(Select parsed) => parsed.Relations.Any(
         relation => relation.Schema is null

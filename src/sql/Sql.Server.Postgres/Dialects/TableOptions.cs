@@ -20,4 +20,20 @@ internal static class TableOptions
             : table.Text.Insert(last.End, $" WITH ({option})");
         return PostgresViews.Instance.ReadTableAs(text);
     }
+
+    /// <summary>Names the formats that the consumers of a table expect, unless the statement names its own.</summary>
+    /// <remarks>KAFKA is the default of all sources, and holds few keys. The other keys are written as JSON.</remarks>
+    public static CreateView AddFormats(CreateView table, string keyFormat, string valueFormat, ClientSession session)
+    {
+        table = AddFormat(table, "VALUE_FORMAT", valueFormat);
+        var withKeyFormat = AddFormat(table, "KEY_FORMAT", keyFormat);
+        var hasOtherKey = keyFormat == "KAFKA" && Validation.FindPlanError(withKeyFormat, session) is not null;
+        return hasOtherKey ? table : withKeyFormat;
+    }
+
+    private static CreateView AddFormat(CreateView table, string option, string format)
+    {
+        var isNamed = table.Properties.ContainsKey(option) || table.Properties.ContainsKey("FORMAT");
+        return isNamed || format == "JSON" ? table : Add(table, option, format);
+    }
 }

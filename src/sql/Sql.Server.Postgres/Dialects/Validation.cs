@@ -3,6 +3,7 @@ using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Functions;
 using Milena.Sql.Postgres.PullQueries;
+using Milena.Sql.Server.Entities;
 using Milena.Sql.Views;
 
 namespace Milena.Sql.Server.Postgres.Dialects;
@@ -27,6 +28,25 @@ internal static class Validation
         {
             return e;
         }
+    }
+
+    /// <summary>Plans a statement that starts a persistent query, as the session would run it.</summary>
+    /// <inheritdoc cref="FindError" path="/returns"/>
+    public static SqlException? FindPlanError(Statement statement, ClientSession session)
+    {
+        if (statement is CreateView { IsPostgresTable: true } table)
+        {
+            statement = table with
+            {
+                Name = new SessionNames(session).GetCreatedName(table),
+                Query = ViewCommands.WithSessionSettings(table.Query, session),
+            };
+        }
+
+        var node = session.Node;
+        var settings = node.Engine.Settings.With(session.Settings.OfQueries);
+        return FindError(
+            () => QueryResponses.Explain(statement.Text, statement, session.Draft.Catalog, settings, node.Schemas));
     }
 
     /// <summary>Looks for a function or system column that PostgreSQL itself does not have.</summary>

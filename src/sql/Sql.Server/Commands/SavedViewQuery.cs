@@ -31,7 +31,8 @@ internal sealed record SavedViewQuery(
     IReadOnlyList<string>? ExactTypes = null,
     Guid? TopicId = null,
     bool IsParallel = false,
-    long? IdleTimeoutMs = null)
+    long? IdleTimeoutMs = null,
+    bool IsPostgresTable = false)
 {
     private const string Postgres = "postgres";
 
@@ -50,7 +51,8 @@ internal sealed record SavedViewQuery(
         sink.Exact?.Keys.Concat(sink.Exact.Values).Select(column => FormatType(column.Type)).ToList(),
         view.TopicId,
         view.IsParallel,
-        (long?)view.IdleTimeout?.TotalMilliseconds);
+        (long?)view.IdleTimeout?.TotalMilliseconds,
+        sink.IsPostgresTable);
 
     /// <param name="query">The change built from the plan members that all kinds of query share.</param>
     /// <exception cref="LaterVersionException">A newer version of the view planner created the view.</exception>
@@ -82,6 +84,7 @@ internal sealed record SavedViewQuery(
             Sink = sink with
             {
                 IsMaintained = true,
+                IsPostgresTable = IsPostgresTable,
                 View = IsMaterializedView ? new ViewDefinition(Query) : null,
                 Exact = exactColumns,
             },

@@ -38,15 +38,19 @@ internal sealed partial class DefaultTopics(Catalog catalog, SqlSettings setting
     /// <summary>Names a topic in a statement whose default topic is, or may become, another relation's.</summary>
     public Statement Assign(Statement statement) => statement switch
     {
-        CreateView create => create with { Properties = AddTopic(create.Name, create.Properties, create.TopicStem) },
+        CreateView create => create with { Properties = AddTopic(create.Name, create.Properties, FindStem(create)) },
         CreateAs create => create with { Properties = AddTopic(create.Name, create.Properties, stem: null) },
         _ => statement,
     };
 
+    private string? FindStem(CreateView create) =>
+        create.TopicStem ?? (create.NeedsNewTopic ? GetPreferred(create.Name) : null);
+
     private IReadOnlyDictionary<string, object?> AddTopic(
         string name, IReadOnlyDictionary<string, object?> properties, string? stem)
     {
-        var needsOwnTopic = StagedNames.IsStaged(name) || HasOtherOwner(settings.TopicPrefix + name);
+        var needsOwnTopic =
+            stem is not null || StagedNames.IsStaged(name) || HasOtherOwner(settings.TopicPrefix + name);
         if (!needsOwnTopic || properties.ContainsKey(TopicProperty))
         {
             return properties;

@@ -284,9 +284,9 @@ internal sealed class Engine(
     {
         if (create.OrReplace && Catalog.HasRelation(create.Name))
         {
+            var kind = create.IsPostgresTable ? "table in PostgreSQL's dialect" : "materialized view";
             throw SqlError.Of(
-                SqlError.FeatureNotSupported,
-                "A materialized view cannot be altered or replaced here. Use PostgreSQL's port.");
+                SqlError.FeatureNotSupported, $"A {kind} cannot be altered or replaced here. Use PostgreSQL's port.");
         }
 
         if (create.Schema is not (null or "public"))
@@ -383,7 +383,7 @@ internal sealed class Engine(
                 SqlError.WrongObjectType,
                 $"{drop.Name} is a materialized view. Use DROP MATERIALIZED VIEW, which deletes its topic too."),
         // PostgreSQL's CREATE TABLE … AS gives a stream if its rows are only added.
-        { IsMaintained: true, IsTable: false, View: null } => new RemoveSource(drop.Name, false, drop.DeletesTopic),
+        { IsPostgresTable: true, IsTable: false } => new RemoveSource(drop.Name, false, drop.DeletesTopic),
         var source => new RemoveSource(drop.Name, drop.IsView ? source.IsTable : drop.IsTable, drop.DeletesTopic),
     };
 

@@ -20,6 +20,10 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     public static string GetSinkTopic(CreateAs create, SqlSettings settings) =>
         new SourceProperties(create.Properties).Topic ?? settings.TopicPrefix + create.Name;
 
+    /// <summary>The format of a result's keys, if the statement names none.</summary>
+    public static string GetInheritedKeyFormat(Source from, SqlSettings settings) =>
+        from.KeyFormat == "NONE" ? settings.KeyFormat : RowFormat.GetInherited(from.KeyFormat);
+
     /// <param name="isTable">Whether the query gives a table.</param>
     public static SqlException CreateWrongKindError(bool isTable) => new(isTable
         ? "The result of this query is a table. Write CREATE TABLE in place of CREATE STREAM."
@@ -110,7 +114,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         var from = query.From.Source;
         var sink = new Source(create.Name, create.IsTable, GetSinkTopic(create, settings), query.Keys, query.Values)
         {
-            KeyFormat = InferKeyFormat(query, from),
+            KeyFormat = query.Keys.Count == 0 ? "NONE" : GetInheritedKeyFormat(from, settings),
             ValueFormat = RowFormat.GetInherited(from.ValueFormat),
             KeyDelimiter = from.KeyDelimiter,
             ValueDelimiter = from.ValueDelimiter,
@@ -122,16 +126,6 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
             Text = create.Text,
         };
         return properties.ApplyTo(sink);
-    }
-
-    private string InferKeyFormat(PlannedQuery query, Source from)
-    {
-        if (query.Keys.Count == 0)
-        {
-            return "NONE";
-        }
-
-        return from.KeyFormat == "NONE" ? settings.KeyFormat : RowFormat.GetInherited(from.KeyFormat);
     }
 
     private static void CheckSinkAcceptsResults(Source sink, PlannedQuery query)

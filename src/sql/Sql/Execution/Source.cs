@@ -9,6 +9,10 @@ namespace Milena.Sql.Execution;
 internal sealed record Source(
     string Name, bool IsTable, string Topic, IReadOnlyList<Column> Keys, IReadOnlyList<Column> Values)
 {
+    /// <summary>Ends an error about what a table of <see cref="IsPostgresTable"/> cannot do.</summary>
+    public const string KsqlTableAdvice =
+        "To get ksqlDB's kind of table, drop it, and create it again after SET milena.dialect = ksql.";
+
     public string KeyFormat { get; init; } = "KAFKA";
 
     public string ValueFormat { get; init; } = "JSON";
@@ -64,6 +68,11 @@ internal sealed record Source(
     public bool IsMaintained { get; init; }
 
     /// <summary>
+    /// Whether PostgreSQL's <c>CREATE TABLE … AS</c> made the source. It is a stream if its rows are only added.
+    /// </summary>
+    public bool IsPostgresTable { get; init; }
+
+    /// <summary>
     /// The columns as PostgreSQL's dialect reads them; null if their types and values match those of the record
     /// columns.
     /// </summary>
@@ -78,7 +87,7 @@ internal sealed record Source(
     /// <summary>Whether DROP on PostgreSQL's port also deletes the topic.</summary>
     public bool IsDroppedWithTopic
     {
-        get => field || View is not null;
+        get => field || View is not null || IsPostgresTable;
         init;
     }
 
@@ -112,6 +121,9 @@ internal sealed record Source(
     /// <summary>Whether the source reads the changes of a CDC source. It then has <see cref="Exact"/>.</summary>
     public bool IsCaptured => KeyFormat == RowFormat.Captured && Exact is not null;
 
+    /// <summary>Whether its keys are written by <see cref="NullableKafkaFormat"/>.</summary>
+    public bool HasNullableKafkaKey => IsPostgresTable && KeyFormat == "KAFKA";
+
     /// <summary>The kind of source, as named in messages.</summary>
     public string Kind => this switch
     {
@@ -140,9 +152,10 @@ internal sealed record Source(
     {
         if (IsMaintained)
         {
+            var advice = IsPostgresTable ? KsqlTableAdvice : "Change its sources, or create it again.";
             throw SqlError.Of(
                 SqlError.WrongObjectType,
-                $"The {Kind} {Name} holds exactly the results of its query, and takes no {statementName}. Change its sources, or create it again.");
+                $"The {Kind} {Name} holds exactly the results of its query, and takes no {statementName}. {advice}");
         }
     }
 
@@ -170,6 +183,11 @@ internal sealed record Source(
         if (Definition is not null && KeyFormat == "KAFKA")
         {
             return new KafkaFormat([.. Keys.Select(Exact!.Dialect.RecordColumnOf)]);
+        }
+
+        if (HasNullableKafkaKey)
+        {
+            return new NullableKafkaFormat(Keys);
         }
 
         if (Exact is not null && Keys.Count > 0)

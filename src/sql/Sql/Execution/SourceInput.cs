@@ -129,6 +129,12 @@ internal sealed class SourceInput : Input
 
         public override void Process(Record<SqlKey, object?[]> record)
         {
+            if (source.HasNullableKafkaKey && record.HasKey && record.Key.Values is [null])
+            {
+                // ksqlDB has no group for null, and a result that inherits the format KAFKA could not write its key.
+                return;
+            }
+
             requiredTime?.RequireValidTime(record);
             if (!record.HasValue)
             {

@@ -42,6 +42,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
             Registry = host.Schemas,
             Text = create.Text,
             View = create.IsMaterializedView && !create.IsPostgresTable ? new ViewDefinition(create.Query.Text) : null,
+            IsPostgresTable = create.IsPostgresTable,
         };
         ValidateSink(sink, create.IsMaterializedView);
         // Some errors surface only while the topology is built. Build it before creating the topic, so that a failed

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
 using Milena.Sql.Views;
 
@@ -156,7 +157,12 @@ internal sealed partial class ViewProperties
     {
         var keyFormat = Common.KeyFormat;
         var canIgnoreKeyFormat = sink.Keys.Count == 0 && (keyFormat == "NONE" || GetText("FORMAT") is not null);
-        if (keyFormat is not (null or "JSON") && !canIgnoreKeyFormat)
+        var canWriteKafkaKeys = _create.IsPostgresTable && NullableKafkaFormat.CanWrite(sink.WithExactTypes().Keys);
+        if (keyFormat == "KAFKA" && canWriteKafkaKeys)
+        {
+            sink = sink with { KeyFormat = keyFormat };
+        }
+        else if (keyFormat is not (null or "JSON") && !canIgnoreKeyFormat)
         {
             throw new SqlException(
                 $"The keys of this query are written as JSON, and not as {keyFormat}. Name only the VALUE_FORMAT.");

@@ -78,9 +78,15 @@ internal static class ViewRouting
     public static bool HasNoUsableKey(Source source) =>
         source is { IsTable: true } and ({ Keys.Count: 0 } or { KeyFormat: ExactColumns.Format });
 
-    public static SqlException CreateNoUsableKeyError(Source table) => new(
-        $"{table.Name} has no key by which a stream could look it up, so a query that reads it gives a table. Write CREATE TABLE … AS, or "
-            + "CREATE MATERIALIZED VIEW.");
+    public static SqlException CreateNoUsableKeyError(Source table)
+    {
+        var advice = table.IsPostgresTable
+            ? Source.KsqlTableAdvice
+            : "Write CREATE TABLE … AS, or CREATE MATERIALIZED VIEW.";
+        return new SqlException(
+            $"{table.Name} has no key by which a stream could look it up, so a query that reads it gives a table. "
+                + advice);
+    }
 
     /// <returns>The sources that exist, in the order of the query.</returns>
     private static List<Source> FindSources(Query query, Catalog catalog)

@@ -83,7 +83,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     }
 
     /// <summary>Whether the WITH clause of a CREATE … AS statement names a dialect.</summary>
-    public static bool HasDialectOption(string text)
+    private static bool HasDialectOption(string text)
     {
         var head = Lexer.Read(text[..FindEndOfHead(text)]);
         return head.Zip(head.Skip(1)).Any(pair => pair.First.Is(CreateView.DialectOption) && pair.Second.Is("="));

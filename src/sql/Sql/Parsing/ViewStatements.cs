@@ -55,6 +55,9 @@ internal sealed record CreateView(
 
     /// <summary>What the name of a staged view's topic begins with; null for the view's name.</summary>
     public string? TopicStem { get; init; }
+
+    /// <summary>Whether it gets another topic if the statement names none, and the default topic exists.</summary>
+    public bool NeedsNewTopic { get; init; }
 }
 
 /// <summary>REFRESH MATERIALIZED VIEW, which waits until the view has processed all existing source records.</summary>

@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Sql.Execution;
 using Milena.Sql.Integration.Tests.ServerApi.Views;
 using Milena.Sql.Parsing;
 using Milena.Sql.Server.Postgres;
@@ -31,6 +32,8 @@ public sealed class DialectChoiceTests(PostgresInTest server) : IAsyncLifetime
             CREATE TABLE choice_givers (giver STRING PRIMARY KEY, city STRING)
               WITH (KAFKA_TOPIC='choice_givers', VALUE_FORMAT='AVRO', PARTITIONS=1);
             INSERT INTO choice_givers VALUES ('a', 'Oslo');
+            CREATE STREAM choice_keyed (id INT KEY, n INT)
+              WITH (KAFKA_TOPIC='choice_keyed', FORMAT='AVRO', PARTITIONS=1);
             """);
         await RunAsync("INSERT INTO choice_gifts VALUES ('a', 2000000000), ('a', 2000000000), ('b', NULL), (NULL, 5)");
     }
@@ -72,13 +75,17 @@ public sealed class DialectChoiceTests(PostgresInTest server) : IAsyncLifetime
         Assert.Equal(await RunAsync(Query), await RunAsync("TABLE choice_copy"));
         var engine = (await server.Sql.NodeAsync()).Engine;
         var stored = Assert.IsType<CreateView>(Assert.Single(engine.Parse(engine.Find("CHOICE_COPY").Text)));
-        Assert.Equal(["postgres", "CHOICE_COPY_2", "Europe/Oslo"], stored.Properties.Values);
+        Assert.Equal(["postgres", "Europe/Oslo"], stored.Properties.Values);
+        Assert.Contains("The rows of CHOICE_COPY are in the topic CHOICE_COPY__2, and not in CHOICE_COPY.", _notices);
         await RunAsync("DROP TABLE choice_copy");
     }
 
     [Theory]
-    [InlineData($"CREATE TABLE x AS {Sums}", "PostgreSQL's dialect", "JSON")]
-    [InlineData("CREATE TABLE x AS SELECT * FROM choice_givers", "PostgreSQL's dialect", "AVRO")]
+    [InlineData($"CREATE TABLE x AS {Sums}", "PostgreSQL's dialect", "KAFKA JSON")]
+    [InlineData("CREATE TABLE x AS SELECT * FROM choice_givers", "PostgreSQL's dialect", "KAFKA AVRO")]
+    [InlineData("CREATE TABLE x AS SELECT count(*), giver FROM choice_gifts GROUP BY giver", "stays", "JSON JSON")]
+    [InlineData("CREATE OR REPLACE TABLE x AS SELECT count(*) FILTER (WHERE true) FROM orders", "stays", "JSON JSON")]
+    [InlineData("CREATE TABLE x AS SELECT id, count(*) FROM choice_keyed GROUP BY id", "not as AVRO", null)]
     [InlineData("CREATE TABLE x AS SELECT giver, 1.5 AS f FROM choice_givers", "Only the VALUE_FORMAT JSON", null)]
     [InlineData("CREATE TABLE x AS SELECT giver, ucase(city) FROM choice_givers", "no function ucase", null)]
     [InlineData("CREATE TABLE x AS SELECT giver, city + '!' FROM choice_givers", "operator does not exist", null)]
@@ -89,15 +96,16 @@ public sealed class DialectChoiceTests(PostgresInTest server) : IAsyncLifetime
     [InlineData("CREATE STREAM x AS SELECT * FROM choice_gifts", "CREATE STREAM", null)]
     [InlineData("INSERT INTO choice_gifts SELECT * FROM choice_gifts EMIT CHANGES", "INSERT with EMIT", null)]
     public async Task A_definition_keeps_the_dialect_of_ksqlDB_only_if_it_needs_it(
-        string statement, string notice, string? postgresFormat)
+        string statement, string notice, string? postgresFormats)
     {
         await using var session = await OpenSessionAsync("auto");
 
         var choice = new DefinitionDialect(session).Choose(statement);
 
         Assert.Contains(notice, choice.Notice, StringComparison.Ordinal);
-        var table = choice.Statement as CreateView;
-        Assert.Equal(postgresFormat, table?.Properties.GetValueOrDefault("VALUE_FORMAT", "JSON"));
+        var options = choice.Statement is CreateView table ? new ViewProperties(table).Common : null;
+        var formats = options is null ? null : $"{options.KeyFormat ?? "JSON"} {options.ValueFormat ?? "JSON"}";
+        Assert.Equal(postgresFormats, formats);
     }
 
     [Theory]
@@ -111,6 +119,24 @@ public sealed class DialectChoiceTests(PostgresInTest server) : IAsyncLifetime
     {
         Assert.Equal([columns], await RunAsync($"{query} EMIT CHANGES LIMIT 0"));
         Assert.Contains(notice, Assert.Single(_notices), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_push_query_finds_plain_views_and_the_relations_of_its_search_path()
+    {
+        await RunAsync("""
+            CREATE SCHEMA choice;
+            CREATE TABLE choice.choice_gifts (cents int PRIMARY KEY, giver text);
+            INSERT INTO choice.choice_gifts VALUES (7, 'z');
+            CREATE VIEW choice_view AS SELECT cents, upper(giver) AS giver FROM choice.choice_gifts;
+            SET milena.dialect = ksql
+            """);
+
+        Assert.Equal("7|Z", (await RunAsync("SELECT * FROM choice_view EMIT CHANGES LIMIT 1"))[1]);
+        Assert.Equal("7|z", (await RunAsync("SELECT * FROM choice.choice_gifts EMIT CHANGES LIMIT 1"))[1]);
+        await RunAsync("SET search_path = choice, public");
+        Assert.Equal("7|z", (await RunAsync("SELECT * FROM choice_gifts EMIT CHANGES LIMIT 1"))[1]);
+        await RunAsync("DROP SCHEMA choice CASCADE");
     }
 
     [Fact]
