@@ -226,17 +226,21 @@ internal sealed class Execution(
 
     private async Task<string> SubmitDefinitionAsync(Define define, CancellationToken cancellation)
     {
-        // DDL takes effect immediately and cannot be rolled back.
-        RejectInTransactionBlock(define.Tag);
         session.CheckWritable(define.Tag);
         var definition = new DefinitionDialect(session).Choose(define.Text);
+        if (definition.Statement is not Milena.Sql.Parsing.CreateView { IsPostgresTable: true })
+        {
+            // ksqlDB's statements take effect immediately, and cannot be rolled back.
+            RejectInTransactionBlock($"{define.Tag} in ksqlDB's dialect");
+        }
+
         if (CommandId.Of(definition.Statement) is null)
         {
             throw SqlError.Of(SqlError.FeatureNotSupported, $"{define.Tag} is not supported here. Use 'milena sql'.");
         }
 
         await session.WriteRowsAsync(closing);
-        await new DefinitionCommand(session, output).RunAsync(definition, cancellation);
+        await new DefinitionCommand(session, output, cancellation).RunAsync(definition);
         return define.Tag;
     }
 

@@ -112,8 +112,12 @@ internal sealed class NameCommands(DefinitionScope scope)
     private void AddRemovals(List<string> names, bool cascades, IEnumerable<CatalogEdit> laterEdits)
     {
         var catalog = scope.Catalog;
-        var removals = Removals.Of(names, catalog).FindAll(removal => cascades || !removal.IsCascaded);
+        var topics = new Dialects.DroppedTopics(scope, catalog);
+        var removals = Removals.Of(names, catalog)
+            .FindAll(removal => cascades || !removal.IsCascaded)
+            .ConvertAll(topics.KeepIfUndeletable);
         scope.Draft.Add([.. removals, .. laterEdits]);
+        removals.ForEach(topics.AnnounceDeletion);
         var dependents = removals.Where(removal => removal.IsCascaded).Select(removal => removal.Name).ToList();
         if (dependents.Count > 0)
         {
@@ -142,7 +146,7 @@ internal sealed class NameCommands(DefinitionScope scope)
         };
 
         // CREATE TABLE … AS gives a stream if its rows are only added.
-        var isStreamOfTable = source is { IsMaintained: true, View: null } && wanted == RelationKind.Table;
+        var isStreamOfTable = source is { IsPostgresTable: true } && wanted == RelationKind.Table;
         if (kind != wanted && !isStreamOfTable)
         {
             throw SqlError.Of(

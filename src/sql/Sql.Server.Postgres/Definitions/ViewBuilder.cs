@@ -60,12 +60,7 @@ internal sealed class ViewBuilder(DefinitionScope scope)
             return;
         }
 
-        if (scope.Catalog.Sources.GetValueOrDefault(name) is not { View: not null } replaced)
-        {
-            throw SqlError.Of(SqlError.WrongObjectType, $"{name} is no materialized view, so it cannot be replaced");
-        }
-
-        create = MoveBeside(create, replaced);
+        create = MoveBeside(create, FindReplaced(create));
         await new ViewReplacement(scope, this).ReplaceAsync(
             name, create.Query, staged => StageAsync(create with { Name = staged }, settings: null));
     }
@@ -154,6 +149,18 @@ internal sealed class ViewBuilder(DefinitionScope scope)
                         + "OR REPLACE can only add columns at the end");
             }
         }
+    }
+
+    private Source FindReplaced(CreateView create)
+    {
+        var replaced = scope.Catalog.Sources.GetValueOrDefault(create.Name);
+        if (replaced is not null && (create.IsPostgresTable ? replaced.IsPostgresTable : replaced.View is not null))
+        {
+            return replaced;
+        }
+
+        var kind = create.IsPostgresTable ? "result of PostgreSQL's CREATE TABLE … AS" : "materialized view";
+        throw SqlError.Of(SqlError.WrongObjectType, $"{create.Name} is no {kind}, so it cannot be replaced");
     }
 
     private ViewQuery Bind(ViewQuery query) => query with { Bindings = QueryExpansion.Bind(query, scope.Catalog) };

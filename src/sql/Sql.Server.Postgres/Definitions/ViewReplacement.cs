@@ -50,8 +50,8 @@ internal sealed class ViewReplacement(DefinitionScope scope, ViewBuilder builder
         }
     }
 
-    private static Plan? FindViewQuery(string name, Catalog catalog) =>
-        catalog.Queries.FirstOrDefault(query => query.Sink.Name == name && query.Sink.View is not null);
+    private static Plan? FindViewQuery(string name, Catalog catalog) => catalog.Queries.FirstOrDefault(
+        query => query.Sink.Name == name && query.Sink is { View: not null } or { IsPostgresTable: true });
 
     private void CheckCanFollow(string name, List<string> readers, Catalog catalog)
     {
@@ -59,8 +59,13 @@ internal sealed class ViewReplacement(DefinitionScope scope, ViewBuilder builder
             reader => !catalog.PlainViews.ContainsKey(reader) && FindViewQuery(reader, catalog) is null);
         if (others.Count > 0)
         {
-            var message = $"{name} is the input of [{string.Join(", ", others)}]. Only plain views and running "
-                + "materialized views can follow it. Drop the others first.";
+            var message = $"{name} is the input of [{string.Join(", ", others)}]. Only plain views, and running "
+                + "views and tables in PostgreSQL's dialect, can follow it. Drop the others first.";
+            if (catalog.Sources.GetValueOrDefault(name) is { IsPostgresTable: true })
+            {
+                message += $" {Source.KsqlTableAdvice}";
+            }
+
             throw SqlError.Of(SqlError.DependentObjectsStillExist, scope.Session.Rights.Conceal(message, catalog));
         }
     }
@@ -83,7 +88,9 @@ internal sealed class ViewReplacement(DefinitionScope scope, ViewBuilder builder
         }
 
         var plan = FindViewQuery(name, catalog)!;
-        var original = (CreateView)PostgresViews.Instance.ReadStatement(plan.Sink.Text);
+        var original = plan.Sink.IsPostgresTable
+            ? PostgresViews.Instance.ReadTableAs(plan.Sink.Text)
+            : (CreateView)PostgresViews.Instance.ReadStatement(plan.Sink.Text);
         var create = original with
         {
             Name = staged,
