@@ -167,7 +167,7 @@ internal sealed partial class SqlShell : IDisposable
         }
 
         var statement = _variables.Substitute(input);
-        if (Query().IsMatch(statement))
+        if (QueryTexts.IsQuery(statement, Dialect))
         {
             await RunQueryAsync(statement, cancellation);
         }
@@ -306,9 +306,6 @@ internal sealed partial class SqlShell : IDisposable
     }
 
     private static string UnescapeLiteral(Group quoted) => quoted.Value.Replace("''", "'", StringComparison.Ordinal);
-
-    [GeneratedRegex(@"^\s*((SELECT|WITH)\b|\()", RegexOptions.IgnoreCase)]
-    private static partial Regex Query();
 
     [GeneratedRegex(@"\bEMIT\s+CHANGES\b", RegexOptions.IgnoreCase)]
     private static partial Regex IsPushQuery();

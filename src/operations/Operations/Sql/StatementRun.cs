@@ -82,7 +82,7 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     {
         try
         {
-            if (Asks().IsMatch(statement))
+            if (IsQuery)
             {
                 await RunQueryAsync(cancellation);
             }
@@ -130,7 +130,7 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     {
         var isComplete = _isComplete;
         var output = Output;
-        var isPullQuery = !IsPushQuery && Asks().IsMatch(statement);
+        var isPullQuery = !IsPushQuery && IsQuery;
         if (isPullQuery && IsTruncated(output))
         {
             return await ExportAllAsync(destination, format, cancellation);
@@ -270,15 +270,14 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         }
     }
 
+    private bool IsQuery => QueryTexts.IsQuery(statement, sql.Dialect);
+
     private bool IsFull => _rows.Count >= MaxRows || _characters > MaxCharacters;
 
     private static long CountCharacters(IReadOnlyList<string?> row) => row.Sum(value => value?.Length ?? 0);
 
     private static string? TruncateValue(string? value) =>
         value is { Length: > MaxValueLength } ? $"{Records.Texts.Cut(value, MaxValueLength)}…" : value;
-
-    [GeneratedRegex(@"^\s*((SELECT|WITH)\b|\()", RegexOptions.IgnoreCase)]
-    private static partial Regex Asks();
 
     [GeneratedRegex(@"^\s*PRINT\b", RegexOptions.IgnoreCase)]
     private static partial Regex Prints();

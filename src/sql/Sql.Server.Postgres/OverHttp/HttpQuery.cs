@@ -33,9 +33,12 @@ internal sealed class HttpQuery(ClientSession session, StatementPlanner planner)
             ?? throw new ApiException(ApiException.BadRequest, "This statement gives no rows. Send it to /ksql.");
         var json = new JsonRows(cursor.Columns, cursor.Context);
         var rows = ReadAsync(cursor, cancellation).Select(json.Convert);
+        var access = cursor.Access ?? new ReadAccess(session.Rights);
         if (statement is not PgStatement.Pull)
         {
             rows = await CommitAfterAsync(rows, cancellation);
+            var warnings = PostgresRequests.TakeWarnings(session);
+            access.Warning = warnings.Count > 0 ? string.Join(' ', warnings) : null;
         }
 
         return new RowStream(
@@ -45,7 +48,7 @@ internal sealed class HttpQuery(ClientSession session, StatementPlanner planner)
             Limit: null,
             rows,
             cursor.Dropped ?? new DropCounter(TimeProvider.System),
-            cursor.Access ?? new ReadAccess(session.Rights));
+            access);
     }
 
     private static async IAsyncEnumerable<ResultRow> ReadAsync(
@@ -82,7 +85,8 @@ internal sealed class HttpQuery(ClientSession session, StatementPlanner planner)
             all.Add(row);
         }
 
-        await session.EndTransactionAsync(commits: true, cancellation);
+        // A commit does not stop halfway because the client has left.
+        await session.EndTransactionAsync(commits: true, CancellationToken.None);
         return all.ToAsyncEnumerable();
     }
 

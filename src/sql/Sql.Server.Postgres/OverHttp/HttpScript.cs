@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Milena.Sql.Server.Api;
 using Milena.Sql.Server.Commands;
+using Milena.Sql.Server.Postgres.Writes;
 
 namespace Milena.Sql.Server.Postgres.OverHttp;
 
@@ -14,8 +15,14 @@ internal sealed class HttpScript(ClientSession session, StatementPlanner planner
         foreach (var (index, statement) in statements.Index())
         {
             HttpLimitations.CheckStatement(statement, isLast: index == statements.Count - 1);
+            if (GivesRows(statement))
+            {
+                throw CreateRowsError(statement);
+            }
         }
 
+        // A definition commits by itself, so what can be refused now must not be refused after it.
+        HttpLimitations.CheckSessionCanEnd(session);
         var results = new List<StatementResult>();
         foreach (var statement in statements)
         {
@@ -25,6 +32,7 @@ internal sealed class HttpScript(ClientSession session, StatementPlanner planner
         HttpLimitations.CheckSessionCanEnd(session);
         // A commit does not stop halfway because the client has left.
         await session.EndTransactionAsync(commits: true, CancellationToken.None);
+        results.LastOrDefault()?.Warnings.AddRange(PostgresRequests.TakeWarnings(session));
         var lastCommand = session.Node.Outcomes.Values.Select(outcome => outcome.Number).DefaultIfEmpty(-1).Max();
         return ApiJson.Serialize(writer =>
         {
@@ -34,6 +42,16 @@ internal sealed class HttpScript(ClientSession session, StatementPlanner planner
         });
     }
 
+    private static bool GivesRows(PgStatement statement) => statement
+        is PgStatement.Pull or PgStatement.Push or PgStatement.Show or PgStatement.Fetch { Skips: false } or ExplainPlan
+        or Modification { Returned.Count: > 0 };
+
+    private static ApiException CreateRowsError(PgStatement statement) =>
+        new(ApiException.QueryEndpoint, "This statement returns rows, which /ksql does not deliver. Send it to /query.")
+        {
+            Statement = statement.Sql,
+        };
+
     private async Task<StatementResult> RunStatementAsync(
         PgStatement statement, bool isInScript, CancellationToken cancellation)
     {
@@ -42,12 +60,8 @@ internal sealed class HttpScript(ClientSession session, StatementPlanner planner
             "", () => planner.BindAsync(statement, Arguments.None, formats: null, cancellation));
         if (portal.Rows is not null)
         {
-            throw new ApiException(
-                ApiException.QueryEndpoint,
-                "This statement returns rows, which /ksql does not deliver. Send it to /query.")
-            {
-                Statement = statement.Sql,
-            };
+            // EXECUTE shows only now whether it gives rows.
+            throw CreateRowsError(statement);
         }
 
         var reports = new List<(string Severity, string Message)>();
@@ -62,7 +76,9 @@ internal sealed class HttpScript(ClientSession session, StatementPlanner planner
         var tag = await execution.RunAsync(portal, maxRows: 0, cancellation);
         var textsByIsWarning = reports.ToLookup(report => report.Severity == "WARNING", report => report.Message);
         return new StatementResult(
-            statement, string.Join('\n', textsByIsWarning[false].Append(tag)), [.. textsByIsWarning[true]]);
+            statement,
+            string.Join('\n', textsByIsWarning[false].Append(tag)),
+            [.. textsByIsWarning[true], .. PostgresRequests.TakeWarnings(session)]);
     }
 
     private void WriteResult(Utf8JsonWriter writer, StatementResult result, long lastCommand)
@@ -86,5 +102,5 @@ internal sealed class HttpScript(ClientSession session, StatementPlanner planner
     }
 
     /// <param name="Message">The notices, and then the tag that psql would print.</param>
-    private sealed record StatementResult(PgStatement Statement, string Message, IReadOnlyList<string> Warnings);
+    private sealed record StatementResult(PgStatement Statement, string Message, List<string> Warnings);
 }

@@ -32,6 +32,18 @@ internal sealed class PostgresRequests : IPostgresRequests
         return await ServiceThreads.Run(() => script.RunAsync(Parse(request.Text), cancellation), cancellation);
     }
 
+    /// <summary>Removes the warnings that writes and commits have left in the session.</summary>
+    public static List<string> TakeWarnings(ClientSession session)
+    {
+        var warnings = new List<string>();
+        while (session.Warnings.TryDequeue(out var warning))
+        {
+            warnings.Add(warning);
+        }
+
+        return warnings;
+    }
+
     private static List<PgStatement> Parse(string text) => PgParser.Split(text).ConvertAll(StatementReader.Read);
 
     private static ClientSession OpenSession(PostgresRequest request)

@@ -1,8 +1,10 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Milena.Cli.Sql;
+using Milena.Client;
 using Milena.Client.Sql;
 using Milena.Commands;
+using Milena.Operations.Sql;
 using Milena.Sql.Integration.Tests.ClientApi;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
@@ -53,6 +55,69 @@ public sealed class PostgresOverHttpTests(PostgresInTest server)
         Assert.Equal(4_000_000_007, await Postgres.QueryAsync<long>(Sum).SingleAsync());
         Assert.Equal(-294_967_289, await Ksql.QueryAsync<long>(Sum).SingleAsync());
         Assert.Contains(await Postgres.ListStreamsAsync(), stream => stream.Name == "HTTP_GIFTS");
+    }
+
+    [Fact]
+    public async Task The_console_defines_and_changes_tables_and_its_export_changes_nothing()
+    {
+        var session = new SqlSession(Ksql) { Dialect = SqlDialect.Postgres };
+        const string Script = """
+            CREATE SCHEMA http;
+            SET search_path = http;
+            CREATE TABLE t (id int PRIMARY KEY, n int DEFAULT 0, note text);
+            INSERT INTO t (id) VALUES (9);
+            TRUNCATE t;
+            INSERT INTO t (id) VALUES (1), (2), (3);
+            INSERT INTO t VALUES (1) ON CONFLICT (id) DO UPDATE SET n = 10;
+            DELETE FROM t WHERE id = 2;
+            WITH gone AS (SELECT 3 AS id) DELETE FROM t WHERE id IN (SELECT id FROM gone);
+            ALTER TABLE t RENAME TO u;
+            CREATE VIEW v AS SELECT n FROM u;
+            WITH one AS (SELECT 1) UPDATE u SET n = n + 1 RETURNING repeat('x', 5000);
+            """;
+
+        await session.RunAsync(Script, default);
+
+        Assert.All(session.Runs, run => Assert.Null(run.Output.Failure));
+        await session.Runs[0].ExportAsync(Stream.Null, ResultFormat.Csv, default);
+        Assert.Equal(11, await Postgres.QueryAsync<int>("SELECT n FROM http.v").SingleAsync());
+        await AssertFailsAsync("COPY http.u FROM STDIN", "COPY needs psql");
+        await AssertFailsAsync("DROP VIEW http.v; SELECT 1", "Send it to /query");
+        await Postgres.ExecuteAsync("BEGIN; DROP VIEW http.v; DROP SCHEMA http CASCADE; COMMIT");
+    }
+
+    [Fact]
+    public async Task Readers_and_writers_learn_that_a_view_has_dropped_a_record()
+    {
+        const string Warning = "HTTP_TOTAL may be wrong";
+        await server.CreateStreamAsync("http_numbers", "n INT");
+        await server.Sql.Client.SendAsync<string, string>("http_numbers", "key", """{"n":"many"}""");
+        var created = await Postgres.ExecuteAsync("""
+            CREATE TABLE http_total AS SELECT count(n) FROM http_numbers;
+            CREATE STREAM http_copies (n BIGINT) WITH (KAFKA_TOPIC='http_copies', VALUE_FORMAT='JSON', PARTITIONS=1);
+            INSERT INTO http_copies TABLE http_total
+            """);
+
+        Assert.Contains(Warning, created[0].Json.GetProperty("warnings").ToString(), StringComparison.Ordinal);
+        Assert.Contains(Warning, created[2].Json.GetProperty("warnings").ToString(), StringComparison.Ordinal);
+        string[] queries =
+        [
+            "TABLE http_total",
+            "SELECT * FROM http_total EMIT CHANGES LIMIT 1",
+            "INSERT INTO http_copies TABLE http_total RETURNING n",
+        ];
+        foreach (var query in queries)
+        {
+            await using var rows = await Postgres.OpenQueryAsync(query);
+            Assert.Single(await rows.ToListAsync());
+            Assert.Contains(Warning, rows.Warning, StringComparison.Ordinal);
+        }
+
+        var summary = await Postgres.QueryAsync("SHOW QUERIES")
+            .SingleAsync(row => row.Get<string>("name") == "http_total");
+        Assert.Equal(1, summary.Get<long>("dropped_records"));
+        Assert.Equal("queries", Assert.Single(await Postgres.ExecuteAsync("SHOW QUERIES")).Type);
+        await Postgres.ExecuteAsync("DROP TABLE http_total");
     }
 
     [Fact]
