@@ -5,15 +5,12 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The key of a record, with the partition that holds it.</summary>
-internal readonly record struct PlacedKey(byte[] Key, int Partition);
-
 /// <summary>Finds the keys of a topic that a source has not written again: see <see cref="RefreshStep"/>.</summary>
 /// <remarks>Before each call, the caller must wait until all of its records are acknowledged and committed.</remarks>
 internal sealed class TopicRefreshes(MilenaClient client)
 {
     /// <summary>Bounds the keys in memory. A topic with more is read once for each slice of its keys.</summary>
-    private const int MaxKeys = 1 << 20;
+    private const int MaxKeyBytes = 64 << 20;
 
     private static readonly ConsumerOptions Options =
         new() { ReadCommitted = true, MaxBytes = 4 << 20, MaxWait = TimeSpan.FromMilliseconds(20) };
@@ -25,7 +22,7 @@ internal sealed class TopicRefreshes(MilenaClient client)
         _begins[topic] = await FetchEndOffsetsAsync(topic, cancellation);
 
     /// <param name="delete">Writes tombstones for some of the keys.</param>
-    /// <exception cref="ConnectException">The refresh has not begun in this task.</exception>
+    /// <exception cref="ConnectException">The refresh has not begun, or the topic has become shorter.</exception>
     public async Task EndAsync(
         string topic, Func<IReadOnlyCollection<PlacedKey>, Task> delete, CancellationToken cancellation)
     {
@@ -37,6 +34,12 @@ internal sealed class TopicRefreshes(MilenaClient client)
         }
 
         var end = await FetchEndOffsetsAsync(topic, cancellation);
+        if (begin.Any(partition => end.GetValueOrDefault(partition.Key) < partition.Value))
+        {
+            // New records would count as old ones, and their keys would be deleted.
+            throw new ConnectException($"The topic {topic} has lost records during its refresh. Restart the task.");
+        }
+
         var slices = new Stack<KeySlice>([new KeySlice(Modulus: 1, Remainder: 0)]);
         while (slices.TryPop(out var slice))
         {
@@ -74,32 +77,39 @@ internal sealed class TopicRefreshes(MilenaClient client)
         KeySlice slice,
         CancellationToken cancellation)
     {
-        var partitionsByKey = new Dictionary<byte[], int>(KeyComparer.Instance);
+        var keys = new LiveKeys();
         await foreach (var record in ReadAsync(topic, from: [], begin, cancellation))
         {
             var key = record.Key!;
             if (record.Value is null)
             {
-                partitionsByKey.Remove(key);
+                keys.Remove(key, record.Partition);
             }
             else if (slice.Contains(key))
             {
-                partitionsByKey[key] = record.Partition;
+                keys.Add(key, record.Partition);
             }
 
-            if (partitionsByKey.Count > MaxKeys)
+            if (keys.Bytes > MaxKeyBytes)
             {
                 return null;
             }
         }
 
-        // These are read last, because a key has moved to another partition if partitions were added.
         await foreach (var record in ReadAsync(topic, begin, end, cancellation))
         {
-            partitionsByKey.Remove(record.Key!);
+            if (record.Value is null)
+            {
+                keys.Remove(record.Key!, record.Partition);
+            }
+            else
+            {
+                // A tombstone in the key's earlier partition would be newer than this row, and would hide it.
+                keys.RemoveFromAllPartitions(record.Key!);
+            }
         }
 
-        return [.. partitionsByKey.Select(entry => new PlacedKey(entry.Key, entry.Value))];
+        return keys.ToList();
     }
 
     /// <summary>Reads the records with keys between two offsets of each partition.</summary>
@@ -141,20 +151,6 @@ internal sealed class TopicRefreshes(MilenaClient client)
     /// <summary>The keys whose hash leaves this remainder.</summary>
     private readonly record struct KeySlice(uint Modulus, uint Remainder)
     {
-        public bool Contains(byte[] key) => (uint)KeyComparer.Instance.GetHashCode(key) % Modulus == Remainder;
-    }
-
-    private sealed class KeyComparer : IEqualityComparer<byte[]>
-    {
-        public static KeyComparer Instance { get; } = new();
-
-        public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
-
-        public int GetHashCode(byte[] obj)
-        {
-            var hash = default(HashCode);
-            hash.AddBytes(obj);
-            return hash.ToHashCode();
-        }
+        public bool Contains(byte[] key) => (uint)LiveKeys.HashKey(key) % Modulus == Remainder;
     }
 }
