@@ -10,6 +10,8 @@ internal static class TableSync
 {
     public const string Setting = "table.sync";
 
+    private const string Tolerance = "errors.tolerance";
+
     public static ConfigKey Key { get; } = new(
         Setting,
         ConfigType.Boolean,
@@ -55,9 +57,27 @@ internal static class TableSync
             yield return CreateProblem(name);
         }
 
+        if (string.Equals(config.Settings.GetValueOrDefault(Tolerance), "all", StringComparison.OrdinalIgnoreCase))
+        {
+            yield return CreateProblem(Tolerance);
+        }
+
         ConfigProblem CreateProblem(string name) => new(
             name,
             $"With {name}={config.Settings[name]}, topics cannot stay equal to their tables. Remove it, or {Setting}.");
+    }
+
+    /// <exception cref="ConnectException">Tables share a topic. A refresh of one would delete the others.</exception>
+    public static void CheckTopics(IEnumerable<ListedTable> listed, ChangeSettings settings)
+    {
+        var tables = listed.DistinctBy(table => (table.Schema, table.Name));
+        var tablesByTopic = tables.GroupBy(table => settings.TopicOf(table.Schema, table.Name));
+        if (tablesByTopic.FirstOrDefault(sharing => sharing.Count() > 1) is { } shared)
+        {
+            throw new ConnectException(
+                $"With {Setting}, each table needs its own topic, but {string.Join(" and ", shared)} share "
+                + $"{shared.Key}. Rename one, or give it a connector with another {ChangeConfig.Prefix}.");
+        }
     }
 
     /// <summary>

@@ -236,6 +236,11 @@ internal sealed class IncrementalSnapshot(
     private void UpdatePendingTables(IReadOnlyList<ListedTable> listed)
     {
         ReportNewFiles(listed);
+        if (settings.SyncsTables)
+        {
+            TableSync.CheckTopics(listed, settings);
+            progress.MissingTables.Report(listed, context);
+        }
 
         // Put a partly read table first. Otherwise keep the existing order, which has the delayed tables at the end.
         var positions = _pendingTables.Index().ToDictionary(entry => entry.Item, entry => entry.Index);

@@ -60,6 +60,9 @@ internal sealed class SnapshotProgress
     /// <summary>The progress to store in an offset now; null until the tables are known.</summary>
     public Stored? Current { get; private set; }
 
+    /// <summary>It is kept here, because it must outlast the streams of a task. It is not stored.</summary>
+    public MissingTables MissingTables { get; } = new();
+
     /// <exception cref="ConnectException">The offset is not valid.</exception>
     public static Stored? Read(IReadOnlyDictionary<string, object?> offset)
     {

@@ -27,7 +27,8 @@ internal sealed class CaptureWarnings(ISourceTaskContext context)
         $"A session logs statements in place of rows, last before {end}. Changes are missed if they reach a captured table through a trigger "
         + "that the user may not see, or through a trigger, view or function that was changed since. Every session needs binlog_format=ROW.");
 
-    public void WarnOfCascades(IReadOnlyList<TableName> tables)
+    /// <param name="raisesAlert">Whether the topics are meant to equal their tables.</param>
+    public void WarnOfCascades(IReadOnlyList<TableName> tables, bool raisesAlert)
     {
         if (tables.Count == 0)
         {
@@ -36,9 +37,15 @@ internal sealed class CaptureWarnings(ISourceTaskContext context)
         }
 
         var names = new NameList().Add(tables.Select(table => table.ToString()));
-        context.ReportStatus(
-            "cascades",
-            "The server does not log the changes that foreign keys make by CASCADE or SET NULL, so they have no records. "
-            + $"Tables: {names}.");
+        var sentence = "The server does not log the changes that foreign keys make by CASCADE or SET NULL, so they "
+            + $"have no records. Tables: {names}.";
+        if (raisesAlert)
+        {
+            context.ReportDataLoss("cascades", sentence);
+        }
+        else
+        {
+            context.ReportStatus("cascades", sentence);
+        }
     }
 }

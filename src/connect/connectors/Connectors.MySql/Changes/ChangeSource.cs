@@ -102,7 +102,7 @@ internal sealed class ChangeSource(
         {
             await state.CheckAsync(session, tables, cancellation);
             var cascading = state.LogsCascades ? [] : await catalog.FindCascadingAsync(tables, cancellation);
-            _warnings.WarnOfCascades(cascading);
+            _warnings.WarnOfCascades(cascading, raisesAlert: settings.SyncsTables);
         }
 
         var types = new ColumnTypes(settings, _warnings);

@@ -108,7 +108,7 @@ internal sealed class ChangeStream(
                     break;
                 case RelationMessage relation:
                     _tables[relation.RelationId] = await catalog.DescribeAsync(relation, cancellation);
-                    if (settings.SyncsTables)
+                    if (settings.SyncsTables && _tables[relation.RelationId] is not null)
                     {
                         incremental.RequestListing();
                     }
