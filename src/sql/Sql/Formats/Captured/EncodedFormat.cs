@@ -5,7 +5,7 @@ namespace Milena.Sql.Formats;
 /// <summary>Applies <see cref="Encodings"/> to the numbers and bytes that another format reads and writes.</summary>
 internal sealed class EncodedFormat : RowFormat
 {
-    private static readonly ReadRules Rules = new(IsKey: false, IsCaptured: true);
+    private static readonly ReadRules Rules = new(IsKey: false);
 
     private readonly RowFormat _stored;
     private readonly Func<object, object?> _decode;

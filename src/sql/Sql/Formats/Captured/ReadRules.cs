@@ -7,19 +7,12 @@ namespace Milena.Sql.Formats;
 /// Whether keys are read. A key is not read from a wider type: its bytes have changed with its schema, so a table would
 /// have the row twice.
 /// </param>
-/// <param name="IsCaptured">
-/// Whether a CDC source wrote the records. A decimal with more places than its column is then rejected, and otherwise
-/// rounded.
-/// </param>
-internal sealed record ReadRules(bool IsKey, bool IsCaptured)
+internal sealed record ReadRules(bool IsKey)
 {
     /// <summary>Creates the conversion from the values of a schema to the type of a row or column.</summary>
     /// <exception cref="FormatException">There is no conversion between the types.</exception>
-    public static Func<object, object?> CreateConverter(DataType schema, SqlType to, bool isKey)
-    {
-        var isCaptured = schema.Name?.Split('.')[^1] is "Value" or "Envelope";
-        return Conversion.Find(SqlForm.ToLogicalType(schema), to, new ReadRules(isKey, isCaptured));
-    }
+    public static Func<object, object?> CreateConverter(DataType schema, SqlType to, bool isKey) =>
+        Conversion.Find(SqlForm.ToLogicalType(schema), to, new ReadRules(isKey));
 
     public static bool IsExactNumber(SqlType type) =>
         type is DecimalType || type == SqlType.Integer || type == SqlType.Bigint;
@@ -107,7 +100,7 @@ internal sealed record ReadRules(bool IsKey, bool IsCaptured)
             return false;
         }
 
-        var isRounded = from is DecimalType && to is DecimalType && !IsCaptured;
+        var isRounded = from is DecimalType && to is DecimalType;
         var isWidened = from == SqlType.Integer && to == SqlType.Bigint;
         return !isRounded && !isWidened;
     }
