@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
 using System.Text.Json;
 using Milena.Schemas;
 using Milena.Sql.Formats;
@@ -8,19 +9,29 @@ namespace Milena.Sql.Postgres.Captured;
 
 /// <summary>Reads the keys of a captured table, with one column for each field.</summary>
 /// <remarks>
-/// A key with other fields than the declared ones is rejected, and so is one whose own schema has other types. Such a
-/// key has new bytes, so the table would have its row twice.
+/// A key with other fields than the declared ones is rejected, and so is one with another schema or converter. Such a
+/// key has new bytes. Readers that compare bytes would have its row twice, and in those that compare values, the
+/// tombstone of the old bytes would delete the new row.
 /// </remarks>
 /// <param name="columns">With their exact types.</param>
-/// <param name="declared">The schema of the keys when the table was created. Plain JSON is read with it.</param>
+/// <param name="declared">
+/// The schema of the keys when the table was created, named by <see cref="NamePrefix"/>. Plain JSON is read with it.
+/// </param>
 internal sealed class CapturedKeyFormat(
     IReadOnlyList<Column> columns, DataType declared, ISchemaRegistry? registry, bool isExact) : RowFormat(columns)
 {
     public const string KeyChanged = "the database's table had another primary key when it was written";
 
+    private const string FormChanged = "its key has another schema or converter than when this table was created";
+
     private readonly TypedRecords _records = new(registry);
     private readonly SchemaCodec _plainJson = SchemaCodec.ForJson(declared);
     private readonly ConditionalWeakTable<DataType, CapturedField[]> _fieldsBySchema = [];
+
+    /// <summary>Identifies the bytes that hold or name the schema of a key.</summary>
+    /// <returns>Null for plain JSON, which has none.</returns>
+    public static string? NamePrefix(ReadOnlySpan<byte> prefix) =>
+        prefix.IsEmpty ? null : Convert.ToHexString(SHA256.HashData(prefix), 0, length: 8);
 
     /// <summary>The names of the fields of a key in plain JSON.</summary>
     /// <exception cref="ChangeException">The key is no JSON object.</exception>
@@ -46,7 +57,12 @@ internal sealed class CapturedKeyFormat(
         var key = _records.TryRead(bytes) ?? ReadPlainJson(bytes);
         if (!_fieldsBySchema.TryGetValue(key.Schema, out var fields))
         {
-            fields = PlanFields(key.Schema);
+            if (NamePrefix(bytes[..key.PrefixLength]) != declared.Name)
+            {
+                throw new ChangeException(FormChanged);
+            }
+
+            fields = [.. Columns.Select(column => new CapturedField(key.Schema, column, isExact))];
             _fieldsBySchema.AddOrUpdate(key.Schema, fields);
         }
 
@@ -61,18 +77,6 @@ internal sealed class CapturedKeyFormat(
             throw new ChangeException(KeyChanged);
         }
 
-        return new TypedValue(declared, _plainJson.Read(bytes));
-    }
-
-    private CapturedField[] PlanFields(DataType schema)
-    {
-        var actual = schema.Fields.Select(
-            field => new Column(PostgresViews.ToStoredName(field.Name), CapturedTypes.GetColumnType(field.Type)));
-        if (!ReferenceEquals(schema, declared) && !actual.SequenceEqual(Columns))
-        {
-            throw new ChangeException(KeyChanged);
-        }
-
-        return [.. Columns.Select(column => new CapturedField(schema, column, isExact))];
+        return new TypedValue(declared, _plainJson.Read(bytes), PrefixLength: 0);
     }
 }

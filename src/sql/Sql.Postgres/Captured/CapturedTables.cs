@@ -132,7 +132,8 @@ internal static class CapturedTables
         {
             var reader = new TypedRecords(registry);
             var envelope = ChangeEnvelope.Of(ChangeEnvelope.Read(reader, change.Value).Schema);
-            var keyNames = reader.TryRead(change.Key)?.Schema.Fields.Select(field => field.Name)
+            var typedKey = reader.TryRead(change.Key);
+            var keyNames = typedKey?.Schema.Fields.Select(field => field.Name)
                 ?? CapturedKeyFormat.ListPlainFields(change.Key);
             List<DataField> keyFields = [.. keyNames.Select(name => FindKeyField(envelope, name))];
             if (keyFields.Count == 0)
@@ -140,7 +141,8 @@ internal static class CapturedTables
                 throw new ChangeException("its key has no fields");
             }
 
-            return (envelope, new DataType(DataKind.Struct) { Fields = keyFields });
+            var name = CapturedKeyFormat.NamePrefix(change.Key.AsSpan(0, typedKey?.PrefixLength ?? 0));
+            return (envelope, new DataType(DataKind.Struct) { Name = name, Fields = keyFields });
         }
         catch (Exception e) when (e is FormatException or RegistryException)
         {
@@ -219,7 +221,8 @@ internal static class CapturedTables
         if (!isSynced || !host.TryCompactTopic(topic))
         {
             warnings.Add(
-                $"Rows that do not change vanish with the retention of {topic}. Set its cleanup.policy to compact.");
+                $"Rows that do not change vanish with the retention of {topic}. To keep them, run: "
+                    + $"milena topic alter {topic} --set cleanup.policy=compact");
         }
 
         return warnings;

@@ -5,7 +5,8 @@ namespace Milena.Sql.Formats;
 
 /// <summary>A value with the schema that it was written with.</summary>
 /// <param name="Schema">The same object for records that follow each other with the same schema.</param>
-internal readonly record struct TypedValue(DataType Schema, object? Value);
+/// <param name="PrefixLength">The number of bytes before the value, which hold or name the schema.</param>
+internal readonly record struct TypedValue(DataType Schema, object? Value, int PrefixLength);
 
 /// <summary>
 /// Reads <c>{"schema":{…},"payload":…}</c>, as Connect's <c>JsonConverter</c> writes it with schemas. Thread-safe.
@@ -34,7 +35,8 @@ internal sealed class JsonWithSchema
             return null;
         }
 
-        return new TypedValue(schema.Codec.Schema, schema.Codec.Read(bytes[schema.Prefix.Length..^1]));
+        var payload = schema.Codec.Read(bytes[schema.Prefix.Length..^1]);
+        return new TypedValue(schema.Codec.Schema, payload, schema.Prefix.Length);
     }
 
     /// <summary>Comparing bytes is much faster than parsing a schema, which is most of a record.</summary>

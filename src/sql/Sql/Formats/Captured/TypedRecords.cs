@@ -31,7 +31,7 @@ internal sealed class TypedRecords(ISchemaRegistry? registry)
             data = rules.Run(data.ToArray(), []).Span;
         }
 
-        return new TypedValue(codec.Schema, codec.Read(data));
+        return new TypedValue(codec.Schema, codec.Read(data), frameLength);
     }
 
     private static (SchemaCodec, DataRules?) FetchSchema((int? Id, Guid? Guid) name, ISchemaRegistry schemas)
