@@ -4,6 +4,7 @@ using Milena.Data.Modules;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Host.Remote;
+using Milena.Metadata.Releases;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Postgres;
 using Milena.Streams;
@@ -129,6 +130,8 @@ internal sealed class SqlService(
         ObserveTopicSettings = ObserveTopicSettings,
         ReportsTopicSettings = Node.Broker is not null,
         RequireRelease = (level, use) => Node.Broker?.Releases.Require(level, use),
+        HasNodesBelow = level =>
+            Node.Broker is { } broker && ReleaseFeatures.GetLowestBrokerLevel(broker.Metadata.Current) < level,
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
         OpenDisk = openDisk,

@@ -165,6 +165,9 @@ public sealed record SqlOptions
     /// </summary>
     public Action<short, string> RequireRelease { get; init; } = (_, _) => { };
 
+    /// <summary>Whether the cluster has nodes below one of <see cref="Model.ReleaseLevels"/>.</summary>
+    public Func<short, bool> HasNodesBelow { get; init; } = _ => false;
+
     /// <summary>
     /// Given a consumer group, returns the reason why the cluster currently cannot report its members; null if there is
     /// no problem.

@@ -46,6 +46,8 @@ internal sealed partial class ClusterHost(
 
     public ISchemaRegistry Schemas => schemas;
 
+    public bool HasNodesWithoutEncodings => options.HasNodesBelow(ReleaseLevels.Release05);
+
     public TopicWriters Writers => _writers;
 
     /// <summary>The persistent queries on this node, by query ID.</summary>

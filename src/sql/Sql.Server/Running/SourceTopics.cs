@@ -16,7 +16,8 @@ internal sealed class SourceTopics(MilenaClient client)
     /// <summary>The factor by which a sample looks further back while it finds only tombstones and markers.</summary>
     private const int LookBackFactor = 16;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    /// <summary>The node's other statements wait meanwhile.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private static readonly ConsumerOptions Options =
         QueryOptions.Reading with { MaxPartitionBytes = 64 << 10, MaxWait = TimeSpan.FromMilliseconds(20) };

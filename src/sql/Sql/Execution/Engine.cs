@@ -263,8 +263,9 @@ internal sealed class Engine(
             return postgres.PrepareCapturedTable(create, catalog, topicCreator);
         }
 
+        var replaced = catalog.Sources.GetValueOrDefault(create.Name);
         var change = SourceCreation.Prepare(
-            ViewCreation.CheckDoesNotWriteToViewTopic(create, catalog), settings, topicCreator, isReplayed);
+            ViewCreation.CheckDoesNotWriteToViewTopic(create, catalog), settings, topicCreator, isReplayed, replaced);
         return Replacement.Check(catalog, change);
     }
 

@@ -26,8 +26,10 @@ internal static class SourceCreation
     /// Whether the statement is replayed from ksqlDB. Its schemas are then already registered, and an unavailable
     /// registry must not prevent creating the source.
     /// </param>
+    /// <param name="replaced">The source that has the name so far; null for none.</param>
     /// <exception cref="SqlException">The statement is invalid.</exception>
-    public static AddSource Prepare(CreateSource create, SqlSettings settings, IStreamHost host, bool isOld = false)
+    public static AddSource Prepare(
+        CreateSource create, SqlSettings settings, IStreamHost host, bool isOld, Source? replaced)
     {
         var schemaIds = new Dictionary<string, object?>();
         if (isOld && create.Columns.Count > 0)
@@ -92,7 +94,7 @@ internal static class SourceCreation
         source.Validate();
         // Called only to validate the TIMESTAMP column.
         RowTime.Of(source);
-        var encodings = new SourceEncodings(source, properties, host);
+        var encodings = new SourceEncodings(source, replaced, properties, host);
         // A replayed statement must mean the same on every node, whatever its topic holds by now.
         source = isOld ? source : encodings.Apply();
         CreateTopicIfMissing(source, properties, host);

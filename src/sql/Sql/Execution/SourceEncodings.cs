@@ -1,4 +1,3 @@
-using Milena.Schemas;
 using Milena.Sql.Formats;
 using Milena.Sql.PullQueries;
 
@@ -6,30 +5,36 @@ namespace Milena.Sql.Execution;
 
 /// <summary>
 /// Gives a new stream or table the <see cref="Encodings"/> that its statement names, or else those that the records of
-/// its topic suggest.
+/// a captured topic suggest. Other topics are not read, and no failure to read fails the statement.
 /// </summary>
 /// <param name="source">The source without encodings.</param>
-internal sealed class SourceEncodings(Source source, SourceProperties properties, IStreamHost host)
+/// <param name="replaced">The source that it replaces; null for none. Its columns keep their encodings.</param>
+internal sealed class SourceEncodings(Source source, Source? replaced, SourceProperties properties, IStreamHost host)
 {
     private const string CapturedTableHint = "FORMAT='CDC' reads a captured table without guesses.";
 
     private readonly Lazy<TopicSample> _sample = new(() => host.SampleTopic(source.Topic));
     private readonly List<string> _warnings = [];
-    private readonly List<string> _undecidedTimes = [];
 
     /// <summary>What the user must check, one line for each fact; null if there is nothing.</summary>
     public string? Warning => _warnings.Count == 0 ? null : string.Join('\n', _warnings);
 
+    /// <summary>Whether the topic is named PREFIX.SCHEMA.TABLE, or the columns are those of a change.</summary>
+    private bool LooksCaptured =>
+        source.Topic.Count(letter => letter == '.') >= 2
+        || source.Values.Any(column => column is { Name: "AFTER" or "after", Type: StructType });
+
     /// <exception cref="SqlException">The statement names an encoding that its column cannot have.</exception>
     public Source Apply()
     {
-        var keyEncodings = Choose(
-            "KEY", source.KeyFormat, source.Keys, record => record.Key,
+        var key = new RecordPart(
+            "KEY_ENCODINGS", source.KeyFormat, source.Keys, record => record.Key,
             columns => (source with { Keys = columns }).CreateKeyFormat());
-        var valueEncodings = Choose(
-            "VALUE", source.ValueFormat, source.Values, record => record.Value,
+        var value = new RecordPart(
+            "VALUE_ENCODINGS", source.ValueFormat, source.Values, record => record.Value,
             columns => (source with { Values = columns }).CreateValueFormat());
-        WarnOfUndecidedTimes();
+        var keyEncodings = ChooseEncodings(key, replaced?.KeySchema.Encodings);
+        var valueEncodings = ChooseEncodings(value, replaced?.ValueSchema.Encodings);
         return source with
         {
             KeySchema = source.KeySchema with { Encodings = keyEncodings.Count > 0 ? keyEncodings : null },
@@ -37,69 +42,107 @@ internal sealed class SourceEncodings(Source source, SourceProperties properties
         };
     }
 
-    private Dictionary<string, string> Choose(
-        string part,
-        string format,
-        IReadOnlyList<Column> columns,
-        Func<StoredRecord, byte[]?> getBytes,
-        Func<IReadOnlyList<Column>, RowFormat> createFormat)
+    /// <remarks>A replacement that changes the type of a column is refused later.</remarks>
+    private static Dictionary<string, string> KeepEncodings(
+        IReadOnlyList<Column> columns, IReadOnlyDictionary<string, string>? earlier)
     {
-        var property = $"{part}_ENCODINGS";
-        if (properties.Given.GetValueOrDefault(property) is { } given)
+        var kept = new Dictionary<string, string>();
+        foreach (var leaf in Encodings.ListLeaves(columns))
         {
-            return Encodings.Parse($"{given}", columns);
+            var encoding = earlier?.GetValueOrDefault(leaf.Name);
+            if (encoding is not null && Encodings.FindLogicalType(encoding, leaf.Type) is not null)
+            {
+                kept[leaf.Name] = encoding;
+            }
         }
 
-        var guess = new EncodingGuess(format, columns);
-        if (guess.Candidates.Count == 0 || source.Window is not null)
+        return kept;
+    }
+
+    private Dictionary<string, string> ChooseEncodings(RecordPart part, IReadOnlyDictionary<string, string>? earlier)
+    {
+        if (properties.Given.GetValueOrDefault(part.Property) is { } given)
         {
-            return [];
+            return Encodings.Parse($"{given}", part.Columns);
         }
 
-        try
+        var kept = KeepEncodings(part.Columns, earlier);
+        var guess = new EncodingGuess(part.Format, part.Columns);
+        if (!LooksCaptured || guess.Candidates.Count == 0 || source.Window is not null)
         {
-            guess.Learn(_sample.Value.Records.Select(getBytes).OfType<byte[]>(), createFormat);
-        }
-        catch (RegistryException e)
-        {
-            throw new SqlException($"The schema of a record of {source.Topic} cannot be fetched: {e.Message}", e);
+            return kept;
         }
 
-        _undecidedTimes.AddRange(guess.UndecidedTimes);
-        var encodings = guess.GetEncodings();
-        if (encodings.Count > 0)
+        var failure = LearnFromSample(guess, part);
+        WarnOfUndecidedTimes([.. guess.UndecidedTimes.Except(kept.Keys)], part, failure);
+        WarnOfMixedColumns([.. guess.MixedPaths]);
+        var guessed = guess.GetEncodings().ExceptBy(kept.Keys, entry => entry.Key).ToDictionary();
+        if (guessed.Count == 0)
+        {
+            return kept;
+        }
+
+        var encodings = kept.Concat(guessed).ToDictionary();
+        var property = $"{part.Property}='{Encodings.Format(encodings)}'";
+        if (host.HasNodesWithoutEncodings)
         {
             _warnings.Add(
-                $"The records of {source.Topic} do not state units and scales, so {source.Name} assumes "
-                    + $"{property}='{Encodings.Format(encodings)}'. Values are wrong if the database has another "
-                    + $"scale, or changes a scale or precision later. {CapturedTableHint}");
+                $"{source.Name} misreads the records of {source.Topic}, which seem to need {property}. Nodes of "
+                    + "release 0.4.0 would wait at that. Upgrade them, and then create it again.");
+            return kept;
         }
 
+        _warnings.Add(
+            $"The records of {source.Topic} do not state units and scales, so {source.Name} assumes {property}. "
+                + "Values are wrong if the database has another scale, or changes a scale or precision later. "
+                + CapturedTableHint);
         return encodings;
     }
 
-    /// <summary>
-    /// Most new streams have an empty topic and mean milliseconds, so only topics that look captured get this warning.
-    /// </summary>
-    private void WarnOfUndecidedTimes()
+    /// <returns>Why records could not be read; null if nothing failed.</returns>
+    private string? LearnFromSample(EncodingGuess guess, RecordPart part)
     {
-        if (_undecidedTimes.Count == 0)
+        try
         {
-            return;
+            guess.Learn(_sample.Value.Records.Select(part.GetBytes).OfType<byte[]>(), part.CreateFormat);
+            return _sample.Value.Failure;
         }
+        catch (Exception e) when (FailureClassifier.MayRecordBeValid(e))
+        {
+            return e.Message;
+        }
+    }
 
-        var isNamedLikeCapturedTopic = source.Topic.Count(letter => letter == '.') >= 2;
-        var hasOtherEncodings = _warnings.Count > 0;
-        var failure = _sample.Value.Failure;
-        if (!isNamedLikeCapturedTopic && !hasOtherEncodings && failure is null)
+    private void WarnOfUndecidedTimes(List<string> paths, RecordPart part, string? failure)
+    {
+        if (paths.Count == 0)
         {
             return;
         }
 
         var cause = failure is null ? "show" : $"could be read ({failure.TrimEnd('.')}) to find";
         _warnings.Add(
-            $"No records of {source.Topic} {cause} the unit of {string.Join(", ", _undecidedTimes)}, so numbers are "
-                + "read as milliseconds. CDC sources mostly write microseconds: if so, name them in VALUE_ENCODINGS "
-                + "or KEY_ENCODINGS.");
+            $"No records of {source.Topic} {cause} the unit of {string.Join(", ", paths)}, so numbers are read as "
+                + $"milliseconds. CDC sources mostly write microseconds: if so, name them in {part.Property}.");
     }
+
+    private void WarnOfMixedColumns(List<string> paths)
+    {
+        if (paths.Count > 0)
+        {
+            _warnings.Add(
+                $"The records of {source.Topic} have different units or forms in {string.Join(", ", paths)}, so some "
+                    + $"values are wrong or dropped. {CapturedTableHint}");
+        }
+    }
+
+    /// <summary>The key or the value.</summary>
+    /// <param name="Property">The property of WITH that names its encodings.</param>
+    /// <param name="CreateFormat">Creates its format for other columns.</param>
+    private sealed record RecordPart(
+        string Property,
+        string Format,
+        IReadOnlyList<Column> Columns,
+        Func<StoredRecord, byte[]?> GetBytes,
+        Func<IReadOnlyList<Column>, RowFormat> CreateFormat);
 }

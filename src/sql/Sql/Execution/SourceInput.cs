@@ -53,8 +53,9 @@ internal sealed class SourceInput : Input
         Scope = new Scope([.. keys, .. values, .. pseudocolumns, .. bounds]);
         Keys = [.. source.Keys.Select(column => new[] { new ColumnReference(alias, column.Name) })];
         // Keys that begin with a schema id may be equal and still differ in their bytes, so the topic's partitioning
-        // cannot be relied on.
-        Partitioning = RowFormat.HasSchemas(source.KeyFormat) ? null : source;
+        // cannot be relied on. The same holds for keys that only one side of a join encodes.
+        var hasOwnKeyBytes = RowFormat.HasSchemas(source.KeyFormat) || source.KeySchema.Encodings is not null;
+        Partitioning = hasOwnKeyBytes ? null : source;
     }
 
     public string Alias { get; }

@@ -7,7 +7,8 @@ namespace Milena.Sql.Formats;
 /// <summary>Finds the <see cref="Encodings"/> of columns from a sample of keys or values in JSON or Protobuf.</summary>
 /// <remarks>
 /// The guess is made once for each column, and not for each value, because 1975 in microseconds is also a date in
-/// milliseconds. Each value that has only one sensible reading votes for it.
+/// milliseconds. Each value that has only one sensible reading votes for it. A guess never spoils a value that the
+/// format reads by itself, so one such value outvotes all others.
 /// </remarks>
 internal sealed class EncodingGuess
 {
@@ -41,9 +42,14 @@ internal sealed class EncodingGuess
         .Where(leaf => leaf.Type is not DecimalType && !_votesByPath.ContainsKey(leaf.Name))
         .Select(leaf => leaf.Name);
 
+    /// <summary>The paths whose values have voted for different encodings.</summary>
+    public IEnumerable<string> MixedPaths => Candidates
+        .Where(leaf => leaf.Type != SqlType.Time && _votesByPath.GetValueOrDefault(leaf.Name)?.Count > 1)
+        .Select(leaf => leaf.Name);
+
     /// <summary>The encodings that have won, by path.</summary>
-    public Dictionary<string, string> GetEncodings() => _votesByPath
-        .Select(entry => KeyValuePair.Create(entry.Key, entry.Value.MaxBy(votes => votes.Value).Key))
+    public Dictionary<string, string> GetEncodings() => Candidates
+        .Select(leaf => KeyValuePair.Create(leaf.Name, FindWinner(leaf)))
         .Where(entry => entry.Value != Plain)
         .ToDictionary();
 
@@ -91,7 +97,7 @@ internal sealed class EncodingGuess
         var isNumber = double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number);
         if (type is DecimalType digits)
         {
-            return isNumber ? Plain : FindBase64Vote(text, digits);
+            return isNumber ? FindNumberVote(text) : FindBase64Vote(text, digits);
         }
 
         if (!isNumber)
@@ -102,12 +108,15 @@ internal sealed class EncodingGuess
         return type == SqlType.Time ? FindTimeVote(number) : FindTimestampVote(Math.Abs(number));
     }
 
-    /// <summary>Words such as "none" are Base64 too, but are rarely numbers that fit the column.</summary>
+    /// <summary>A number such as 1234 is Base64 too.</summary>
+    private static string? FindNumberVote(string text) => Base64.IsValid(text) ? null : Plain;
+
+    /// <summary>Words such as "None" and "NULL" are Base64 too, but more often stand for a missing number.</summary>
     private static string? FindBase64Vote(string text, DecimalType type)
     {
         // A byte holds more than two digits, and takes less than two characters.
         var mayFit = text.Length <= type.Precision + 4;
-        var isWord = text.All(char.IsAsciiLetterLower);
+        var isWord = text.Skip(1).All(char.IsAsciiLetterLower) || text.All(char.IsAsciiLetterUpper);
         return mayFit && !isWord && Base64.IsValid(text) ? Encodings.FormatBase64(type.Scale) : null;
     }
 
@@ -127,6 +136,22 @@ internal sealed class EncodingGuess
         >= MinMicros * 1000 and <= MaxMicros * 1000 => Encodings.Nanoseconds,
         _ => null,
     };
+
+    private string FindWinner(Column leaf)
+    {
+        if (!_votesByPath.TryGetValue(leaf.Name, out var votes))
+        {
+            return Plain;
+        }
+
+        // A time soon after midnight is small in every unit, so its vote is not certain.
+        if (leaf.Type != SqlType.Time && votes.ContainsKey(Plain))
+        {
+            return Plain;
+        }
+
+        return votes.OrderBy(vote => vote.Key != Plain).MaxBy(vote => vote.Value).Key;
+    }
 
     private bool MayBeEncoded(SqlType type) =>
         type == SqlType.Timestamp || type == SqlType.Time || (_isJson && type is DecimalType);
@@ -166,8 +191,7 @@ internal sealed class EncodingGuess
     {
         if (!_votesByPath.TryGetValue(path, out var votes))
         {
-            // The plain reading is first, so it wins a tie.
-            votes = new Dictionary<string, int> { [Plain] = 0 };
+            votes = [];
             _votesByPath[path] = votes;
         }
 
