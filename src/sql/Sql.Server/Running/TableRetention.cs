@@ -34,7 +34,8 @@ internal static class TableRetention
 
     private static IEnumerable<Source> ListSources(Change change) => change switch
     {
-        AddSource add => [add.Source],
+        // A captured table has a warning of its own, because its statement tries to compact the topic.
+        AddSource { Source.IsCaptured: false } add => [add.Source],
         AddQuery { PlannedView: { } planned } => planned.View.Sources,
         AddQuery { Planned: { } planned } => planned.From.Sources,
         _ => [],
