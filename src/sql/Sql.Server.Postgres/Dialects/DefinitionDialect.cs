@@ -148,7 +148,7 @@ internal sealed class DefinitionDialect(ClientSession session)
             return table;
         }
 
-        var format = _engine.Find(create.Query.From.Name).ValueFormat;
+        var format = Formats.RowFormat.GetInherited(_engine.Find(create.Query.From.Name).ValueFormat);
         return format == "JSON" ? table : TableOptions.Add(table, "VALUE_FORMAT", format);
     }
 
