@@ -119,6 +119,12 @@ internal static class RowInsertion
             sink.CheckHasNoConstraints("INSERT");
         }
 
+        if (sink.IsCaptured)
+        {
+            throw SqlError.Of(
+                SqlError.WrongObjectType, $"{sink.Name} is a captured table, which only its connector writes.");
+        }
+
         if (sink.IsReadOnly)
         {
             var kind = sink.IsTable ? "table" : "stream";
