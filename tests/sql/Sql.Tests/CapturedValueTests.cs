@@ -47,6 +47,14 @@ public sealed class CapturedValueTests
         Assert.Equal("V", Assert.Throws<FieldException>(() => Read(stored, name, value, column)).Field);
 
     [Fact]
+    public void A_decimal_with_more_places_than_its_declared_column_is_rounded()
+    {
+        var format = CreateFormat([new("V", new DecimalType(8, 1))], new SchemaSettings());
+
+        Assert.Equal(12.3m, format.Read(CreateRecord("bytes", Digits, "\"BNI=\""))[0]);
+    }
+
+    [Fact]
     public void A_widened_key_is_rejected_because_its_row_would_be_doubled() =>
         Assert.Throws<FieldException>(() => Read("int64", "", "7", "INT", isKey: true));
 
@@ -57,9 +65,10 @@ public sealed class CapturedValueTests
     [InlineData("TIMESTAMP", "253402300800000, 9223372036854775807", "")]
     [InlineData("TIME", "37230400000", "V microseconds")]
     [InlineData("DECIMAL", "\"BNI=\", \"BQ==\", \"1234\"", "V base64(2)")]
-    [InlineData("DECIMAL", "\"none\"", "")]
-    [InlineData("DECIMAL", "12.34, \"BNI=\"", "")]
-    public void The_encoding_of_a_column_is_that_of_most_values(string column, string values, string expected)
+    [InlineData("TIMESTAMP", "1772359200000, 1772359200000000, 1772359200000000", "")]
+    [InlineData("DECIMAL", "\"none\", \"None\", \"NULL\"", "")]
+    [InlineData("DECIMAL", "12.34, \"BNI=\", \"BNI=\"", "")]
+    public void A_guess_spoils_no_value_that_is_readable_without_it(string column, string values, string expected)
     {
         var guess = new EncodingGuess("JSON", [new Column("V", FindType(column))]);
 

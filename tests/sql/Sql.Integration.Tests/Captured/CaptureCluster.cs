@@ -33,6 +33,8 @@ internal sealed class CaptureCluster : IDisposable
 
     public SqlConnection Sql { get; }
 
+    public string BootstrapServer => _members[0].Process.Address;
+
     /// <summary>Kills a node and starts it again.</summary>
     public void Restart(Random random)
     {
@@ -77,10 +79,13 @@ internal sealed class CaptureCluster : IDisposable
         }
         catch (TimeoutException e)
         {
-            var status = await _http.GetStringAsync(GetUrl("connect", $"connectors/{connector}/status"));
-            throw new TimeoutException($"{e.Message}\n{status}", e);
+            throw new TimeoutException($"{e.Message}\n{await FetchStatusAsync(connector)}", e);
         }
     }
+
+    /// <summary>Waits until the JSON of a connector's status has a text, or no longer has it.</summary>
+    public Task WaitForStatusAsync(string connector, string text, bool isPresent = true) => Wait.UntilAsync(
+        () => FetchStatusAsync(connector), status => status.Contains(text, StringComparison.Ordinal) == isPresent);
 
     /// <summary>Posts a statement to ksqlDB's API, and returns the response.</summary>
     public async Task<string> PostAsync(string path, string statement)
@@ -104,6 +109,12 @@ internal sealed class CaptureCluster : IDisposable
     {
         _http.Dispose();
         _members.ForEach(member => member.Process.Dispose());
+    }
+
+    private async Task<string> FetchStatusAsync(string connector)
+    {
+        using var response = await _http.GetAsync(GetUrl("connect", $"connectors/{connector}/status"));
+        return await response.Content.ReadAsStringAsync();
     }
 
     private Uri GetUrl(string service, string path) => new($"http://127.0.0.1:{_members[0].Ports[service]}/{path}");
