@@ -153,22 +153,24 @@ internal sealed class ViewStatementParser : PgParser
         TryTake("INTERVAL");
         var sign = TryTake("-") ? "-" : "";
         var value = sign + (Current.Kind is TokenKind.Text or TokenKind.Integer ? Take().Text : ParseLabel());
-        if (name.Equals(ViewProperties.GracePeriod, StringComparison.OrdinalIgnoreCase))
+        var hasTimeout = name.Equals(ViewProperties.Idle, StringComparison.OrdinalIgnoreCase)
+            && !value.Equals("never", StringComparison.OrdinalIgnoreCase);
+        if (hasTimeout || name.Equals(ViewProperties.GracePeriod, StringComparison.OrdinalIgnoreCase))
         {
-            value = ConvertToKsqlDuration(value);
+            value = ConvertToKsqlDuration(name, value);
         }
 
         return new(name, value);
     }
 
     /// <summary>Converts interval text to the duration syntax of the ksqlDB dialect.</summary>
-    private string ConvertToKsqlDuration(string text)
+    private string ConvertToKsqlDuration(string name, string text)
     {
         var interval = Interval.Parse(text);
         if (interval.Months != 0 || interval.Span < 0)
         {
             throw CreateError(
-                SqlError.InvalidParameterValue, "grace_period must not be negative, and takes no months or years");
+                SqlError.InvalidParameterValue, $"{name} must not be negative, and takes no months or years");
         }
 
         var (days, micros) = Int128.DivRem(interval.Span, PgTimes.Day);

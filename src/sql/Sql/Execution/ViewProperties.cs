@@ -9,10 +9,10 @@ namespace Milena.Sql.Execution;
 internal sealed partial class ViewProperties
 {
     public const string GracePeriod = "GRACE_PERIOD";
+    public const string Idle = "IDLE_TIMEOUT";
     public const string TimeZone = "TIME_ZONE";
 
     private const string Parallel = "PARALLEL";
-    private const string Idle = "IDLE_TIMEOUT";
     private const string Retention = "RETENTION_MS";
     private const long MaxGraceMs = 36_500 * TimeSpan.MillisecondsPerDay;
 
