@@ -36,6 +36,8 @@ public sealed class SavedViewTests
         "CREATE TABLE cities AS SELECT COUNT(*) AS n, amount FROM (SELECT DISTINCT city, amount FROM sales) GROUP BY amount",
         "CREATE TABLE shops (city STRING PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='shops', FORMAT='JSON', PARTITIONS=2)",
         "CREATE MATERIALIZED VIEW staff AS SELECT sum(n) AS n FROM shops",
+        "CREATE MATERIALIZED VIEW daily WITH (grace_period = '1 s', idle_timeout = '7 s', parallel = true) AS "
+            + "SELECT window_start, count(*) AS n FROM tumble(sales, rowtime, '1 day') GROUP BY 1",
         "CREATE MATERIALIZED VIEW spread WITH (parallel = true) AS SELECT sum(n) AS n FROM shops",
     ];
 
