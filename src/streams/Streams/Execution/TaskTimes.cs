@@ -44,7 +44,7 @@ internal static class TaskTimes
             text.Append(' ').Append(FormatEntry(PartitionTime, partitionTimeMs));
         }
 
-        if (context.Note?.Entry is { Length: > 0 } note)
+        if (context.Note?.Entry is { Length: > 0 } note && IsFirstPartition(context, partition))
         {
             text.Append(' ').Append(note);
         }
@@ -52,8 +52,8 @@ internal static class TaskTimes
         var steps = context.StepTimes.GetTimesOtherThan(context.StreamTimeMs)
             .Select(step => FormatEntry(step.Key + StepSuffix, step.Value));
         var stores = context.EmittedUntilMs.Select(store => FormatEntry(store.Key + ClosedSuffix, store.Value));
-        var rows = context.RowTimes.ReachedMs.Where(step => step.Key.Partition == partition)
-            .Select(step => FormatEntry(step.Key.Store + RowsSuffix, step.Value));
+        var rows = context.RowTimes.ListReachedTimes(partition)
+            .Select(step => FormatEntry(step.Key + RowsSuffix, step.Value));
         var writers = context.Watermarks.All.SelectMany(FormatWriterTimes);
         foreach (var entry in steps.Concat(stores).Concat(rows).Concat(writers))
         {
@@ -119,6 +119,10 @@ internal static class TaskTimes
     public static long? ReadRowTime(string text, string store) => ParseEntries(text)
         .Where(entry => entry.Name == store + RowsSuffix)
         .Max(entry => (long?)entry.Value);
+
+    /// <summary>A single task may read a thousand partitions, and one copy of its note is enough.</summary>
+    private static bool IsFirstPartition(TaskContext context, int partition) =>
+        !context.Queues.Any(queue => queue.Partition.Partition < partition && queue.ProcessedEndOffset is not null);
 
     private static IEnumerable<string> FormatWriterTimes(Watermark watermark) =>
         watermark.WritersAhead.Select(

@@ -75,7 +75,7 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 
         StoreWatermarks();
         _announcedMs = _watermarkMs;
-        _context.RowTimes.ReachedMs[TimeKey] = _watermarkMs + graceMs;
+        _context.RowTimes.SetReachedTime(TimeKey, _watermarkMs + graceMs);
         Output.Advance(_watermarkMs);
         return true;
     }

@@ -201,7 +201,7 @@ internal sealed class RunningTask
             return false;
         }
 
-        var hasOtherEntries = Task.Context.Note?.Entry.Length > 0 || Task.Context.RowTimes.ReachedMs.Count > 0;
+        var hasOtherEntries = Task.Context.Note?.Entry.Length > 0 || Task.Context.RowTimes.HasReachedTimes;
         var ignoresMetadata = Marks is null && !hasOtherEntries && Task.GetQueue(partition).Watermark is null;
         return ignoresMetadata || lastCommit.Metadata == position.Metadata;
     }
