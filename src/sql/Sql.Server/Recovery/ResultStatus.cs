@@ -127,7 +127,12 @@ internal sealed class ResultStatus(
         foreach (var query in chain)
         {
             TimeSpan? timeout = waitsSince is { } since ? checkTimeout - Stopwatch.GetElapsedTime(since) : null;
-            warnings.AddCondition(writer.Sink, await health.CheckAsync(query, timeout, cancellation));
+            var condition = await health.CheckAsync(query, timeout, cancellation);
+            warnings.AddCondition(writer.Sink, condition);
+            if (LacksNeededOffsets(condition, chain))
+            {
+                warnings.AddIncompleteCut(writer.Sink, query);
+            }
         }
 
         if (waitsSince is not null && IsChecking(writer))
@@ -139,6 +144,19 @@ internal sealed class ResultStatus(
         {
             warnings.AddHeldStatement(writer.Sink);
         }
+    }
+
+    /// <summary>All readers need the offsets of the results. Only a view of several topics needs the rest.</summary>
+    private bool LacksNeededOffsets(QueryCondition condition, List<Plan> chain)
+    {
+        if (condition.Cut is not { IsComplete: false } cut)
+        {
+            return false;
+        }
+
+        var joiningViews = chain.Where(query => query.Sources.DistinctBy(source => source.Topic).Count() > 1);
+        return cut.FindEnds(condition.Query.Sink.Topic) is null
+            || joiningViews.Any(view => catalog.FindUpstream(view).Contains(condition.Query));
     }
 
     private async IAsyncEnumerable<T> GuardRowsAsync<T>(

@@ -1,12 +1,17 @@
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Running;
+using Milena.Streams;
 
 namespace Milena.Sql.Server.Status;
 
 /// <summary>What speaks against the results of one query.</summary>
 /// <param name="Staleness">Null if the results are current.</param>
 /// <param name="Drops">Null if the brokers do not tell.</param>
-internal sealed record QueryCondition(Plan Query, Staleness? Staleness, DropTotals? Drops, bool HasLeftoverRows);
+internal sealed record QueryCondition(Plan Query, Staleness? Staleness, DropTotals? Drops, bool HasLeftoverRows)
+{
+    /// <summary>Null if the query names no cuts, or the brokers do not tell.</summary>
+    public ResultCut? Cut { get; init; }
+}
 
 /// <summary>Judges queries by their commits, which show the work of all nodes, and by this node's instances.</summary>
 internal sealed class QueryHealth(
@@ -43,7 +48,7 @@ internal sealed class QueryHealth(
         }
 
         var hasLeftoverRows = instance?.Guard.FindLeftoverRows() is not null;
-        return new QueryCondition(query, staleness, commits?.Drops, hasLeftoverRows);
+        return new QueryCondition(query, staleness, commits?.Drops, hasLeftoverRows) { Cut = commits?.Cut };
     }
 
     /// <inheritdoc cref="QueryTracker.CountLagAsync"/>

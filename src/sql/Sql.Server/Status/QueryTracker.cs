@@ -10,7 +10,8 @@ namespace Milena.Sql.Server.Status;
 
 /// <summary>What the brokers know about a query's results.</summary>
 /// <param name="IsBehind">Whether records that have existed for some seconds are not processed.</param>
-internal sealed record CommitStatus(DropTotals Drops, bool IsBehind, bool LacksInput);
+/// <param name="Cut">The latest; null if the query names none.</param>
+internal sealed record CommitStatus(DropTotals Drops, ResultCut? Cut, bool IsBehind, bool LacksInput);
 
 /// <summary>Follows the commits of one query's group, and so the work of all nodes. Thread-safe.</summary>
 /// <remarks>Readers share one request to the group's coordinator. Without readers, there is none.</remarks>
@@ -24,6 +25,12 @@ internal sealed class QueryTracker(
     private static readonly TimeSpan CatchUpPollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long after its last reader a query's inputs are sampled at every opportunity.</summary>
+    private static readonly TimeSpan ReaderTimeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>Without readers, rare samples still let the first one learn of a lasting lag.</summary>
+    private static readonly TimeSpan IdleSampleInterval = TimeSpan.FromSeconds(15);
+
     private readonly Lock _lock = new();
 
     /// <summary>The oldest first. It keeps one sample that is older than the maximal lag.</summary>
@@ -31,6 +38,7 @@ internal sealed class QueryTracker(
     private readonly ConcurrentDictionary<TopicPartition, Probe> _probes = [];
     private InputEnds? _newest;
     private Check? _check;
+    private long? _readAt;
     private Task<bool>? _catchingUp;
 
     /// <summary>The query's sources and repartition topics.</summary>
@@ -40,6 +48,16 @@ internal sealed class QueryTracker(
             .SelectMany(source => source.Topics)
             .Select(topology.CreateTopicNames(group).ResolveTopic),
     ];
+
+    public bool IsSampleDue
+    {
+        get
+        {
+            using var _ = _lock.EnterScope();
+            var hasReaders = _readAt is { } readAt && Stopwatch.GetElapsedTime(readAt) < ReaderTimeout;
+            return hasReaders || _newest is null || _newest.Age >= IdleSampleInterval;
+        }
+    }
 
     public void AddSample(InputEnds sample)
     {
@@ -117,6 +135,7 @@ internal sealed class QueryTracker(
     private Check GetOrStartCheck(Plan query, bool isStrict)
     {
         using var _ = _lock.EnterScope();
+        _readAt = Stopwatch.GetTimestamp();
         if (_check is { } last && ReferenceEquals(last.Query, query))
         {
             var isRecent = Stopwatch.GetElapsedTime(last.StartedAt) < CacheTime;
@@ -141,15 +160,16 @@ internal sealed class QueryTracker(
         {
             var committed = await client.Admin.ListGroupOffsetsAsync(group, stopping);
             var drops = DropTotals.Read(committed, query);
+            var cut = topology.SingleTask is null ? null : ResultCut.FindLatest(committed.Values);
             if (due is null || newest is null)
             {
-                return new CommitStatus(drops, IsBehind: false, LacksInput: false);
+                return new CommitStatus(drops, cut, IsBehind: false, LacksInput: false);
             }
 
             var unread = await CountUnreadAsync(committed, due, newest, stopping);
             var lacksInput = query.Sources.Any(
                 source => due.Missing.Contains(source.Topic) && newest.Missing.Contains(source.Topic));
-            return new CommitStatus(drops, IsBehind: unread > 0, lacksInput);
+            return new CommitStatus(drops, cut, IsBehind: unread > 0, lacksInput);
         }
         catch (ClientException)
         {

@@ -33,6 +33,11 @@ internal sealed class ResultWarnings(UserPermissions rights)
         $"{read.Name} misplaced",
         $"The rows of {read.Name} may be wrong, because of its query or one that feeds it. {problem}");
 
+    public void AddIncompleteCut(Source read, Plan query) => AddOnce(
+        $"{read.Name} cut",
+        $"The rows of {read.Name} may show half of an update: {NameQuery(query.Sink.Topic != read.Topic)} reads too "
+            + "few partitions to commit the offsets of so many others.");
+
     public void AddCondition(Source read, QueryCondition condition)
     {
         var (query, staleness, drops, hasLeftoverRows) = condition;

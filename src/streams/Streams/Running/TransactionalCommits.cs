@@ -116,7 +116,8 @@ internal sealed class TransactionalCommits(
             await membership.EnsureMembershipAsync();
         }
 
-        await _transaction!.AddPositionsAsync(consumer, cuts?.AddTo(positions) ?? positions, CancellationToken.None);
+        var sent = cuts?.AddTo(positions, openTasks.SelectMany(running => running.GetOffsets())) ?? positions;
+        await _transaction!.AddPositionsAsync(consumer, sent, CancellationToken.None);
         await _transaction.CommitAsync(CancellationToken.None);
         timeouts.UncommittedWork = TimeSpan.Zero;
         if (positions.Count > 0)

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Milena.Client;
 using Milena.Model;
 
@@ -11,27 +10,40 @@ namespace Milena.Streams;
 /// </summary>
 /// <remarks>
 /// The markers of one transaction reach its partitions at different times, so the last stable offsets can show a part
-/// of a commit. Readers therefore stop at a cut. Each commit adds the latest cut to the metadata of one of its offsets:
+/// of a commit. Readers therefore stop at a cut. Each commit spreads the text of the latest cut over the metadata
+/// of as many offsets as it needs, as <see cref="CutFragment"/>s:
 /// <code>
-/// cut=NUMBER;TOPIC:OFFSET,OFFSET;TOPIC:OFFSET
+/// TOPIC:OFFSET,OFFSET;TOPIC:OFFSET;$
 /// </code>
-/// The result topic comes first, then the task's inputs, then their inputs. Topics that do not fit are left out.
+/// The result topic comes first, then the task's inputs, then their inputs.
 /// </remarks>
 /// <param name="Number">Grows with each cut. Cut 0 only says where the results began, and has no inputs.</param>
 /// <param name="Topics">The end offsets of each topic, indexed by partition.</param>
 internal sealed record ResultCut(long Number, IReadOnlyList<(string Topic, long[] Ends)> Topics)
 {
-    private const string Prefix = "cut=";
+    private const string EndMark = "$";
 
     /// <summary>Whether the results are complete for some input. False until the task has first caught up.</summary>
     public bool HasInputs => Number > 0;
 
+    /// <summary>False if the task has too few offsets to hold all topics, so that the last ones are missing.</summary>
+    public bool IsComplete { get; init; } = true;
+
     /// <returns>Null if no offset has a cut.</returns>
-    public static ResultCut? FindLatest(IEnumerable<CommittedOffset> offsets) => offsets
-        .SelectMany(offset => offset.Metadata.Split(' '))
-        .Where(entry => entry.StartsWith(Prefix, StringComparison.Ordinal))
-        .Select(entry => Parse(entry[Prefix.Length..]))
-        .MaxBy(cut => cut.Number);
+    public static ResultCut? FindLatest(IEnumerable<CommittedOffset> offsets)
+    {
+        var latest = offsets.Select(offset => CutFragment.Read(offset.Metadata))
+            .OfType<CutFragment>()
+            .GroupBy(fragment => fragment.Number)
+            .MaxBy(fragments => fragments.Key);
+        if (latest is null)
+        {
+            return null;
+        }
+
+        var entries = CutFragment.Join(latest).Split(';');
+        return new ResultCut(latest.Key, [.. entries[..^1].Select(ParseTopic)]) { IsComplete = entries[^1] == EndMark };
+    }
 
     /// <returns>Null if the cut does not cover the topic.</returns>
     public long[]? FindEnds(string topic) => Topics.FirstOrDefault(entry => entry.Topic == topic).Ends;
@@ -45,27 +57,23 @@ internal sealed record ResultCut(long Number, IReadOnlyList<(string Topic, long[
         && Topics.All(entry => other.FindEnds(entry.Topic)?.SequenceEqual(entry.Ends) == true);
 
     /// <summary>Writes the number even if no topic fits, so that readers do not stay at an earlier cut.</summary>
-    public CommittedOffset AddTo(CommittedOffset offset)
+    /// <returns>The first offsets, each with a fragment. They must be committed together.</returns>
+    public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> SpreadOver(
+        IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> offsets)
     {
-        var metadata = new StringBuilder(offset.Metadata).Append(CultureInfo.InvariantCulture, $" {Prefix}{Number}");
-        foreach (var (topic, ends) in Topics)
+        var topics = Topics.Select(entry => $"{entry.Topic}:{string.Join(',', entry.Ends)};");
+        var text = string.Concat(topics.Append(IsComplete ? EndMark : ""));
+        var start = 0;
+        foreach (var (partition, offset) in offsets)
         {
-            var entry = $";{topic}:{string.Join(',', ends)}";
-            if (metadata.Length + entry.Length > TaskTimes.MaxLength)
+            var fragment = CutFragment.Fit(Number, text, start, offset.Metadata);
+            yield return KeyValuePair.Create(partition, offset with { Metadata = fragment.AppendTo(offset.Metadata) });
+            start += fragment.Text.Length;
+            if (start == text.Length)
             {
-                break;
+                yield break;
             }
-
-            metadata.Append(entry);
         }
-
-        return offset with { Metadata = metadata.ToString() };
-    }
-
-    private static ResultCut Parse(string text)
-    {
-        var entries = text.Split(';');
-        return new ResultCut(ParseNumber(entries[0]), [.. entries.Skip(1).Select(ParseTopic)]);
     }
 
     private static (string Topic, long[] Ends) ParseTopic(string text)

@@ -73,13 +73,17 @@ internal sealed class TaskCuts
         return true;
     }
 
-    /// <summary>Adds the latest cut to one offset, because a commit may overwrite the offset that had it.</summary>
-    public Dictionary<TopicPartition, CommittedOffset> AddTo(Dictionary<TopicPartition, CommittedOffset> positions)
+    /// <summary>Adds the latest cut to a commit, which may overwrite the offsets that had it.</summary>
+    /// <param name="all">All offsets of the task. A long cut takes unchanged ones into the commit.</param>
+    public Dictionary<TopicPartition, CommittedOffset> AddTo(
+        Dictionary<TopicPartition, CommittedOffset> positions,
+        IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> all)
     {
         var marked = positions.ToDictionary();
-        foreach (var (partition, offset) in positions.Take(1))
+        var unchanged = all.Where(offset => !positions.ContainsKey(offset.Key));
+        foreach (var (partition, offset) in _latest!.SpreadOver(positions.Concat(unchanged)))
         {
-            marked[partition] = _latest!.AddTo(offset);
+            marked[partition] = offset;
         }
 
         return marked;
