@@ -21,7 +21,8 @@ internal sealed partial class FailureNotices(
     ILogger logger)
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan DiscoveryInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MinDiscoveryInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxDiscoveryInterval = TimeSpan.FromMinutes(1);
 
     private readonly ConcurrentDictionary<string, (Plan Query, long ReceivedAt)> _notices = [];
 
@@ -56,14 +57,20 @@ internal sealed partial class FailureNotices(
 
     private async Task FindRecipientsAsync(CancellationToken stopping)
     {
+        var interval = MinDiscoveryInterval;
         while (true)
         {
             await catalog.WhenAsync(() => catalog.Queries.Count > 0, stopping);
-            await Task.Delay(DiscoveryInterval, stopping);
+            await Task.Delay(interval, stopping);
             var members = await others.ListMembersAsync(catalog.Queries, stopping);
-            if (members.Count > 0)
+            if (members.Count > 0 && !members.ToHashSet().SetEquals(_recipients))
             {
                 _recipients = members;
+                interval = MinDiscoveryInterval;
+            }
+            else
+            {
+                interval = TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, MaxDiscoveryInterval.Ticks));
             }
         }
     }

@@ -60,7 +60,13 @@ internal sealed partial class QueryTrackers(
                 continue;
             }
 
+            // One request serves all trackers, so they stay due together.
             var trackers = queries.Select(GetTracker).ToList();
+            if (!trackers.Exists(tracker => tracker.IsSampleDue))
+            {
+                continue;
+            }
+
             var topics = trackers.SelectMany(tracker => tracker.Topics);
             var sample = await InputEnds.FetchAsync(client.Admin, topics, stopping);
             trackers.ForEach(tracker => tracker.AddSample(sample));

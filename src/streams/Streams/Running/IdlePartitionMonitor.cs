@@ -13,7 +13,7 @@ namespace Milena.Streams;
 internal sealed class IdlePartitionMonitor(ApplicationSetup setup, Func<IEnumerable<TaskContext>> tasks)
 {
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>Each partition's committed offset, and when it was first seen.</summary>
     private readonly Dictionary<TopicPartition, (long Offset, long SeenAt)> _positions = [];
@@ -51,6 +51,11 @@ internal sealed class IdlePartitionMonitor(ApplicationSetup setup, Func<IEnumera
         while (true)
         {
             await Task.Delay(interval, setup.Options.Time, stopping);
+            if (!tasks().Any())
+            {
+                continue;
+            }
+
             var committed = await setup.Client.Admin.ListGroupOffsetsAsync(setup.ApplicationId, stopping);
 
             // The ends include open transactions, whose records would be late when they are committed.
