@@ -134,7 +134,7 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
             return records.ToAsyncEnumerable();
         }
 
-        var table = new TableRecords();
+        var table = new TableRecords(source);
         foreach (var record in records)
         {
             table.Add(record);

@@ -11,6 +11,9 @@ internal sealed record RowProblem(DropCause? Drop, Exception? Error, object?[]? 
     /// <summary>Whether the record was read, and one of the query's expressions has failed or is null.</summary>
     public bool IsOfExpression { get; init; }
 
+    /// <summary>Whether the record is a table's, whose state counts it until another record replaces it.</summary>
+    public bool IsCountedInState { get; init; }
+
     /// <summary>The expression that has failed; null if it is not known.</summary>
     public Expression? Expression { get; init; }
 }

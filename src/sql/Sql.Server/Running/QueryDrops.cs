@@ -104,6 +104,14 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         }
     }
 
+    private static void NoteCause(DropCause cause)
+    {
+        if (TaskContext.Current is { Note: TaskDrops drops } task)
+        {
+            drops.SetLastDrop(AddPosition(cause, task));
+        }
+    }
+
     private static void NoteLate(DropCause cause)
     {
         if (TaskContext.Current is { Note: TaskDrops drops } task)
@@ -143,7 +151,11 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     /// <summary>A failed expression is null in ksqlDB's dialect, and an error in PostgreSQL's.</summary>
     private void NoteProblem(RowProblem problem)
     {
-        if (problem is { IsOfExpression: false, Drop: { } cause })
+        if (problem is { IsCountedInState: true, Drop: { } tableCause })
+        {
+            NoteCause(tableCause);
+        }
+        else if (problem is { IsOfExpression: false, Drop: { } cause })
         {
             NoteDropped(cause);
         }

@@ -19,11 +19,16 @@ internal sealed record DropTotals(long Dropped, long Failed, long Late, DropCaus
             where note is not null && note.AcceptedAtMs >= acceptedAtMs
             group note by note.Task;
         var notes = notesByTask.Select(task => task.MaxBy(note => note.Sequence)!).ToList();
+        var dropped = notes.Sum(note => note.Dropped);
+
+        // In a parallel view, one task knows the cause of a drop, and another counts it.
+        var lastDrop = notes.Where(note => note.LastDrop is not null)
+            .MaxBy(note => (note.Dropped > 0, note.LastDrop!.Timestamp))?.LastDrop;
         return new DropTotals(
-            notes.Sum(note => note.Dropped),
+            dropped,
             notes.Sum(note => note.Failed),
             notes.Sum(note => note.Late),
-            notes.Select(note => note.LastDrop).MaxBy(cause => cause?.Timestamp),
+            dropped > 0 ? lastDrop : null,
             notes.Select(note => note.LastFailure).MaxBy(cause => cause?.Timestamp));
     }
 }

@@ -8,8 +8,9 @@ namespace Milena.Sql.Server.Status;
 
 /// <summary>Keeps the <see cref="DropNote"/> of one running task. Not thread-safe.</summary>
 /// <remarks>
-/// A dropped record of a table counts until a later record replaces its key. A key that does not fit in memory, or in
-/// the note when the task moves, counts for good, as a dropped record of a stream does.
+/// A dropped record of a table counts until a later record replaces its key. A view knows such keys from its state. For
+/// ksqlDB's queries and views of release 0.4.0, this class keeps them. A key that does not fit in memory, or in the
+/// note when the task moves, then counts for good, as a dropped record of a stream does.
 /// </remarks>
 internal sealed class TaskDrops(Plan query, TaskId task) : ITaskNote
 {
@@ -34,6 +35,8 @@ internal sealed class TaskDrops(Plan query, TaskId task) : ITaskNote
     private string? _entry = "";
 
     public string Entry => _entry ??= FormatEntry();
+
+    public long Epoch => _note.AcceptedAtMs;
 
     public void Restore(string metadata)
     {
@@ -65,6 +68,11 @@ internal sealed class TaskDrops(Plan query, TaskId task) : ITaskNote
             Update(_note with { Dropped = _note.Dropped - 1 });
         }
     }
+
+    public void AddUnreadableKeys(int count) => Update(_note with { Dropped = Math.Max(0, _note.Dropped + count) });
+
+    /// <summary>Names the cause for <see cref="AddUnreadableKeys"/>, which another task may call.</summary>
+    public void SetLastDrop(DropCause cause) => Update(_note with { LastDrop = Shorten(cause) });
 
     /// <summary>Counts a record that the results should have, once for all steps that drop it.</summary>
     /// <param name="key">The record's key; null if it has none.</param>
@@ -136,7 +144,6 @@ internal sealed class TaskDrops(Plan query, TaskId task) : ITaskNote
         var note = _note with
         {
             Keys = keys.Length > 0 ? keys : null,
-            LastDrop = _note.Dropped > 0 ? _note.LastDrop : null,
             LastFailure = _note.Failed > 0 ? _note.LastFailure : null,
         };
         return note.ToEntry();

@@ -10,6 +10,9 @@ namespace Milena.Sql.Views;
 /// <summary>Reads a stream or table, with the columns that it has in a pull query.</summary>
 internal static class SourceStep
 {
+    /// <summary>This instance stands for the row of a record that cannot be read.</summary>
+    private static readonly object?[] UnreadableRow = [null];
+
     /// <param name="name">The name by which the query refers to the source.</param>
     public static ViewNode Of(Source source, string name, ViewContext context)
     {
@@ -74,12 +77,16 @@ internal static class SourceStep
         var format = topology.CreateRowCodec(node);
         var partitions = topology.CountTasks(source);
         var (records, index) = topology.ReadSource(source);
-        var decoded = records.ProcessValues(() => new RowReader(source, index, node, context.FailsOnUnreadable));
-        if (source.IsTable && context.Options.Layout != ViewLayout.Partitioned)
+        var keepsLatestRows = source.IsTable && context.Options.Layout != ViewLayout.Partitioned;
+        var decoded = records.ProcessValues(
+            () => new RowReader(source, index, node, context.FailsOnUnreadable, marksUnreadable: keepsLatestRows));
+        if (keepsLatestRows)
         {
             var table = new TableLayout<object?[]>(source.Topic, partitions, topology.NewTableName(), format)
             {
-                CreateKeyNormalizer = () => new TableKeys(source, context.Codec).Normalize,
+                CreateKeyNormalizer = () => TableKeys.CreateNormalizer(source),
+                IsUnreadable = row => ReferenceEquals(row, UnreadableRow),
+                CountsUnreadable = topology.AddTableReader(source),
                 HasOneWriter = source.IsMaintained,
             };
             return decoded.ToLatestRows(table);
@@ -113,7 +120,9 @@ internal static class SourceStep
     /// Converts each record to a row. An unreadable record is reported; in a table, it acts as a tombstone for its key.
     /// </summary>
     /// <param name="index">The position of this source's value among the record's decoded values.</param>
-    private sealed class RowReader(Source source, int index, ViewNode node, bool failsOnUnreadable)
+    /// <param name="marksUnreadable">Whether such a record becomes <see cref="UnreadableRow"/>, and not null.</param>
+    private sealed class RowReader(
+        Source source, int index, ViewNode node, bool failsOnUnreadable, bool marksUnreadable)
         : Processor<byte[], DecodedValue[], byte[], object?[]>
     {
         private readonly RowFormat _keyFormat = source.CreateKeyFormat();
@@ -137,15 +146,13 @@ internal static class SourceStep
             }
             catch (Exception e) when (!failsOnUnreadable && !FailureClassifier.MayRecordBeValid(e))
             {
-                RowProblems.Report(new RowProblem(DropCauses.Unreadable(source, isKey: true, e), e, row));
-                return null;
+                return DropRecord(new RowProblem(DropCauses.Unreadable(source, isKey: true, e), e, row));
             }
 
             var (value, error) = record.Value[index];
             if (value is null)
             {
-                RowProblems.Report(new RowProblem(DropCauses.Unreadable(source, isKey: false, error!), error, row));
-                return null;
+                return DropRecord(new RowProblem(DropCauses.Unreadable(source, isKey: false, error!), error, row));
             }
 
             if (RowFormat.IsDeletion(value))
@@ -159,12 +166,17 @@ internal static class SourceStep
                 ?? record.Timestamp;
             if (time < DateTimeOffset.UnixEpoch)
             {
-                RowProblems.Report(new RowProblem(DropCauses.NoTime(source), null, row));
-                return null;
+                return DropRecord(new RowProblem(DropCauses.NoTime(source), null, row));
             }
 
             AddRecordColumns(record, time, row);
             return row;
+        }
+
+        private object?[]? DropRecord(RowProblem problem)
+        {
+            RowProblems.Report(problem with { IsCountedInState = marksUnreadable });
+            return marksUnreadable ? UnreadableRow : null;
         }
 
         private object?[] ReadKey(in Record<byte[], DecodedValue[]> record, object?[] row)

@@ -14,12 +14,16 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 
     private readonly Dictionary<ViewNode, KRelation<object?[]>> _relationsByNode = [];
     private readonly Dictionary<string, (KStream<byte[], DecodedValue[]> Records, TopicDecoder Decoder)> _topics = [];
+    private readonly HashSet<string> _readTables = [];
     private int _tableCount;
 
     public KeyCodec Keys { get; } = new(context.Codec);
 
     /// <summary>Returns a stable store name. An automatic name would depend on the number of preceding steps.</summary>
     public string NewTableName() => $"{TablePrefix}{_tableCount++}";
+
+    /// <returns>Whether no other step reads the table yet.</returns>
+    public bool AddTableReader(Source table) => _readTables.Add(table.Name);
 
     /// <summary>The number of tasks over which the rows of a source are spread.</summary>
     public int CountTasks(Source source) =>

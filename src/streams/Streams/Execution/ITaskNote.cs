@@ -9,9 +9,16 @@ internal interface ITaskNote
     /// <summary>One entry of an offset's metadata, without spaces; empty if there is nothing to note.</summary>
     string Entry { get; }
 
+    /// <summary>Changes when the note begins to count anew. What was counted before must not be subtracted.</summary>
+    long Epoch { get; }
+
     /// <summary>Called with the metadata of each committed offset of the task, before it processes a record.</summary>
     void Restore(string metadata);
 
     /// <summary>Called before the task processes a record that has a key.</summary>
     void BeginRecord(string topic, ReadOnlySpan<byte> key);
+
+    /// <summary>Counts the keys of <see cref="LatestRows{T}"/> whose winning record cannot be read.</summary>
+    /// <param name="count">Negative when such a record is replaced.</param>
+    void AddUnreadableKeys(int count);
 }

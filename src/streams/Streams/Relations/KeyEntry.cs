@@ -13,6 +13,11 @@ internal readonly ref struct PartitionRecord
 
     public ReadOnlySpan<byte> Row { get; init; }
 
+    /// <summary>The <see cref="ITaskNote.Epoch"/> in which reading the record failed; null if it did not.</summary>
+    public long? UnreadableInEpoch { get; init; }
+
+    public bool IsTombstone => !HasRow && UnreadableInEpoch is null;
+
     /// <summary>Whether <see cref="RecordKey"/> is stored, because the entry's key does not contain it.</summary>
     public bool HasRecordKey { get; init; }
 
@@ -24,13 +29,13 @@ internal readonly ref struct PartitionRecord
 /// The store key is a zero byte and the normalized key. The value has one record for each partition that has the key,
 /// mostly just one, encoded by <see cref="StateBytes"/>:
 /// <code>
-/// partition  timestamp  flags  record key, if flag 2 is set  row, if flag 1 is set
+/// partition  timestamp  flags  record key, if flag 2 is set  row, if flag 1 is set  epoch, if flag 4 is set
 /// </code>
 /// </remarks>
 internal static class KeyEntry
 {
     private const byte Prefix = 0;
-    private const int RowFlag = 1, RecordKeyFlag = 2;
+    private const int RowFlag = 1, RecordKeyFlag = 2, UnreadableFlag = 4;
 
     public static void WriteKey(ArrayBufferWriter<byte> destination, ReadOnlySpan<byte> key)
     {
@@ -41,6 +46,7 @@ internal static class KeyEntry
     public static void WriteRecord(ArrayBufferWriter<byte> destination, scoped in PartitionRecord record)
     {
         var flags = (record.HasRow ? RowFlag : 0) | (record.HasRecordKey ? RecordKeyFlag : 0);
+        flags |= record.UnreadableInEpoch is null ? 0 : UnreadableFlag;
         StateBytes.WriteNumber(destination, record.Partition);
         StateBytes.WriteNumber(destination, record.TimestampMs);
         StateBytes.WriteNumber(destination, flags);
@@ -53,6 +59,11 @@ internal static class KeyEntry
         {
             StateBytes.WriteBytes(destination, record.Row);
         }
+
+        if (record.UnreadableInEpoch is { } epoch)
+        {
+            StateBytes.WriteNumber(destination, epoch);
+        }
     }
 
     public static PartitionRecord ReadRecord(scoped ref ReadOnlySpan<byte> entry)
@@ -64,6 +75,7 @@ internal static class KeyEntry
         var hasRow = (flags & RowFlag) != 0;
         var recordKey = hasRecordKey ? StateBytes.ReadBytes(ref entry) : default;
         var row = hasRow ? StateBytes.ReadBytes(ref entry) : default;
+        long? epoch = (flags & UnreadableFlag) != 0 ? StateBytes.ReadNumber(ref entry) : null;
         return new PartitionRecord
         {
             Partition = partition,
@@ -72,6 +84,7 @@ internal static class KeyEntry
             RecordKey = recordKey,
             HasRow = hasRow,
             Row = row,
+            UnreadableInEpoch = epoch,
         };
     }
 
@@ -95,7 +108,7 @@ internal static class KeyEntry
     {
         while (!entry.IsEmpty)
         {
-            if (ReadRecord(ref entry).HasRow)
+            if (!ReadRecord(ref entry).IsTombstone)
             {
                 return false;
             }
@@ -104,32 +117,32 @@ internal static class KeyEntry
         return true;
     }
 
-    /// <summary>Lists the record keys for which a store has a row from a partition, also one that has lost.</summary>
-    public static IEnumerable<byte[]> ListRecordKeys(RelationStore store, int partition) =>
+    /// <summary>Lists the partition and record key of all stored records but tombstones, also of losers.</summary>
+    public static IEnumerable<(int Partition, byte[] Key)> ListRecordKeys(RelationStore store) =>
         store.ScanKeysUpTo([Prefix + 1])
             .Where(storeKey => storeKey[0] == Prefix)
-            .Select(storeKey => FindRecordKey(store, storeKey, partition))
-            .OfType<byte[]>();
+            .SelectMany(storeKey => ReadRecordKeys(store, storeKey));
 
-    private static byte[]? FindRecordKey(RelationStore store, byte[] storeKey, int partition)
+    private static List<(int Partition, byte[] Key)> ReadRecordKeys(RelationStore store, byte[] storeKey)
     {
+        var found = new List<(int Partition, byte[] Key)>();
         ReadOnlySpan<byte> rest = storeKey.AsSpan(1);
         var key = RelationStore.ReadKeyPart(ref rest);
         var isLaterChunk = !rest.IsEmpty;
         if (isLaterChunk || !store.TryRead(storeKey, out var entry))
         {
-            return null;
+            return found;
         }
 
         while (!entry.IsEmpty)
         {
             var record = ReadRecord(ref entry);
-            if (record.Partition == partition && record.HasRow)
+            if (!record.IsTombstone)
             {
-                return record.HasRecordKey ? record.RecordKey.ToArray() : key.ToArray();
+                found.Add((record.Partition, record.HasRecordKey ? record.RecordKey.ToArray() : key.ToArray()));
             }
         }
 
-        return null;
+        return found;
     }
 }

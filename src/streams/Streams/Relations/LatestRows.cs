@@ -6,7 +6,8 @@ namespace Milena.Streams;
 /// <remarks>
 /// Within a partition, the later record wins. The latest records of the partitions then compete, tombstones too: the
 /// higher timestamp wins, and at equal timestamps the higher partition. So the order in which partitions are read does
-/// not matter. A losing record is kept, because the winner's successor may have a lower timestamp.
+/// not matter. A losing record is kept, because the winner's successor may have a lower timestamp. A record that
+/// cannot be read competes too, and the task's note counts it while it wins.
 /// </remarks>
 internal sealed class LatestRows<T>(RowOutput<T> output, string store, TableLayout<T> table)
     : RelationStep<TableWrite<T>, T>(output)
@@ -39,7 +40,10 @@ internal sealed class LatestRows<T>(RowOutput<T> output, string store, TableLayo
         _store.TryRead(_keyBuffer.WrittenSpan, out var oldEntry);
         var entry = ApplyWrite(oldEntry, row);
         StoreEntry(_keyBuffer.WrittenSpan, entry, oldEntry.Length);
-        EmitIfChanged(KeyEntry.FindWinner(oldEntry), KeyEntry.FindWinner(entry), row);
+        var oldWinner = KeyEntry.FindWinner(oldEntry);
+        var winner = KeyEntry.FindWinner(entry);
+        CountUnreadable(oldWinner, winner);
+        EmitIfChanged(oldWinner, winner, row);
     }
 
     public override bool Flush()
@@ -47,6 +51,13 @@ internal sealed class LatestRows<T>(RowOutput<T> output, string store, TableLayo
         _deletedKeys.Save();
         _deletedKeys.RemoveExpired();
         return false;
+    }
+
+    private static PartitionRecord AddRecordKey(PartitionRecord record, scoped in TableWrite<T> write)
+    {
+        var isInStoreKey = write.Key.Length <= RelationStore.MaxKeyPartBytes
+            && write.Key.AsSpan().SequenceEqual(write.RecordKey);
+        return record with { HasRecordKey = !isInStoreKey, RecordKey = write.RecordKey };
     }
 
     private ReadOnlySpan<byte> ApplyWrite(ReadOnlySpan<byte> oldEntry, in TableWrite<T> write)
@@ -65,12 +76,14 @@ internal sealed class LatestRows<T>(RowOutput<T> output, string store, TableLayo
         if (write.Row.Has)
         {
             using var row = _rows.Write(write.Row.Value);
-            var isInStoreKey = write.Key.Length <= RelationStore.MaxKeyPartBytes
-                && write.Key.AsSpan().SequenceEqual(write.RecordKey);
-            var keyed = written with { HasRecordKey = !isInStoreKey, RecordKey = write.RecordKey };
-            KeyEntry.WriteRecord(_entryBuffer, keyed with { HasRow = true, Row = row.Span });
+            KeyEntry.WriteRecord(_entryBuffer, AddRecordKey(written, write) with { HasRow = true, Row = row.Span });
         }
-        else if (!write.IsPurged)
+        else if (write.Kind == TableWriteKind.Unreadable)
+        {
+            var epoch = _context.Note?.Epoch ?? 0;
+            KeyEntry.WriteRecord(_entryBuffer, AddRecordKey(written, write) with { UnreadableInEpoch = epoch });
+        }
+        else if (write.Kind == TableWriteKind.Tombstone)
         {
             KeyEntry.WriteRecord(_entryBuffer, written);
         }
@@ -105,6 +118,21 @@ internal sealed class LatestRows<T>(RowOutput<T> output, string store, TableLayo
 
         return table.Partitions > 1
             || _context.Queues.Any(queue => queue.Partition.Partition > 0 && queue.Partition.Topic == table.Topic);
+    }
+
+    private void CountUnreadable(PartitionRecord old, PartitionRecord current)
+    {
+        if (!table.CountsUnreadable || _context.Note is not { } note)
+        {
+            return;
+        }
+
+        var wasCounted = old.UnreadableInEpoch == note.Epoch;
+        var isCounted = current.UnreadableInEpoch == note.Epoch;
+        if (isCounted != wasCounted)
+        {
+            note.AddUnreadableKeys(isCounted ? 1 : -1);
+        }
     }
 
     private void EmitIfChanged(PartitionRecord old, PartitionRecord current, in TableWrite<T> write)

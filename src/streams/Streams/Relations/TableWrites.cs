@@ -8,28 +8,42 @@ namespace Milena.Streams;
 /// <param name="Store">The name of the store by which <see cref="MissedTombstones"/> repairs the table.</param>
 internal sealed record TableLayout<T>(string Topic, int Partitions, string Store, ISerde<T> Rows)
 {
-    /// <summary>
-    /// Creates a function for one task, which returns equal bytes for keys that count as equal, and null for a key that
-    /// cannot be read.
-    /// </summary>
-    public Func<Func<byte[], byte[]?>> CreateKeyNormalizer { get; init; } = () => key => key;
+    /// <summary>Creates a function for one task, which returns equal bytes for keys that count as equal.</summary>
+    public Func<Func<byte[], byte[]>> CreateKeyNormalizer { get; init; } = () => key => key;
+
+    /// <summary>Whether a value stands for a record that cannot be read.</summary>
+    public Func<T, bool> IsUnreadable { get; init; } = _ => false;
+
+    /// <summary>False if another step reads the same table, and counts its unreadable records.</summary>
+    public bool CountsUnreadable { get; init; } = true;
 
     /// <summary>Whether the topic's only writer keeps each key in one partition.</summary>
     public bool HasOneWriter { get; init; }
 }
 
+/// <summary>The numbers are written to repartition topics.</summary>
+internal enum TableWriteKind
+{
+    Tombstone = 0,
+    Row = 1,
+
+    /// <summary>The partition no longer has any record of the key.</summary>
+    Purge = 2,
+    Unreadable = 3,
+}
+
 /// <summary>One record of a table's topic.</summary>
 /// <param name="Key">The normalized key.</param>
 /// <param name="TimestampMs">The record's own timestamp, whatever the event time of its row is.</param>
-/// <param name="Row">None for a tombstone.</param>
-/// <param name="IsPurged">Whether the partition no longer has any record of the key.</param>
+/// <param name="Row">None unless the kind is <see cref="TableWriteKind.Row"/>.</param>
 internal readonly record struct TableWrite<T>(
-    byte[] Key, byte[] RecordKey, int Partition, long TimestampMs, Maybe<T> Row, bool IsPurged);
+    byte[] Key, byte[] RecordKey, int Partition, long TimestampMs, TableWriteKind Kind, Maybe<T> Row);
 
 /// <summary>Converts each record of a table's topic to a <see cref="TableWrite{T}"/>.</summary>
-internal sealed class TableWrites<T>(RowOutput<TableWrite<T>> output, Func<byte[], byte[]?> normalizeKey)
+internal sealed class TableWrites<T>(RowOutput<TableWrite<T>> output, TableLayout<T> table)
     : RelationSource<byte[], T, TableWrite<T>>(output)
 {
+    private readonly Func<byte[], byte[]> _normalizeKey = table.CreateKeyNormalizer();
     private TaskContext _context = null!;
 
     public override void Open(TaskContext context) => _context = context;
@@ -42,17 +56,23 @@ internal sealed class TableWrites<T>(RowOutput<TableWrite<T>> output, Func<byte[
             return;
         }
 
-        if (normalizeKey(record.Key) is not { } key)
+        var partition = _context.Source!.Value.Partition.Partition;
+        var kind = GetKind(record);
+        var row = kind == TableWriteKind.Row ? record.MaybeValue : default;
+        var write = new TableWrite<T>(
+            _normalizeKey(record.Key), record.Key, partition, _context.SourceTimestampMs, kind, row);
+        Output.Change(write, 1);
+    }
+
+    private TableWriteKind GetKind(in Record<byte[], T> record)
+    {
+        if (record.HasValue)
         {
-            // The step that reads the rows has reported the record, unless it is a tombstone.
-            return;
+            return table.IsUnreadable(record.Value) ? TableWriteKind.Unreadable : TableWriteKind.Row;
         }
 
-        var partition = _context.Source!.Value.Partition.Partition;
         var isPurged = ReferenceEquals(record.Headers, MissedTombstones.PurgeHeaders);
-        var write = new TableWrite<T>(
-            key, record.Key, partition, _context.SourceTimestampMs, record.MaybeValue, isPurged);
-        Output.Change(write, 1);
+        return isPurged ? TableWriteKind.Purge : TableWriteKind.Tombstone;
     }
 }
 
@@ -62,21 +82,13 @@ internal sealed class TableWrites<T>(RowOutput<TableWrite<T>> output, Func<byte[
 /// </remarks>
 internal sealed class TableWriteSerde<T>(ISerde<T> rows) : ISerde<TableWrite<T>>
 {
-    private const int Tombstone = 0, Row = 1, Purge = 2;
-
     public void Write(TableWrite<T> value, IBufferWriter<byte> destination)
     {
-        var kind = value switch
-        {
-            { Row.Has: true } => Row,
-            { IsPurged: true } => Purge,
-            _ => Tombstone,
-        };
         StateBytes.WriteBytes(destination, value.Key);
         StateBytes.WriteBytes(destination, value.RecordKey);
         StateBytes.WriteNumber(destination, value.Partition);
         StateBytes.WriteNumber(destination, value.TimestampMs);
-        StateBytes.WriteNumber(destination, kind);
+        StateBytes.WriteNumber(destination, (long)value.Kind);
         if (value.Row.Has)
         {
             rows.Write(value.Row.Value, destination);
@@ -89,9 +101,9 @@ internal sealed class TableWriteSerde<T>(ISerde<T> rows) : ISerde<TableWrite<T>>
         var recordKey = StateBytes.ReadBytes(ref bytes).ToArray();
         var partition = (int)StateBytes.ReadNumber(ref bytes);
         var timestampMs = StateBytes.ReadNumber(ref bytes);
-        var kind = StateBytes.ReadNumber(ref bytes);
-        var row = kind == Row ? new Maybe<T>(rows.Read(bytes)) : default;
-        return new TableWrite<T>(key, recordKey, partition, timestampMs, row, IsPurged: kind == Purge);
+        var kind = (TableWriteKind)StateBytes.ReadNumber(ref bytes);
+        var row = kind == TableWriteKind.Row ? new Maybe<T>(rows.Read(bytes)) : default;
+        return new TableWrite<T>(key, recordKey, partition, timestampMs, kind, row);
     }
 }
 
@@ -101,7 +113,7 @@ public sealed partial class KStream<TKey, TValue>
     internal KRelation<TValue> ToLatestRows(TableLayout<TValue> table)
     {
         var writes = new RelationNode(_builder, _node, _sources, table.Partitions).AddStep<TableWrite<TValue>>(
-            "WRITES", output => new TableWrites<TValue>(output, table.CreateKeyNormalizer()));
+            "WRITES", output => new TableWrites<TValue>(output, table));
         var store = table.Store;
         if (table.Partitions > 1)
         {

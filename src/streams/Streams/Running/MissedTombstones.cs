@@ -1,4 +1,3 @@
-using System.IO.Hashing;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Model;
@@ -26,8 +25,6 @@ internal sealed class MissedTombstonesException(TopicPartition partition)
 /// </remarks>
 internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTask task)
 {
-    private const int BytesPerHash = 64;
-
     /// <summary>This instance marks a record that stands for a removed tombstone, whose time is unknown.</summary>
     public static readonly IReadOnlyList<KeyValuePair<string, byte[]?>> PurgeHeaders =
         new List<KeyValuePair<string, byte[]?>>();
@@ -117,6 +114,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         var purgedOffsets = await PurgedOffsets.FindAsync(setup.Client, partitions, cancellation);
         _committed = partitions.ToDictionary(partition => partition, partition => committed[partition]);
         AddDeadlines(partitions.Except(purgedOffsets.Keys));
+        var suspects = new List<SuspectPartition>();
         foreach (var partition in partitions)
         {
             var offset = committed[partition];
@@ -134,9 +132,16 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
             var mayHaveMissed = hasPurgedOffset ? purged > offset : await MayBeCompactedAsync(partition, cancellation);
             if (mayHaveMissed)
             {
-                var storedKeys = tables[partition.Topic].SelectMany(store => ListKeys(store, partition));
-                var deletedKeys = await FindDeletedKeysAsync(partition, offset, purged, storedKeys, cancellation);
-                _missed.Add((partition, offset, deletedKeys));
+                suspects.Add(new SuspectPartition(partition, offset, purged));
+            }
+        }
+
+        foreach (var topic in suspects.GroupBy(suspect => suspect.Partition.Topic))
+        {
+            var staleKeys = await new StaleKeyFinder(setup, task).FindAsync(topic.Key, [.. topic], cancellation);
+            foreach (var (partition, offset, _) in topic)
+            {
+                _missed.Add((partition, offset, [.. staleKeys[partition.Partition]]));
             }
         }
     }
@@ -192,11 +197,6 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
     private long GetFetchedOffset(TopicPartition partition) =>
         task.GetQueue(partition).ReadEndOffset ?? _committed[partition];
 
-    private IEnumerable<byte[]> ListKeys(string store, TopicPartition partition) =>
-        task.Stores[store] is RelationStore rows
-            ? KeyEntry.ListRecordKeys(rows, partition.Partition)
-            : ((IRawKeys)task.Stores[store]).RawKeys;
-
     private async Task<bool> MayBeCompactedAsync(TopicPartition partition, CancellationToken cancellation)
     {
         try
@@ -220,71 +220,6 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
 
             NotCompared(setup.Logger, setup.ApplicationId, partition);
             return false;
-        }
-    }
-
-    /// <summary>
-    /// Returns the stored keys that have no value in the topic. Deleting a key too early is harmless, because the task
-    /// still reads all later records for that key.
-    /// </summary>
-    private async Task<List<byte[]>> FindDeletedKeysAsync(
-        TopicPartition partition,
-        long committed,
-        long purged,
-        IEnumerable<byte[]> storedKeys,
-        CancellationToken cancellation)
-    {
-        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
-            group: null, setup.ChangelogConsumerOptions with { OffsetReset = OffsetReset.Earliest });
-        var start = (await consumer.BeginningOffsetsAsync([partition], cancellation))[partition];
-
-        // A new leader's last stable offset can be too low for a moment.
-        var endOffsets = await consumer.EndOffsetsAsync([partition], cancellation);
-        var end = Math.Max(endOffsets[partition], Math.Max(committed, purged));
-        if (end == committed)
-        {
-            return [];
-        }
-
-        var liveKeyHashes = new HashSet<UInt128>();
-        var reservation = setup.Memory.CreateSize();
-        try
-        {
-            consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = start });
-            while (consumer.Position(partition) is not { } position || position < end)
-            {
-                var records = await consumer.PollAsync(cancellation);
-                foreach (var record in records.Where(record => record.Key is not null))
-                {
-                    var hash = XxHash128.HashToUInt128(record.Key);
-                    if (record.Value is null)
-                    {
-                        liveKeyHashes.Remove(hash);
-                    }
-                    else
-                    {
-                        liveKeyHashes.Add(hash);
-                    }
-                }
-
-                reservation?.Set((long)BytesPerHash * liveKeyHashes.Count);
-            }
-
-            var deletedKeys = new List<byte[]>();
-            foreach (var key in storedKeys)
-            {
-                // Adding the hash keeps a second store of the topic from reporting the key again.
-                if (liveKeyHashes.Add(XxHash128.HashToUInt128(key)))
-                {
-                    deletedKeys.Add(key);
-                }
-            }
-
-            return deletedKeys;
-        }
-        finally
-        {
-            reservation?.Set(0);
         }
     }
 

@@ -67,6 +67,47 @@ public sealed class TableKeyTests(BrokerFixture broker) : IClassFixture<BrokerFi
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Views_and_queries_agree_on_keys_that_decode_alike(bool hasDisk)
+    {
+        var topic = $"alike_{hasDisk}";
+        var options = SqlInTest.Defaults with
+        {
+            StateDirectory = _folder.FullName,
+            OpenDisk = hasDisk ? folder => new RocksDisk(folder) : null,
+            MaxStateBytes = 1,
+        };
+        await using var sql = await SqlInTest.StartAsync(broker, topic, options);
+        await sql.RunAsync($"""
+            CREATE TABLE t (a INT PRIMARY KEY, b INT PRIMARY KEY, v INT)
+              WITH (KAFKA_TOPIC='{topic}', FORMAT='JSON', PARTITIONS={Partitions});
+            CREATE MATERIALIZED VIEW total WITH (kafka_topic = '{topic}_total') AS
+              SELECT count(*) AS n, sum(v) AS v FROM t;
+            """);
+        (string Key, int? Value, int Partition)[] records =
+        [
+            ("""{"A":1,"B":1}""", 1000, 0), ("""{"b": 1, "a": 1}""", 1, 0),
+            ("""{"a": 2, "b": 2}""", 1000, 1), ("""{"A":2,"B":2}""", 2, 0),
+            ("""{"A":3,"B":3}""", 1000, 2), ("""{ "A":3,"B":3}""", null, 3),
+            ("""{"A":4,"other":1}""", 4, 0), ("""{"A":4,"other":2}""", 8, 0),
+        ];
+        var time = DateTimeOffset.UtcNow;
+        foreach (var (index, (key, value, partition)) in records.Index())
+        {
+            await SendAsync(topic, key, value, partition, time.AddSeconds(index));
+        }
+
+        await sql.RunAsync("REFRESH MATERIALIZED VIEW total;");
+
+        Assert.Equal(["[4,15]"], await sql.QueryAsync("SELECT * FROM total;"));
+        Assert.Equal(["[4,15]"], await sql.QueryAsync("SELECT COUNT(*) AS n, SUM(v) AS v FROM t;"));
+        await using var connection = await ConnectAsync(sql);
+        await connection.ExecuteAsync("UPDATE t SET v = 16 WHERE a = 1");
+        Assert.Equal(30, await connection.QuerySingleAsync<long>("SELECT sum(v) FROM t"));
+    }
+
+    [Theory]
     [InlineData("CreateTime")]
     [InlineData("LogAppendTime")]
     public async Task An_insert_leaves_its_key_a_row_in_only_one_partition(string timestampType)

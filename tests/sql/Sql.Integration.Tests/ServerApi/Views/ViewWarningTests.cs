@@ -9,6 +9,7 @@ using Milena.Security;
 using Milena.Sql.Limits;
 using Milena.Sql.Parsing;
 using Milena.Sql.Server.Running;
+using Milena.Sql.Server.Status;
 using Milena.Support;
 using Npgsql;
 
@@ -27,7 +28,7 @@ public sealed class ViewWarningTests(BrokerFixture broker) : IClassFixture<Broke
         await using (var one = await SqlInTest.StartAsync(broker, "healed_"))
         await using (var other = await SqlInTest.StartAsync(broker, "healed_"))
         {
-            await CreateTotalAsync(one, "TABLE", "healed");
+            await CreateTotalAsync(one, "TABLE", "healed", isParallel: true);
             await WhenBothHavePartitionsAsync(one);
             await SendAsync("healed", partition: 0, Unreadable);
             await SendAsync("healed", partition: 1, Unreadable);
@@ -43,6 +44,50 @@ public sealed class ViewWarningTests(BrokerFixture broker) : IClassFixture<Broke
         await SendAsync("healed", partition: 1, value: null);
         Assert.Equal("", await RefreshAsync(restarted, "total"));
         Assert.Equal("", await ReadWarningAsync(restarted, "total"));
+    }
+
+    [Fact]
+    public async Task Any_number_of_keys_heal_after_a_restart_from_any_partition()
+    {
+        const int Keys = 3 * TaskDrops.MaxCommittedKeys;
+        const string Topic = "many";
+        var later = DateTimeOffset.UtcNow.AddMinutes(1);
+        await using (var sql = await SqlInTest.StartAsync(broker, "many_"))
+        {
+            await CreateSourceAsync(sql, "TABLE", Topic);
+            await SendKeysAsync(2 * Keys, partition: 1, Unreadable, later);
+            await SendKeysAsync(Keys, partition: 1, """{"n":1}""", later);
+            await sql.RunAsync(
+                "CREATE MATERIALIZED VIEW pairs AS SELECT count(*) AS n FROM numbers a JOIN numbers b USING (id);");
+            Assert.Contains($"{Dropped} {Keys} records", await RefreshAsync(sql, "pairs"), StringComparison.Ordinal);
+        }
+
+        await using var restarted = await SqlInTest.StartAsync(broker, "many_");
+        await SendKeysAsync(2 * Keys, partition: 0, """{"n":1}""", later.AddSeconds(-1));
+        Assert.Contains($"{Dropped} {Keys} records", await RefreshAsync(restarted, "pairs"), StringComparison.Ordinal);
+        await SendKeysAsync(2 * Keys, partition: 0, """{"n":1}""", later.AddSeconds(1));
+        Assert.Equal("", await RefreshAsync(restarted, "pairs"));
+        Assert.Equal([$"[{2 * Keys}]"], await restarted.QueryAsync("SELECT n FROM pairs;"));
+
+        Task SendKeysAsync(int count, int partition, string value, DateTimeOffset time) => Task.WhenAll(
+            Enumerable.Range(0, count).Select(async key =>
+                await broker.Client.SendAsync(Topic, $"key{key}", value, partition: partition, timestamp: time)));
+    }
+
+    [Fact]
+    public async Task Replacing_an_accepted_record_does_not_hide_a_later_drop()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "accepted_");
+        var id = await CreateTotalAsync(sql, "TABLE", "accepted");
+        await SendAsync("accepted", partition: 0, Unreadable);
+        Assert.Contains(Dropped, await RefreshAsync(sql, "total"), StringComparison.Ordinal);
+        await sql.RunAsync($"RESUME {id} KEEP STATE;");
+        await SendAsync("accepted", partition: 1, Unreadable);
+        await RefreshAsync(sql, "total");
+
+        await SendAsync("accepted", partition: 0, """{"n":1}""");
+
+        Assert.Contains($"{Dropped} 1 record.", await RefreshAsync(sql, "total"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -153,7 +198,7 @@ public sealed class ViewWarningTests(BrokerFixture broker) : IClassFixture<Broke
         await using var one = await SqlInTest.StartAsync(broker, "killed_");
         await using var other = await SqlInTest.StartAsync(broker, "killed_");
         await one.RunAsync("ALTER SYSTEM 'ksql.streams.session.timeout.ms'='600000';");
-        await CreateTotalAsync(one, "STREAM", "killed");
+        await CreateTotalAsync(one, "STREAM", "killed", isParallel: true);
         await WhenBothHavePartitionsAsync(one);
         await RefreshAsync(one, "total");
 
@@ -165,13 +210,34 @@ public sealed class ViewWarningTests(BrokerFixture broker) : IClassFixture<Broke
     }
 
     [SkippableFact]
+    public async Task A_view_warns_only_if_its_cuts_do_not_fit_into_its_offsets()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it creates thousands of partitions");
+        await using var sql = await SqlInTest.StartAsync(broker, "wide_");
+        await sql.RunAsync("""
+            CREATE TABLE wide (id INT PRIMARY KEY, n INT)
+              WITH (KAFKA_TOPIC='wide', VALUE_FORMAT='JSON', PARTITIONS=1000);
+            INSERT INTO wide VALUES (1, 2);
+            CREATE MATERIALIZED VIEW widely AS SELECT * FROM wide;
+            CREATE MATERIALIZED VIEW narrow WITH (partitions = 1) AS SELECT * FROM widely;
+            CREATE MATERIALIZED VIEW behind AS SELECT * FROM narrow;
+            CREATE MATERIALIZED VIEW rejoined WITH (partitions = 1) AS
+              SELECT id FROM behind JOIN wide USING (id);
+            """);
+
+        Assert.Equal("", await RefreshAsync(sql, "behind"));
+        Assert.Equal(["[1,2]"], await sql.QueryAsync("SELECT * FROM widely;"));
+        Assert.Contains("may show half of an update", await RefreshAsync(sql, "rejoined"), StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
     public async Task Other_nodes_hear_of_a_failure_at_once()
     {
         Skip.IfNot(TestProfile.IsNightly, "a notice expires, so a stalled machine may miss it");
         await using var one = await SqlInTest.StartAsync(broker, "failed_");
         await using var other = await SqlInTest.StartAsync(broker, "failed_");
         await one.RunAsync("ALTER SYSTEM 'ksql.fail.on.deserialization.error'='true';");
-        await CreateTotalAsync(one, "STREAM", "failed");
+        await CreateTotalAsync(one, "STREAM", "failed", isParallel: true);
         await WhenBothHavePartitionsAsync(one);
         SqlNode[] nodes = [await one.NodeAsync(), await other.NodeAsync()];
         await Wait.UntilAsync(() => nodes.All(node => node.Notices.Recipients.Count > 0));
@@ -209,11 +275,13 @@ public sealed class ViewWarningTests(BrokerFixture broker) : IClassFixture<Broke
             + $"WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='JSON', PARTITIONS=2);");
 
     /// <returns>The id of the view's query.</returns>
-    private static async Task<string> CreateTotalAsync(SqlInTest sql, string kind, string topic)
+    private static async Task<string> CreateTotalAsync(
+        SqlInTest sql, string kind, string topic, bool isParallel = false)
     {
         await CreateSourceAsync(sql, kind, topic);
         var created = await sql.RunAsync(
-            $"CREATE MATERIALIZED VIEW total WITH (kafka_topic = '{topic}_total') AS SELECT sum(n) AS n FROM numbers;");
+            $"CREATE MATERIALIZED VIEW total WITH (kafka_topic = '{topic}_total', parallel = {isParallel}) "
+                + "AS SELECT sum(n) AS n FROM numbers;");
         return (string)created[0]!["commandStatus"]!["queryId"]!;
     }
 
