@@ -104,16 +104,6 @@ internal sealed class CatalogDraft(SqlNode node, UserPermissions rights)
         return context.FindSource(target with { Schema = target.Schema ?? schema ?? PgSchemas.Public });
     }
 
-    /// <summary>Lists the topics that a query reads through streams, tables and plain views.</summary>
-    public IEnumerable<string> ListTopics(Select select, string searchPath)
-    {
-        var catalog = Catalog;
-        var names = new PgRelationNames(catalog, searchPath);
-        return select.Relations.Select(names.Bind)
-            .OfType<NameBinding>()
-            .SelectMany(binding => catalog.ListTopicsOf(binding.Target));
-    }
-
     public void CreateSavepoint(int position) => _savepoints[position] = _edits.Count;
 
     /// <remarks>What was staged after the savepoint keeps its staged name, and is dropped at the end.</remarks>

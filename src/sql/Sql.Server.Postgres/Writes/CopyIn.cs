@@ -20,8 +20,9 @@ internal sealed class CopyIn(
     /// <returns>The number of rows.</returns>
     public async Task<long> RunAsync()
     {
-        var encoder = new RowEncoder(context.ResolveSink(copy.Target, "COPY FROM"));
-        var names = copy.Columns.Count > 0 ? copy.Columns : [.. encoder.Columns.Select(column => column.Name)];
+        var encoder = context.ResolveSink(copy.Target, "COPY FROM");
+        var declaredNames = encoder.DeclaredIndexes.Select(index => encoder.Columns[index].Name);
+        var names = copy.Columns.Count > 0 ? copy.Columns : [.. declaredNames];
         var targets = encoder.ResolveColumns(names, allowsTime: true);
         var columns = names.Zip(targets, (name, target) => new ResultColumn(name, encoder.GetColumnType(target)));
         var parser = CopyParser.Create(copy.Options, [.. columns], context.Context);

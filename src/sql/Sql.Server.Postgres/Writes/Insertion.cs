@@ -25,16 +25,16 @@ internal sealed class Insertion : IRowStatement
         _compiler = new PgCompiler(new Scope([]), context.Context);
         if (insert.OnConflict is null)
         {
-            _encoder = new RowEncoder(context.ResolveSink(insert.Target, insert.Verb));
+            _encoder = context.ResolveSink(insert.Target, insert.Verb);
         }
         else
         {
-            _encoder = new RowEncoder(context.ResolveTable(insert.Target, "ON CONFLICT"));
+            _encoder = context.ResolveTable(insert.Target, "ON CONFLICT");
             _onConflict = new OnConflict(context, insert, _encoder);
         }
 
         _columns = insert.Columns.Count == 0
-            ? [.. Enumerable.Range(0, _encoder.Columns.Count)]
+            ? _encoder.DeclaredIndexes
             : _encoder.ResolveColumns(insert.Columns, allowsTime: true);
     }
 
@@ -59,7 +59,7 @@ internal sealed class Insertion : IRowStatement
         }
 
         await (_onConflict?.DescribeAsync() ?? Task.CompletedTask);
-        return [new NamedColumns(_insert.Target.Known, _encoder.Columns)];
+        return [_encoder.NameColumns(_insert.Target.Known)];
     }
 
     public async Task RunAsync(AffectedRows affected)

@@ -1,4 +1,3 @@
-using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Server.Postgres.Writes;
@@ -22,7 +21,7 @@ internal sealed class OnConflict
         if (clause.Assignments is { } assignments)
         {
             var set = new SetClause(encoder, assignments, context.Context);
-            NamedColumns[] sources = [new(insert.Target.Known, encoder.Columns), new("excluded", encoder.Columns)];
+            NamedColumns[] sources = [encoder.NameColumns(insert.Target.Known), encoder.NameColumns("excluded")];
             _update = (set, new RowQuery(context, insert, sources, set.Items, clause.Where));
         }
     }
@@ -93,11 +92,10 @@ internal sealed class OnConflict
 
     private void CheckNamesPrimaryKey(ConflictClause clause)
     {
-        var table = PgNames.ToDisplayName(_encoder.Sink.Name);
-        if (clause.Constraint is { } constraint && constraint != $"{table}_pkey")
+        var table = _encoder.SinkName;
+        if (clause.Constraint is { } constraint && (_encoder.HasGeneratedKey || constraint != _encoder.KeyName))
         {
-            throw SqlError.Of(
-                SqlError.UndefinedObject, $"\"{table}\" has no constraint \"{constraint}\", only \"{table}_pkey\"");
+            throw SqlError.Of(SqlError.UndefinedObject, $"\"{table}\" has no primary key named \"{constraint}\"");
         }
 
         var columns = _encoder.ResolveColumns([.. clause.Columns.Distinct()], allowsTime: false);

@@ -1,6 +1,8 @@
 using System.Collections;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Definitions;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.PullQueries;
@@ -23,15 +25,29 @@ internal sealed record GivenRow(object?[] Values, bool[] IsGiven)
 internal sealed record EncodedRow(object?[] Values, byte[]? Key, byte[]? Value, long? TimestampMs);
 
 /// <summary>Turns the rows of one statement into the keys and values of records, and back.</summary>
-internal sealed class RowEncoder(Source sink)
+/// <param name="sinkName">The name by which the statement knows the stream or table, without its schema.</param>
+internal sealed class RowEncoder(Source sink, string sinkName, PgContext context)
 {
     /// <summary>The index that stands for the pseudocolumn <c>rowtime</c>.</summary>
     public const int TimeIndex = -1;
 
     private readonly Column[] _columns = [.. sink.Keys, .. sink.Values];
     private readonly int _keyCount = sink.Keys.Count;
+    private readonly RowRules? _rules = RowRules.Of(sink, context);
 
     public Source Sink => sink;
+
+    public string SinkName => sinkName;
+
+    /// <summary>The name of the primary key constraint.</summary>
+    public string KeyName => sink.Definition?.KeyName ?? $"{sinkName}_pkey";
+
+    /// <summary>Whether the table has no primary key, so that each new row gets a random key.</summary>
+    public bool HasGeneratedKey => DeclaredIndexes.Length < _columns.Length;
+
+    /// <summary>The indexes of the columns that a statement can name, in the order of their declaration.</summary>
+    public int[] DeclaredIndexes => field ??=
+        [.. sink.DeclaredColumns.Select(column => Array.IndexOf(_columns, column))];
 
     /// <summary>The keys and then the values, with their names in PostgreSQL's dialect.</summary>
     public IReadOnlyList<ResultColumn> Columns => field ??=
@@ -42,6 +58,9 @@ internal sealed class RowEncoder(Source sink)
     private RowFormat ValueFormat => field ??= sink.CreateValueFormat();
 
     private bool HasExactTypes => sink.ValueFormat == ExactColumns.Format;
+
+    /// <summary>The table's rows as RETURNING and DO UPDATE see them.</summary>
+    public NamedColumns NameColumns(string name) => new(name, Columns) { VisibleIndexes = DeclaredIndexes };
 
     /// <returns>The index of each column in a row, or <see cref="TimeIndex"/>.</returns>
     /// <exception cref="SqlException">A column is unknown, or named twice.</exception>
@@ -58,7 +77,7 @@ internal sealed class RowEncoder(Source sink)
         int ResolveColumn(string name)
         {
             var index = Array.FindIndex(_columns, column => PgNames.ToDisplayName(column.Name) == name);
-            if (index >= 0)
+            if (DeclaredIndexes.Contains(index))
             {
                 return index;
             }
@@ -69,8 +88,7 @@ internal sealed class RowEncoder(Source sink)
             }
 
             throw SqlError.Of(
-                SqlError.UndefinedColumn,
-                $"column \"{name}\" of relation \"{PgNames.ToDisplayName(sink.Name)}\" does not exist");
+                SqlError.UndefinedColumn, $"column \"{name}\" of relation \"{sinkName}\" does not exist");
         }
     }
 
@@ -121,11 +139,11 @@ internal sealed class RowEncoder(Source sink)
     }
 
     /// <summary>Every row that INSERT, UPDATE, ON CONFLICT and COPY write passes through here.</summary>
-    /// <exception cref="SqlException">The row does not fit the stream or table.</exception>
+    /// <exception cref="SqlException">The row does not fit the stream or table, or violates a constraint.</exception>
     public EncodedRow Encode(GivenRow row)
     {
-        // A column that is not given stays null.
         var values = row.Values;
+        _rules?.Complete(values, row.IsGiven);
         for (var i = 0; i < values.Length && !HasExactTypes; i++)
         {
             values[i] = ToStoredValue(values[i], _columns[i].Type);

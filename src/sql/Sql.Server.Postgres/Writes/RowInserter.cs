@@ -62,16 +62,23 @@ internal sealed class RowInserter
 
     private async Task WriteBatchAsync(List<EncodedRow> rows)
     {
-        await _table!.Changes.LoadAsync(rows.Select(row => row.Key!), _context.Cancellation);
+        var table = _table!;
+
+        // A random key has no row, and looking for one would copy the whole table.
+        if (!_encoder.HasGeneratedKey)
+        {
+            await table.Changes.LoadAsync(rows.Select(row => row.Key!), _context.Cancellation);
+        }
+
         if (_onConflict is not null)
         {
-            await _onConflict.WriteAsync(rows, _table, _affected);
+            await _onConflict.WriteAsync(rows, table, _affected);
             return;
         }
 
         foreach (var row in rows)
         {
-            _table.Insert(row);
+            table.Insert(row);
             _affected.Add(row.Values);
         }
     }

@@ -1,4 +1,5 @@
 using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Server.Running;
 
@@ -30,16 +31,10 @@ internal sealed class RowModification : IRowStatement
     {
         _context = context;
         _statement = statement;
-        _encoder = new RowEncoder(context.ResolveTable(statement.Target, statement.Verb));
+        _encoder = context.ResolveTable(statement.Target, statement.Verb);
         _keyCount = _encoder.Sink.Keys.Count;
         _set = statement.Assignments is { } assignments ? new SetClause(_encoder, assignments, context.Context) : null;
         _returnedSources = statement is { From: { } from, Returned.Count: > 0 } ? [.. ListNames(from)] : [];
-        if (statement.Target.Schema is null && statement.With.With.Any(named => named.Name == statement.Target.Name))
-        {
-            throw SqlError.Of(
-                SqlError.FeatureNotSupported,
-                $"a query of WITH hides the table \"{statement.Target.Name}\"; rename it");
-        }
     }
 
     private int FirstSetIndex => _keyCount + 2;
@@ -49,7 +44,7 @@ internal sealed class RowModification : IRowStatement
     public async Task<IReadOnlyList<NamedColumns>> DescribeAsync()
     {
         var columns = (await _context.DescribeAsync(CreateSelect())).Skip(FirstSourceIndex).ToList();
-        List<NamedColumns> sources = [new(_statement.Target.Known, _encoder.Columns)];
+        List<NamedColumns> sources = [_encoder.NameColumns(_statement.Target.Known)];
         foreach (var name in _returnedSources)
         {
             List<ResultColumn> ofSource = [.. columns.Skip(1).TakeWhile(column => column.Name != SourceMark)];
@@ -102,7 +97,8 @@ internal sealed class RowModification : IRowStatement
 
     private Select CreateSelect()
     {
-        var target = _statement.Target;
+        // Under its name in the catalog, the table keeps its hidden columns, and no query of WITH can hide it.
+        var target = new SourceReference(_encoder.Sink.Name, _statement.Target.Known) { Schema = PgSchemas.Stored };
         var keys = _encoder.Columns.Take(_keyCount).Select(column => column.Name);
         var identity = keys.Append(GetPseudocolumnName("rowpartition")).Append(GetPseudocolumnName("rowoffset"))
             .Select(name => Syntax.CreateItem(new ColumnReference(target.Known, name)));

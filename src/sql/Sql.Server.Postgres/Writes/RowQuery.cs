@@ -5,7 +5,11 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Postgres.Writes;
 
 /// <summary>Columns that expressions qualify with one name.</summary>
-internal sealed record NamedColumns(string Name, IReadOnlyList<ResultColumn> Columns);
+internal sealed record NamedColumns(string Name, IReadOnlyList<ResultColumn> Columns)
+{
+    /// <summary>The columns that expressions see, in the order of <c>*</c>.</summary>
+    public IReadOnlyList<int> VisibleIndexes { get; init; } = [.. Enumerable.Range(0, Columns.Count)];
+}
 
 /// <summary>Evaluates RETURNING or DO UPDATE for rows that a statement holds.</summary>
 /// <remarks>The rows become the sources of an ordinary query, so the expressions can have subqueries.</remarks>
@@ -43,8 +47,8 @@ internal sealed class RowQuery(
 
     private static SourceReference CreateSource(NamedColumns source, int firstIndex, IReadOnlyList<object?[]> rows)
     {
-        var columns = source.Columns.Select(
-            (column, index) => Syntax.CreateItem(CreateValue(column, firstIndex + index), column.Name));
+        var columns = source.VisibleIndexes.Select(index => Syntax.CreateItem(
+            CreateValue(source.Columns[index], firstIndex + index), source.Columns[index].Name));
         var query = new QueryExpression([], [Syntax.CreateBranch(columns, from: null, where: null)], [], null, null);
         return new SourceReference("", source.Name) { Query = query, IsLateral = true };
 

@@ -7,7 +7,7 @@ internal static class Truncation
 
     public static async Task RunAsync(WriteContext context, Truncate truncate)
     {
-        var tables = truncate.Tables.Select(target => context.ResolveTable(target, Verb)).ToList();
+        var tables = truncate.Tables.Select(target => context.ResolveTable(target, Verb).Sink).ToList();
         await context.BeginAsync(Verb, readsRows: true);
         foreach (var table in tables.DistinctBy(table => table.Topic))
         {

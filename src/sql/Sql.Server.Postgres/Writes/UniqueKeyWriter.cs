@@ -1,4 +1,3 @@
-using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Server.Transactions;
@@ -80,7 +79,7 @@ internal sealed class UniqueKeyWriter(WriteContext context, RowEncoder encoder, 
         var values = keys.Select((key, index) => PgText.Format(row.Values[index]!, key.Type, context.Context));
         return SqlError.Of(
             SqlError.UniqueViolation,
-            $"duplicate key value violates unique constraint \"{PgNames.ToDisplayName(encoder.Sink.Name)}_pkey\": "
+            $"duplicate key value violates unique constraint \"{encoder.KeyName}\": "
                 + $"a row with ({names})=({string.Join(", ", values)}) exists");
     }
 }

@@ -34,15 +34,15 @@ internal sealed class WriteContext(ClientSession session, StatementPlanner plann
     }
 
     /// <summary>Finds a stream or table that takes new rows.</summary>
-    public Source ResolveSink(SourceReference target, string verb)
+    public RowEncoder ResolveSink(SourceReference target, string verb)
     {
         var sink = ResolveWritable(target, verb);
         RowInsertion.CheckWritable(sink);
-        return sink;
+        return new RowEncoder(sink, target.Name, context);
     }
 
     /// <summary>Finds a table whose rows the user may read and change.</summary>
-    public Source ResolveTable(SourceReference target, string verb)
+    public RowEncoder ResolveTable(SourceReference target, string verb)
     {
         var table = ResolveWritable(target, verb);
         table.CheckNotMaintained(verb);
@@ -52,7 +52,7 @@ internal sealed class WriteContext(ClientSession session, StatementPlanner plann
         }
 
         session.Rights.Require(Operation.Read, table);
-        return table;
+        return new RowEncoder(table, target.Name, context);
     }
 
     /// <summary>Checks a query, and infers the types of the statement's parameters from it.</summary>
@@ -96,15 +96,23 @@ internal sealed class WriteContext(ClientSession session, StatementPlanner plann
 
     private Source ResolveWritable(SourceReference target, string verb)
     {
-        var isView = target.Schema == PgSchemas.Topics
+        var isBuiltIn = target.Schema == PgSchemas.Topics
             || context.Catalog.FindRelation(target.Schema, target.Name) is not null;
-        if (isView || context.FindSource(target) is not { Decoder: null } sink)
+        if (isBuiltIn)
         {
             throw SqlError.Of(
                 SqlError.FeatureNotSupported, $"{verb} writes neither to the views of topics nor to the catalog");
         }
 
+        var sink = session.Draft.FindWritable(target, context);
         session.Rights.Require(Operation.Write, sink);
+        if (sink.IsCaptured)
+        {
+            throw SqlError.Of(
+                SqlError.WrongObjectType,
+                $"\"{target.Name}\" takes no {verb}: it is a captured table, so change it in its database");
+        }
+
         return sink;
     }
 }

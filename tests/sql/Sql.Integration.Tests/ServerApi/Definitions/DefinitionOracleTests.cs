@@ -73,6 +73,63 @@ public sealed class DefinitionOracleTests(BrokerFixture broker, RealPostgres rea
         SELECT * FROM bad
         """;
 
+    private const string Writes = """
+        CREATE SCHEMA shop
+        CREATE TABLE shop.items (name text DEFAULT 'none', id smallint CONSTRAINT item_key PRIMARY KEY, price numeric CHECK (price > 0))
+        INSERT INTO shop.items VALUES ('pen', 1, 1.50), (DEFAULT, 2, 2) RETURNING *
+        INSERT INTO shop.items (id) VALUES (1)
+        INSERT INTO shop.items (id) VALUES (3), (3)
+        INSERT INTO shop.items SELECT 'ink', 3, NULL
+        INSERT INTO shop.items (id) VALUES (1) ON CONFLICT ON CONSTRAINT items_pkey DO NOTHING
+        INSERT INTO shop.items (id) VALUES (1) ON CONFLICT ON CONSTRAINT item_key DO UPDATE SET name = excluded.name RETURNING *
+        INSERT INTO shop.items (id) VALUES (1) ON CONFLICT (id) DO UPDATE SET price = -1
+        UPDATE shop.items SET price = 0
+        UPDATE shop.items SET id = 2 WHERE id = 1
+        UPDATE shop.items SET id = NULL WHERE id = 1
+        ALTER TABLE shop.items ADD stock int NOT NULL DEFAULT 5, ADD extra jsonb DEFAULT '{"a": 1}'
+        UPDATE shop.items SET price = price * 2 WHERE id = 1 RETURNING *
+        UPDATE shop.items SET extra = NULL, stock = stock + 1 WHERE id = 2
+        UPDATE shop.items SET stock = NULL
+        UPDATE shop.items SET id = 4, name = DEFAULT WHERE id = 3
+        TABLE shop.items
+        CREATE TABLE notes (line text, n int DEFAULT 1)
+        INSERT INTO notes VALUES ('a'), ('a'), ('b') ON CONFLICT DO NOTHING RETURNING *
+        INSERT INTO notes (rowid) VALUES (gen_random_uuid())
+        INSERT INTO notes VALUES ('a') ON CONFLICT ON CONSTRAINT notes_pkey DO NOTHING
+        CREATE VIEW dear AS SELECT * FROM shop.items WHERE price > 2
+        UPDATE notes SET n = (SELECT max(stock) FROM dear) WHERE line = 'a' AND n IN (SELECT id FROM dear) RETURNING *, (SELECT count(*) FROM dear)
+        UPDATE notes SET line = name FROM shop.items WHERE id = n RETURNING *
+        UPDATE shop.items i SET stock = n FROM notes JOIN dear ON n = dear.id WHERE i.id = n RETURNING *
+        INSERT INTO notes VALUES ('c', (SELECT min(id) FROM dear))
+        DELETE FROM notes USING dear WHERE n = id AND line = 'c' RETURNING notes.*
+        WITH notes AS (SELECT 5 AS n) DELETE FROM notes WHERE n <> (TABLE notes) RETURNING *
+        TABLE notes
+        TRUNCATE notes, shop.items
+        SELECT count(*) FROM notes FULL JOIN shop.items ON id = n
+        CREATE TABLE keys (a numeric(30,2), b char(3), c timestamptz, d uuid, e bytea, f boolean, g date, n int, PRIMARY KEY (g, f, e, d, c, b, a))
+        INSERT INTO keys VALUES (0, 'x', '2026-05-01 12:00Z', 'A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11', '\x00', true, '2026-05-01', 1)
+        INSERT INTO keys VALUES (-0.001, 'x ', '2026-05-01 14:00:00.0000001+02', 'a0eebc999c0b4ef8bb6d6bb9bd380a11', '\000', 'yes', 'May 1, 2026', 2)
+        INSERT INTO keys SELECT a * 1.000, b, c + interval '1 microsecond' - interval '1 microsecond', d, e, f, g, 3 FROM keys
+        UPDATE keys SET a = 1234567890123456789012345678 RETURNING *
+        INSERT INTO keys SELECT 1234567890123456789012345678.001, b, c, d, e, f, g, 4 FROM keys
+        UPDATE keys SET n = 5 WHERE (a, b, c, f, g) = (1234567890123456789012345678, 'x', '2026-05-01 12:00Z', true, '2026-05-01') RETURNING n
+        CREATE TABLE codes (code char(3) PRIMARY KEY)
+        INSERT INTO codes VALUES ('a'), ('b')
+        INSERT INTO codes VALUES ('a  ')
+        DELETE FROM codes WHERE code = 'a' RETURNING *
+        BEGIN
+        CREATE TABLE fresh (n int, id numeric(3,1) PRIMARY KEY)
+        INSERT INTO fresh VALUES (1, 1), (2, 2), (3, 3)
+        UPDATE fresh SET n = n * 10 WHERE id = 1
+        DELETE FROM fresh WHERE id = 2.00
+        ALTER TABLE fresh RENAME TO ripe
+        INSERT INTO ripe VALUES (4, 3.0) ON CONFLICT (id) DO UPDATE SET n = ripe.n + excluded.n
+        CREATE MATERIALIZED VIEW ripe_sum AS SELECT sum(n) FROM ripe
+        TABLE ripe
+        COMMIT
+        SELECT * FROM ripe, ripe_sum
+        """;
+
     private const string Views = """
         CREATE TABLE pets (id int PRIMARY KEY, age int)
         CREATE TABLE names (id int PRIMARY KEY, name text)
@@ -196,12 +253,20 @@ public sealed class DefinitionOracleTests(BrokerFixture broker, RealPostgres rea
 
     [SkippableTheory]
     [InlineData("tables")]
+    [InlineData("writes")]
     [InlineData("views")]
     [InlineData("names")]
     [InlineData("transactions")]
     public async Task Definitions_have_the_results_and_errors_of_PostgreSQL(string subject)
     {
-        var script = subject switch { "tables" => Tables, "views" => Views, "names" => Names, _ => Transactions };
+        var script = subject switch
+        {
+            "tables" => Tables,
+            "writes" => Writes,
+            "views" => Views,
+            "names" => Names,
+            _ => Transactions,
+        };
         await using var expected = await PostgresSession.OpenAsync(real.Port, await CreateDatabaseAsync(subject));
         await using var sql = await SqlInTest.StartAsync(broker, $"{subject}_");
         await using var actual = await PostgresSession.OpenAsync(sql.ListenForPostgres());
@@ -230,7 +295,9 @@ public sealed class DefinitionOracleTests(BrokerFixture broker, RealPostgres rea
         var described = await PostgresInTest.PsqlAsync(port, """
             CREATE SCHEMA shop;
             CREATE TABLE shop.items (name varchar(9) NOT NULL DEFAULT 'none', id int PRIMARY KEY CHECK (id > 0));
-            INSERT INTO shop.items VALUES ('pen', 1);
+            COPY shop.items FROM STDIN WITH (FORMAT csv);
+            pen,1
+            \.
             CREATE VIEW item_names AS SELECT name FROM shop.items;
             \d shop.items
             \d+ item_names

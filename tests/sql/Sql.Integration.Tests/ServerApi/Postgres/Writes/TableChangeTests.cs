@@ -1,6 +1,8 @@
 using System.Text;
 using Milena.Client;
 using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+using Milena.Sql.Postgres;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres.Writes;
 
@@ -70,6 +72,8 @@ public sealed class TableChangeTests(WritesInTest servers)
             record => Assert.Equal(Partitioners.Consistent("placed", record.Key, true, 3), record.Partition));
 
         await session.AssertAsync("12", "INSERT INTO placed SELECT 'k' || g, 3 FROM generate_series(1, 12) g");
+        await Task.WhenAll(
+            Enumerable.Range(0, 3).Select(partition => servers.SendAsync("placed", "k1", """{"n":4}""", partition)));
         await session.AssertAsync("12", "DELETE FROM placed");
         await servers.WhenPurgedAsync("placed", partitions: 3, (key, _) => key != "~");
         await using var other = await TestSession.OpenAsync(servers.SecondPort);
@@ -100,11 +104,10 @@ public sealed class TableChangeTests(WritesInTest servers)
     public async Task A_plain_insert_of_an_existing_key_fails_only_where_the_table_says_so()
     {
         await servers.CreateAsync("replacing", Columns);
-        var engine = (await servers.First.NodeAsync()).Engine;
-        var strict = engine.Find("REPLACING") with { Name = "STRICT", RejectsDuplicateKeys = true };
-        engine.Apply(new AddSource(strict, OrReplace: false), number: 0, text: "");
         await using var session = await TestSession.OpenAsync(servers.FirstPort);
         await session.AssertAsync("2", "INSERT INTO replacing VALUES ('a', 1), ('a', 2)");
+        await session.AssertAsync(
+            "1", "CREATE TABLE strict (id text PRIMARY KEY, n int); INSERT INTO strict TABLE replacing");
         await session.AssertAsync("23505", "INSERT INTO strict VALUES ('b', 1), ('a', 3)");
         await session.AssertAsync("23505", "INSERT INTO strict VALUES ('b', 1), ('b', 2)");
         await session.AssertAsync("[a|2]", "TABLE strict");
@@ -118,6 +121,15 @@ public sealed class TableChangeTests(WritesInTest servers)
         await servers.CreateAsync("events", "id STRING KEY, n INT", "STREAM");
         await servers.CreateAsync("fixed", Columns, "SOURCE TABLE");
         await servers.CreateAsync("plain", Columns);
+        var engine = (await servers.First.NodeAsync()).Engine;
+        var fixedTable = engine.Find("FIXED");
+        var captured = fixedTable with
+        {
+            Name = "CAPTURED",
+            KeyFormat = RowFormat.Captured,
+            Exact = new ExactColumns(fixedTable.Keys, fixedTable.Values, PostgresViews.Instance),
+        };
+        engine.Apply(new AddSource(captured, OrReplace: false), number: 0, text: "");
         await using var session = await TestSession.OpenAsync(servers.FirstPort);
         (string State, string Sql)[] cases =
         [
@@ -128,7 +140,9 @@ public sealed class TableChangeTests(WritesInTest servers)
             ("0A000", "DELETE FROM topics.plain"),
             ("0A000", "DELETE FROM pg_class"),
             ("0A000", "WITH gone AS (DELETE FROM plain RETURNING *) SELECT * FROM gone"),
-            ("0A000", "WITH plain AS (SELECT 1) DELETE FROM plain"),
+            ("0", "WITH plain AS (SELECT 1) DELETE FROM plain"),
+            ("42809", "INSERT INTO captured VALUES ('a')"),
+            ("42809", "TRUNCATE captured"),
             ("0A000", "UPDATE plain SET n = generate_series(1, 2)"),
             ("42P10", "INSERT INTO plain VALUES ('a') ON CONFLICT (n) DO NOTHING"),
             ("42703", "INSERT INTO plain VALUES ('a') ON CONFLICT (id) DO UPDATE SET n = nothing"),

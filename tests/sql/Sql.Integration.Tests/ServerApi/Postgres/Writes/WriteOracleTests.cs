@@ -42,6 +42,15 @@ public sealed class WriteOracleTests(WritesInTest servers, RealPostgres postgres
         "SELECT count(*), sum(n) FROM L WHERE id > #",
     ];
 
+    /// <summary>In PostgreSQL's tables, keys are unique, and L is a table without a key.</summary>
+    private static readonly string[] MoreStatements =
+    [
+        "INSERT INTO A (id) VALUES (#), (# + 20) RETURNING *",
+        "INSERT INTO B (j, k) VALUES (#.04, 'k1') RETURNING *",
+        "UPDATE L SET n = DEFAULT WHERE id = # RETURNING *",
+        "DELETE FROM L USING B WHERE B.j = L.id AND L.n > # RETURNING L.*",
+    ];
+
     private static readonly string[] Controls =
     [
         "BEGIN", "BEGIN; SAVEPOINT p", "BEGIN ISOLATION LEVEL REPEATABLE READ; SAVEPOINT p",
@@ -58,11 +67,31 @@ public sealed class WriteOracleTests(WritesInTest servers, RealPostgres postgres
 
     [SkippableTheory]
     [MemberData(nameof(Seeds))]
-    public async Task Random_writes_have_the_outcomes_of_PostgreSQL(int seed)
+    public async Task Random_writes_to_tables_with_constraints_have_the_outcomes_of_PostgreSQL(int seed)
     {
         await using var real = await TestSession.OpenAsync(postgres.Port);
-        await using var first = await TestSession.OpenAsync(servers.FirstPort);
-        await using var second = await TestSession.OpenAsync(servers.SecondPort);
+        await using var creator = await TestSession.OpenAsync(servers.FirstPort);
+        string[] tables =
+        [
+            $"ax{seed} (id int PRIMARY KEY, n int DEFAULT 7 CHECK (n < 60), s varchar(6) DEFAULT 'new')",
+            $"bx{seed} (k char(2), j numeric(4, 1), v bigint, d numeric(9, 2), PRIMARY KEY (j, k))",
+            $"lx{seed} (id int, n int DEFAULT 3)",
+        ];
+        foreach (var table in tables)
+        {
+            await real.AssertAsync("-1", $"CREATE TEMP TABLE {table}");
+            await creator.AssertAsync("-1", $"CREATE TABLE {table} WITH (partitions = 2)");
+        }
+
+        await (await servers.Second.NodeAsync()).CatchUpAsync(Wait.Token());
+        await CompareRandomStepsAsync(real, $"x{seed}", [.. Statements, .. MoreStatements], new Random(seed));
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Seeds))]
+    public async Task Random_writes_to_tables_of_ksqlDB_have_the_outcomes_of_PostgreSQL(int seed)
+    {
+        await using var real = await TestSession.OpenAsync(postgres.Port);
         await real.RunAsync(
             $"CREATE TEMP TABLE a{seed} (id int PRIMARY KEY, n int, s text); CREATE TEMP TABLE l{seed} (id int, n int);"
                 + $"CREATE TEMP TABLE b{seed} (k text, j int, v bigint, d numeric(9, 2), PRIMARY KEY (k, j))");
@@ -72,7 +101,14 @@ public sealed class WriteOracleTests(WritesInTest servers, RealPostgres postgres
             $"b{seed}",
             "k STRING PRIMARY KEY, j INT PRIMARY KEY, v BIGINT, d DECIMAL(9, 2)",
             properties: "FORMAT='JSON', PARTITIONS=2");
-        var random = new Random(seed);
+        await CompareRandomStepsAsync(real, $"{seed}", Statements, new Random(seed));
+    }
+
+    /// <param name="suffix">What the names of the three relations end with.</param>
+    private async Task CompareRandomStepsAsync(TestSession real, string suffix, string[] statements, Random random)
+    {
+        await using var first = await TestSession.OpenAsync(servers.FirstPort);
+        await using var second = await TestSession.OpenAsync(servers.SecondPort);
         var session = first;
         var isInBlock = false;
         var hasFailed = false;
@@ -86,7 +122,7 @@ public sealed class WriteOracleTests(WritesInTest servers, RealPostgres postgres
 
             var controls = isInBlock ? ControlsInBlock : Controls;
             var isControl = random.Next(100) < (hasFailed ? 80 : 20);
-            var template = isControl ? Pick(controls) : Pick(Statements);
+            var template = isControl ? Pick(controls) : Pick(statements);
             var outcome = await CompareAsync(template);
             isInBlock = template is not ("COMMIT" or "ROLLBACK") && (isInBlock || isControl);
             var isError = outcome.Length == 5 && outcome[0] != '[';
@@ -109,7 +145,7 @@ public sealed class WriteOracleTests(WritesInTest servers, RealPostgres postgres
             var sql = Regex.Replace(
                 template,
                 @"#|\b[ABL](?=\b|_)",
-                match => match.Value == "#" ? $"{random.Next(1, 13)}" : $"{match.Value.ToLowerInvariant()}{seed}");
+                match => match.Value == "#" ? $"{random.Next(1, 13)}" : $"{match.Value.ToLowerInvariant()}{suffix}");
             object[] parameters = sql.Contains('$', StringComparison.Ordinal) ? [random.Next(13)] : [];
             var expected = await real.RunAsync(sql, parameters);
             await session.AssertAsync(expected, sql, parameters);
