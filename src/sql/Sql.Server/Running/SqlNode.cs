@@ -43,7 +43,6 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly ClusterHost _host;
     private readonly ProcessingLog? _processingLog;
     private readonly PullQueryReader _reader;
-    private readonly RivalFinder _rivals;
     private readonly TableWriter _tableWriter;
     private readonly ConnectWorker _connect;
     private readonly QueryView _queries;
@@ -115,8 +114,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
             PollsCompaction = !options.ReportsTopicSettings,
             Cuts = new Streams.CutFinder(client.Admin, topic => _catalog.FindCutGroup(topic, options)),
         };
-        _rivals = new RivalFinder(client, _reader, options.ResponseTimeout, _logger, _stopping.Token);
-        _tableWriter = new TableWriter(client, _rivals);
+        var rivals = new RivalFinder(client, _reader, options.ResponseTimeout, _logger, _stopping.Token);
+        _tableWriter = new TableWriter(client, rivals);
         // Evict cached columns whenever a topic's settings change. Checking at query time is not enough, because
         // compaction may be turned on and off again between two queries.
         options.ObserveTopicSettings(_reader.Cache.Forget);
@@ -145,7 +144,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             .Start(PollCompactionAsync, _stopping.Token);
         Printer = new TopicPrinter(client, schemas);
         Staging = new StagingAreas(this, _catalog.Changes, _logger, _stopping.Token);
-        Transactions = new TransactionHost(client, _reader, options, _logger, FindRivalTombstonesAsync);
+        Transactions = new TransactionHost(client, _reader, rivals, options, _logger);
         if (options.QueriesFile is { } file)
         {
             _startupTask = SupervisedLoop.Ends(OnStatementsFileFailed).On(ServiceThreads.Scheduler)
@@ -534,14 +533,6 @@ internal sealed partial class SqlNode : IAsyncDisposable
         var expiry = await new ExpiryWarning(_client, Engine, _reader, _logger)
             .FindAsync(query, _options.ResponseTimeout, cancellation);
         return expiry is null ? warning : $"{warning}\n{expiry}".TrimStart();
-    }
-
-    private async Task<IEnumerable<IEnumerable<RivalTombstone>>> FindRivalTombstonesAsync(
-        string topic, IReadOnlyList<InsertedRecord> rows)
-    {
-        var contested = await _rivals.FindRivalsAsync(topic, rows);
-        return contested.Select(
-            row => row.Rivals.Select(rival => new RivalTombstone(rival.Partition, rival.TombstoneTimestampMs)));
     }
 
     /// <returns>Null if the statement has nothing to change.</returns>

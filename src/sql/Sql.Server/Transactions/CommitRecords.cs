@@ -15,7 +15,6 @@ internal sealed class CommitRecords(SessionTransaction transaction)
     private static readonly TimeSpan ClockTick = TimeSpan.FromMilliseconds(2);
 
     private readonly TransactionHost _host = transaction.Host;
-    private readonly Dictionary<string, KeyPlacement> _placements = [];
     private readonly List<PlacedRecord> _rivalTombstones = [];
 
     public WrittenOffsets Written { get; } = new();
@@ -24,20 +23,19 @@ internal sealed class CommitRecords(SessionTransaction transaction)
 
     private IEnumerable<PendingRecord> Records => transaction.Writes.Read(transaction.Writes.Length);
 
+    private long NowMs => _host.Logs.Client.Options.Time.GetUtcNow().ToUnixTimeMilliseconds();
+
     /// <summary>Finds in which other partitions the deleted and inserted keys may have rows. Call it first.</summary>
     public async Task LocateKeysAsync(CancellationToken cancellation)
     {
-        if (transaction.TableReads.Count > 0)
+        foreach (var deletions in BatchByTopic(Records.Where(IsDeletion)))
         {
-            foreach (var topic in Records.Where(IsDeletion).Select(record => record.Topic).Distinct())
-            {
-                _placements[topic] = await _host.Placements.FindAsync(topic, cancellation);
-            }
+            await AddRivalsOfDeletionsAsync(deletions.Key, [.. deletions], cancellation);
         }
 
-        if (_host.FindRivals is { } findRivals)
+        foreach (var rows in BatchByTopic(Records.Where(record => record.IsInsertedRow)))
         {
-            await AddRivalTombstonesAsync(findRivals, cancellation);
+            await AddRivalsOfRowsAsync(rows.Key, rows, cancellation);
         }
     }
 
@@ -51,11 +49,23 @@ internal sealed class CommitRecords(SessionTransaction transaction)
             await Task.Delay(ClockTick, cancellation);
         }
 
-        var nowMs = _host.Logs.Client.Options.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        await SendAllAsync(producer, Records.SelectMany(record => Place(record, nowMs)), cancellation);
+        var nowMs = NowMs;
+        await SendAllAsync(producer, Records.Select(record => Place(record, nowMs)), cancellation);
     }
 
     private static bool IsDeletion(PendingRecord record) => record is { Claim: not null, Value: null };
+
+    /// <remarks>
+    /// Between partitions, the higher timestamp wins. A deletion reaches all partitions of its key, so it need not win.
+    /// It is dated back, so that it loses against a new row of the same millisecond.
+    /// </remarks>
+    private static PlacedRecord Place(PendingRecord record, long nowMs)
+    {
+        var timestampMs = IsDeletion(record)
+            ? nowMs - 1
+            : record.TimestampMs ?? Math.Max(nowMs, record.Claim?.MinTimestampMs ?? 0);
+        return new PlacedRecord(record, record.Claim?.Partition, timestampMs);
+    }
 
     private static async Task<(TopicPartition, long)> SendOneAsync(
         Producer producer, PlacedRecord placed, CancellationToken cancellation)
@@ -67,42 +77,54 @@ internal sealed class CommitRecords(SessionTransaction transaction)
         return (new TopicPartition(record.Topic, position.Partition), position.Offset);
     }
 
-    private async Task AddRivalTombstonesAsync(RivalLookup findRivals, CancellationToken cancellation)
+    /// <summary>Leaves out the bytes of the values, on which no rival depends.</summary>
+    private static IEnumerable<IGrouping<string, PendingRecord>> BatchByTopic(IEnumerable<PendingRecord> records) =>
+        records.Select(record => record with { Value = record.Value?[..0], Headers = [] })
+            .Chunk(MaxRowsPerLookup)
+            .SelectMany(batch => batch.GroupBy(record => record.Topic));
+
+    private async Task AddRivalsOfRowsAsync(
+        string topic, IEnumerable<PendingRecord> records, CancellationToken cancellation)
     {
-        // A rival depends on whether there is a value, and not on its bytes.
-        var rows = Records.Where(record => record.IsInsertedRow).Select(
-            record => new InsertedRecord(record.Topic, record.Key, record.Value?[..0], record.TimestampMs));
-        foreach (var ofTopic in rows.Chunk(MaxRowsPerLookup).SelectMany(batch => batch.GroupBy(row => row.Topic)))
+        var rows = records.Select(record => new InsertedRecord(topic, record.Key, record.Value, record.TimestampMs));
+        foreach (var contested in await _host.Rivals.FindRivalsAsync(topic, [.. rows]).WaitAsync(cancellation))
         {
-            var found = await findRivals(ofTopic.Key, [.. ofTopic]).WaitAsync(cancellation);
-            foreach (var (row, rivals) in ofTopic.Zip(found))
+            foreach (var rival in contested.Rivals)
             {
-                foreach (var rival in rivals)
-                {
-                    StatementBudget.Step((3 * Sizes.Entry) + row.Key!.Length);
-                    var tombstone = new PendingRecord(row.Topic, row.Key, Value: null);
-                    _rivalTombstones.Add(new PlacedRecord(tombstone, rival.Partition, rival.TimestampMs));
-                }
+                AddTombstone(topic, contested.Row.Key!, rival.Partition, rival.TombstoneTimestampMs);
             }
         }
     }
 
     /// <remarks>
-    /// Between partitions, the higher timestamp wins. A deletion reaches all partitions of its key, so it need not win.
-    /// It is dated back, so that it loses against a new row of the same millisecond.
+    /// An older row in another partition would return when compaction removes the tombstone. The statement has read
+    /// the table, so the node already has the copy that knows these rows.
     /// </remarks>
-    private IEnumerable<PlacedRecord> Place(PendingRecord record, long nowMs)
+    private async Task AddRivalsOfDeletionsAsync(
+        string topic, List<PendingRecord> deletions, CancellationToken cancellation)
     {
-        if (!IsDeletion(record))
+        var view = await _host.Logs.Client.Cluster.GetExistingTopicAsync(topic, cancellation);
+        var hasOnePlaceForEachKey = view.Partitions.Length == 1 || view.KeyPartitioning != KeyPartitioning.None;
+        if (hasOnePlaceForEachKey)
         {
-            var timestampMs = record.TimestampMs ?? Math.Max(nowMs, record.Claim?.MinTimestampMs ?? 0);
-            return [new PlacedRecord(record, record.Claim?.Partition, timestampMs)];
+            return;
         }
 
-        return _placements[record.Topic].FindPartitions(record.Key!)
-            .Append(record.Claim!.Partition)
-            .Distinct()
-            .Select(partition => new PlacedRecord(record, partition, nowMs - 1));
+        var found = await _host.Reader.FindLatestAsync(
+            transaction.ChangedTables[topic], deletions.ConvertAll(deletion => deletion.Key!), cancellation);
+        foreach (var (deletion, latest) in deletions.Zip(found))
+        {
+            foreach (var partition in latest?.PartitionsWithRows.Except([deletion.Claim!.Partition]) ?? [])
+            {
+                AddTombstone(topic, deletion.Key!, partition, NowMs - 1);
+            }
+        }
+    }
+
+    private void AddTombstone(string topic, byte[] key, int partition, long timestampMs)
+    {
+        StatementBudget.Step((3 * Sizes.Entry) + key.Length);
+        _rivalTombstones.Add(new PlacedRecord(new PendingRecord(topic, key, Value: null), partition, timestampMs));
     }
 
     private async Task SendAllAsync(

@@ -10,7 +10,7 @@ internal sealed class SessionTransaction(
     TransactionHost host, MemoryAccount memory, DateTimeOffset start, Action<string> warn) : IDisposable
 {
     private readonly List<TopicEnds> _tableReads = [];
-    private readonly HashSet<string> _claimedTopics = [];
+    private readonly Dictionary<string, Source> _changedTables = [];
     private long _tableReadBytes;
 
     public TransactionHost Host => host;
@@ -25,6 +25,9 @@ internal sealed class SessionTransaction(
 
     /// <summary>For the statements that change tables, up to which offsets they have at least seen them.</summary>
     public IReadOnlyList<TopicEnds> TableReads => _tableReads;
+
+    /// <summary>The tables of those statements, by their topics.</summary>
+    public IReadOnlyDictionary<string, Source> ChangedTables => _changedTables;
 
     public TransactionMark Mark => new(Writes.Length, _tableReads.Count);
 
@@ -52,6 +55,7 @@ internal sealed class SessionTransaction(
             ? await host.Logs.FetchEndsAsync(table.Topic, isStable: true, cancellation)
             : await Snapshot.GetEndsAsync(table.Topic, cancellation);
         var view = await host.Logs.GetViewAsync(ends, cancellation);
+        _changedTables[table.Topic] = table;
         return new TableChanges(this, table, view, AddTableRead(ends));
     }
 
@@ -60,7 +64,7 @@ internal sealed class SessionTransaction(
     {
         // All records of a key follow its first claim, so that they go to one partition and stay in order.
         if (record.Key is not null
-            && _claimedTopics.Contains(record.Topic)
+            && _changedTables.ContainsKey(record.Topic)
             && Writes.FindLatest(record.Topic, record.Key, Writes.Length)?.Claim is { } claim)
         {
             record = record with { Claim = claim };
@@ -101,7 +105,6 @@ internal sealed class SessionTransaction(
         memory.Add(bytes);
         _tableReadBytes += bytes;
         _tableReads.Add(ends);
-        _claimedTopics.Add(ends.Topic);
         return _tableReads.Count - 1;
     }
 }

@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Execution;
+using Milena.Streams;
 
 namespace Milena.Sql.Server.Transactions;
 
@@ -8,7 +9,8 @@ namespace Milena.Sql.Server.Transactions;
 /// <remarks>
 /// The last stable offsets would not do: the markers of a transaction reach its partitions one by one, and another open
 /// transaction may hide its records in some of them. So the snapshot begins with the high watermarks, waits until the
-/// transactions below them have ended, and moves the ends past the rest of their records.
+/// transactions below them have ended, and moves the ends past the rest of their records. A view needs none of
+/// that: it ends at its latest cut.
 /// </remarks>
 internal sealed class Snapshot
 {
@@ -35,6 +37,8 @@ internal sealed class Snapshot
 
     private PartitionLogs Logs => _host.Logs;
 
+    private CutFinder Cuts => _host.Reader.Cuts;
+
     /// <param name="catalog">Any topic that it does not name gets its ends when it is first read.</param>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public static async Task<Snapshot> TakeAsync(
@@ -42,7 +46,12 @@ internal sealed class Snapshot
     {
         var snapshot = new Snapshot(host, warn);
         await snapshot.FindPartitionsAsync(catalog.Sources.Values.Select(source => source.Topic), cancellation);
-        await snapshot.FixEndsAsync([.. catalog.Queries.Select(query => query.Sink.Topic)], cancellation);
+
+        // The views come first, so that none is ahead of its sources.
+        var views = snapshot._ends.Keys.Where(snapshot.Cuts.HasCuts).ToList();
+        var others = snapshot._ends.Keys.Except(views).ToList();
+        await snapshot.FixCutsAsync(views, cancellation);
+        await snapshot.FixEndsAsync(others, [.. catalog.Queries.Select(query => query.Sink.Topic)], cancellation);
         return snapshot;
     }
 
@@ -53,7 +62,7 @@ internal sealed class Snapshot
         {
             throw SqlError.Of(
                 SqlError.SerializationFailure,
-                $"the snapshot lacks the topic {topic}, because a partition had no leader; run the transaction again");
+                $"the snapshot lacks the topic {topic}, because it was out of reach; run the transaction again");
         }
 
         await _gate.WaitAsync(cancellation);
@@ -61,7 +70,7 @@ internal sealed class Snapshot
         {
             if (!_ends.ContainsKey(topic))
             {
-                _ends[topic] = await Logs.FetchEndsAsync(topic, isStable: true, cancellation);
+                await AddTopicAsync(topic, cancellation);
             }
 
             await SettleAsync([topic], cancellation);
@@ -94,13 +103,41 @@ internal sealed class Snapshot
         }
     }
 
+    private async Task AddTopicAsync(string topic, CancellationToken cancellation)
+    {
+        var ends = await Logs.FetchEndsAsync(topic, isStable: true, cancellation);
+        var cut = Cuts.HasCuts(topic) ? await Cuts.FindEndsAsync(topic, cancellation) : null;
+        _ends[topic] = ends;
+        if (cut is not null)
+        {
+            SetEnds(cut);
+        }
+    }
+
+    private async Task FixCutsAsync(List<string> views, CancellationToken cancellation)
+    {
+        var requests = views.ConvertAll(topic => Cuts.FindEndsAsync(topic, cancellation));
+        foreach (var (topic, request) in views.Zip(requests))
+        {
+            try
+            {
+                SetEnds(await request);
+            }
+            catch (ClientException)
+            {
+                // Only a transaction that reads this view has to fail.
+                _offlineTopics.Add(topic);
+            }
+        }
+    }
+
     /// <param name="sinks">
     /// A busy query always has an open transaction. It writes one topic, so only its readers have to wait for it.
     /// </param>
-    private async Task FixEndsAsync(HashSet<string> sinks, CancellationToken cancellation)
+    private async Task FixEndsAsync(List<string> topics, HashSet<string> sinks, CancellationToken cancellation)
     {
         // A transaction with records below the stable offsets has written all its records before the second request.
-        var partitions = _ends.Values.SelectMany(ends => ends.Partitions).ToList();
+        var partitions = topics.SelectMany(topic => _ends[topic].Partitions).ToList();
         SetEnds(await Logs.FetchEndsAsync(partitions, isStable: true, cancellation));
         var highWatermarks = await Logs.FetchEndsAsync(partitions, isStable: false, cancellation);
         foreach (var topic in highWatermarks.GroupBy(end => end.Key.Topic))
@@ -108,7 +145,7 @@ internal sealed class Snapshot
             _highWatermarks[topic.Key] = [.. topic];
         }
 
-        await SettleAsync([.. _ends.Keys.Except(sinks)], cancellation);
+        await SettleAsync([.. topics.Except(sinks)], cancellation);
     }
 
     /// <summary>Moves the ends of topics that are not final yet, from their stable offsets.</summary>
@@ -121,7 +158,7 @@ internal sealed class Snapshot
         topics.ForEach(topic => _highWatermarks.Remove(topic));
     }
 
-    private void SetEnds(Dictionary<TopicPartition, long> ends)
+    private void SetEnds(IReadOnlyDictionary<TopicPartition, long> ends)
     {
         foreach (var (partition, end) in ends)
         {

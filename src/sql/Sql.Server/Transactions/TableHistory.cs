@@ -105,7 +105,7 @@ internal sealed class TableHistory(PartitionLogs logs, TopicEnds snapshot, Cance
             return [];
         }
 
-        var row = versions.MaxBy(version => (version.TimestampMs, version.Partition));
+        var row = versions.Aggregate((winner, version) => LatestRecords.Beats(version, winner) ? version : winner);
         if (versions.Exists(version => version.Partition != row.Partition && IsReturned(version)))
         {
             throw CreateLostError("a key has changed that lies in several partitions");

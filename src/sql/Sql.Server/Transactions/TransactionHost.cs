@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
-using Milena.Sql.PullQueries;
+using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Transactions;
 
@@ -8,31 +8,27 @@ namespace Milena.Sql.Server.Transactions;
 internal sealed class TransactionHost : IAsyncDisposable
 {
     public TransactionHost(
-        MilenaClient client, ITopicReader reader, SqlOptions options, ILogger logger, RivalLookup? findRivals = null)
+        MilenaClient client, PullQueryReader reader, RivalFinder rivals, SqlOptions options, ILogger logger)
     {
-        FindRivals = findRivals;
+        Rivals = rivals;
         Reader = reader;
         SpillDirectory = options.StateDirectory;
         Logs = new PartitionLogs(client, options.Memory);
         Stable = new StableOffsets(Logs, options.ResponseTimeout);
-        Placements = new KeyPlacements(Logs);
         Producers = new CommitProducers(client, options, logger);
     }
 
     /// <summary>Reads what is committed now.</summary>
-    public ITopicReader Reader { get; }
+    public PullQueryReader Reader { get; }
 
     /// <summary>Where large transactions keep their rows; null if they must fit in memory.</summary>
     public string? SpillDirectory { get; }
 
-    /// <summary>Null if an inserted row competes with those in other partitions by its timestamp alone.</summary>
-    public RivalLookup? FindRivals { get; }
+    public RivalFinder Rivals { get; }
 
     public PartitionLogs Logs { get; }
 
     public StableOffsets Stable { get; }
-
-    public KeyPlacements Placements { get; }
 
     public CommitProducers Producers { get; }
 

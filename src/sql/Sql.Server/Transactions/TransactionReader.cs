@@ -14,18 +14,22 @@ internal sealed class TransactionReader(SessionTransaction transaction, long wri
     /// <summary>With more keys, the copy of a table is faster than one request to the key index for each.</summary>
     private const int MaxIndexLookups = 100;
 
-    private readonly ITopicReader _committed = transaction.Host.Reader;
+    private readonly PullQueryReader _committed = transaction.Host.Reader;
     private readonly Snapshot? _snapshot = transaction.Snapshot;
 
     public ServiceMemory Memory => _committed.Memory;
 
     /// <summary>Own rows are in no record batch.</summary>
-    public ILogReader? Logs => writtenLength == 0 && _committed.Logs is not null ? this : null;
+    public ILogReader? Logs => writtenLength == 0 ? this : null;
 
-    public ColumnCache Cache => _committed.Logs!.Cache;
+    public ColumnCache Cache => _committed.Cache;
 
     public IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation) =>
         Adjust(source, _committed.ReadAsync(source, key, cancellation), key is null ? null : [key], cancellation);
+
+    public IAsyncEnumerable<StoredRecord> ReadViewKeysAsync(
+        Source view, IReadOnlyList<byte[]> keys, CancellationToken cancellation) =>
+        Adjust(view, _committed.ReadViewKeysAsync(view, keys, cancellation), keys, cancellation);
 
     public async Task<IReadOnlyList<IAsyncEnumerable<StoredRecord>>> SplitAsync(
         Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation)
@@ -63,7 +67,7 @@ internal sealed class TransactionReader(SessionTransaction transaction, long wri
     public async Task<ScanPlan> PlanAsync(
         Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation)
     {
-        var plan = await _committed.Logs!.PlanAsync(source, range, keepsPartitions, cancellation);
+        var plan = await _committed.PlanAsync(source, range, keepsPartitions, cancellation);
         if (await BeginReadAsync(source, keys: null, cancellation) is not { } ends)
         {
             return plan;
@@ -76,7 +80,7 @@ internal sealed class TransactionReader(SessionTransaction transaction, long wri
             span with { EndOffset = Math.Min(span.EndOffset, ends[span.Partition]) };
     }
 
-    public IBatchCursor Open(string topic) => _committed.Logs!.Open(topic);
+    public IBatchCursor Open(string topic) => _committed.Open(topic);
 
     /// <summary>Reads the rows of many keys of a table without windows.</summary>
     /// <param name="keys">One or more distinct keys.</param>

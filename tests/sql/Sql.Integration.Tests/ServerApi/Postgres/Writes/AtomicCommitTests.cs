@@ -1,9 +1,6 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
-using Milena.Sql.Limits;
-using Milena.Sql.Server.Transactions;
 using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres.Writes;
@@ -105,33 +102,45 @@ public sealed class AtomicCommitTests(WritesInTest servers)
         await session.AssertAsync("2", "INSERT INTO denied VALUES (1), (2)");
         Assert.Contains("_confluent-ksql-deniedcommit_", Assert.Single(session.Warnings), StringComparison.Ordinal);
         await session.AssertAsync("42501", "DELETE FROM denied WHERE id = 1");
-        await session.AssertAsync("[1 2]", "SELECT id FROM denied");
+        await session.AssertAsync(
+            "2", "BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO denied SELECT id + 2 FROM denied; COMMIT");
+        await session.AssertAsync("[1 2 3 4]", "SELECT id FROM denied");
     }
 
     [Fact]
     public async Task An_inserted_row_and_the_tombstones_of_its_rivals_are_one_commit()
     {
         await servers.CreateAsync("rivals", "id STRING PRIMARY KEY, n INT");
-        var node = await servers.First.NodeAsync();
         var other = (Murmur2Hash.PartitionOf("a"u8, 3) + 1) % 3;
-        await using var host = new TransactionHost(
-            node.Client,
-            node.Transactions.Reader,
-            node.Options,
-            NullLogger.Instance,
-            (_, _) => Task.FromResult<IEnumerable<IEnumerable<RivalTombstone>>>([[new RivalTombstone(other, 5)]]));
-        using var memory = new MemoryAccount(node.Options.Memory, "The test");
-        using var transaction = new SessionTransaction(host, memory, DateTimeOffset.UnixEpoch, Assert.Fail);
-        transaction.Add(new PendingRecord("rivals", [.. "a"u8], [.. "{}"u8]) { IsInsertedRow = true });
-        await transaction.CommitAsync(Wait.Token());
+        await servers.SendAsync("rivals", "a", """{"n":1}""", other);
+        await using var session = await TestSession.OpenAsync(servers.FirstPort);
+        await session.AssertAsync("1", "INSERT INTO rivals VALUES ('a', 2)");
 
         var records = await servers.ReadAsync("rivals");
-        Assert.Equal([false, true], records.Select(record => record.Value is null).Order());
-        Assert.Equal(other, records.Single(record => record.Timestamp.ToUnixTimeMilliseconds() == 5).Partition);
+        Assert.Equal(other, Assert.Single(records, record => record.Value is null).Partition);
+        await session.AssertAsync("[a|2]", "TABLE rivals");
 
-        // Each of the two partitions also has a marker.
+        // Besides the three records, each of the two partitions has a marker.
         var ends = await servers.Client.Admin.ListOffsetsAsync("rivals", OffsetSpec.Latest);
-        Assert.Equal(4, ends.Values.Sum(end => end.Offset));
+        Assert.Equal(5, ends.Values.Sum(end => end.Offset));
+    }
+
+    [Fact]
+    public async Task Definitions_that_fail_after_the_rows_are_committed_ask_for_no_retry()
+    {
+        await servers.CreateAsync("half", Columns);
+        await using var session = await TestSession.OpenAsync(servers.SecondPort);
+        await using var faster = await TestSession.OpenAsync(servers.FirstPort);
+        await session.AssertAsync("2", "BEGIN; CREATE TABLE contested (n int); INSERT INTO half VALUES (1), (2)");
+        servers.BeforeResponse = request => request is EndTxnRequest
+            ? faster.RunAsync("CREATE TABLE contested (word text)")
+            : Task.CompletedTask;
+        var outcome = await session.RunAsync("COMMIT");
+        servers.BeforeResponse = null;
+
+        Assert.Equal("40003", outcome);
+        Assert.Contains("are committed, but the definitions", session.LastError, StringComparison.Ordinal);
+        await session.AssertAsync("[1 2]", "SELECT id FROM half");
     }
 
     [Fact]

@@ -1,4 +1,6 @@
 using Milena.Client;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Server.Transactions;
 using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres.Writes;
@@ -37,6 +39,40 @@ public sealed class SnapshotTests(WritesInTest servers)
         await reader.AssertAsync("40001", "COMMIT");
         await reader.AssertAsync("[a|9 c|3 d|4]", $"TABLE {name}");
         await reader.AssertAsync("25001", $"{Begin}; SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
+    }
+
+    [Fact]
+    public void The_reader_of_a_transaction_leaves_no_member_to_its_default()
+    {
+        var members = typeof(TransactionReader).GetInterfaceMap(typeof(ITopicReader)).TargetMethods;
+        Assert.DoesNotContain(members, member => member.IsPublic && member.DeclaringType != typeof(TransactionReader));
+    }
+
+    [SkippableFact]
+    public async Task A_view_keeps_its_total_in_each_snapshot_and_its_warning_reaches_an_insert()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it starts a view on two servers");
+        await using var reader = await TestSession.OpenAsync(servers.FirstPort);
+        await using var writer = await TestSession.OpenAsync(servers.FirstPort);
+        await writer.AssertAsync("100", """
+            CREATE TABLE moving (id int PRIMARY KEY, g int); CREATE TABLE moved (g int, n bigint);
+            INSERT INTO moving SELECT id, id % 10 FROM generate_series(1, 100) id;
+            CREATE MATERIALIZED VIEW sizes WITH (partitions = 6) AS SELECT g, count(*) AS n FROM moving GROUP BY g;
+            REFRESH MATERIALIZED VIEW sizes
+            """);
+        for (var round = 0; round < 40; round++)
+        {
+            var moving = writer.RunAsync("UPDATE moving SET g = (g * id + $1) % 10", round);
+            await reader.AssertAsync("[100]", $"{Begin}; SELECT sum(n) FROM sizes");
+            Assert.Equal("100", await moving);
+            await reader.AssertAsync("[100]", "SELECT sum(n) FROM sizes WHERE g IN (0, 1, 2, 3, 4, 5, 6, 7, 8, 9)");
+            await reader.AssertAsync("-1", "COMMIT");
+        }
+
+        await servers.First.RunAsync($"TERMINATE {(await servers.First.NodeAsync()).Engine.FindView("SIZES").Id};");
+        writer.Warnings.Clear();
+        await writer.RunAsync("INSERT INTO moved TABLE sizes");
+        Assert.Contains("SIZES may be out of date", Assert.Single(writer.Warnings), StringComparison.Ordinal);
     }
 
     [SkippableFact]
