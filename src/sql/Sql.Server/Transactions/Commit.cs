@@ -62,10 +62,9 @@ internal sealed class Commit(SessionTransaction transaction)
         {
             open = await lease.Producer.BeginTransactionAsync(cancellation);
         }
-        catch (ClientException e) when (e.Code is ErrorCode.UnsupportedVersion
-            or ErrorCode.TransactionalIdAuthorizationFailed)
+        catch (ClientException e) when (FindRemedy(e) is { } remedy)
         {
-            await SendOrRefuseWithoutTransactionAsync(e, cancellation);
+            await SendOrRefuseWithoutTransactionAsync(e, remedy, cancellation);
             return;
         }
 
@@ -91,22 +90,31 @@ internal sealed class Commit(SessionTransaction transaction)
         await WaitUntilVisibleAsync(cancellation);
     }
 
-    /// <summary>Plain inserts have never needed transactions, so they go on working where there are none.</summary>
-    private Task SendOrRefuseWithoutTransactionAsync(ClientException cause, CancellationToken cancellation)
+    /// <returns>How to let transactions begin; null if the error does not rule them out.</returns>
+    private string? FindRemedy(ClientException error) => error.Code switch
     {
-        var isDenied = cause.Code == ErrorCode.TransactionalIdAuthorizationFailed;
-        var remedy = isDenied
-            ? $"The SQL service needs Write on the transactional ids that begin with {_host.Producers.IdPrefix}."
-            : "The cluster must be Milena, or Kafka from 4.0 on.";
-        if (_conflicts.IsNeeded)
+        ErrorCode.TransactionalIdAuthorizationFailed =>
+            $"The SQL service needs Write on the transactional ids that begin with {_host.Producers.IdPrefix}.",
+        ErrorCode.UnsupportedVersion => "The cluster must be Milena, or Kafka from 4.0 on.",
+        ErrorCode.InvalidTransactionTimeout => "The brokers need a higher transaction.max.timeout.ms.",
+        _ => null,
+    };
+
+    /// <summary>Plain inserts have never needed transactions, so they go on working where there are none.</summary>
+    private Task SendOrRefuseWithoutTransactionAsync(
+        ClientException cause, string remedy, CancellationToken cancellation)
+    {
+        if (transaction.TableReads.Count > 0)
         {
+            var isDenied = cause.Code == ErrorCode.TransactionalIdAuthorizationFailed;
             throw new SqlException($"Without a Kafka transaction, a concurrent change could be lost. {remedy}", cause)
             {
                 State = isDenied ? SqlError.InsufficientPrivilege : SqlError.FeatureNotSupported,
             };
         }
 
-        transaction.Warn($"This commit is not atomic. {remedy}");
+        var lacking = _conflicts.IsNeeded ? "neither atomic nor serializable" : "not atomic";
+        transaction.Warn($"This commit is {lacking}. {remedy}");
         return SendWithoutTransactionAsync(cancellation);
     }
 
