@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Milena.Model;
+using Milena.Sql.Execution;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.Server.Postgres.Definitions;
@@ -298,7 +299,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
             {
                 Draft.ThrowIfConflicting();
                 await CommitRowsAsync(closing);
-                await Draft.CommitAsync(closing);
+                await CommitDefinitionsAsync(closing);
                 isCommitted = true;
             }
         }
@@ -443,6 +444,29 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
 
         await _transaction.CommitAsync(closing);
     }
+
+    private async Task CommitDefinitionsAsync(CancellationToken closing)
+    {
+        var writtenTopics = _transaction?.Writes.Topics ?? [];
+        try
+        {
+            await Draft.CommitAsync(closing);
+        }
+        catch (Exception e) when (e is not OperationCanceledException && writtenTopics.Any(OutlastsRollback))
+        {
+            // Clients answer SQLSTATE 40001 with a retry, which would write the rows twice.
+            throw new SqlException(
+                "The changes to the rows of existing tables and streams are committed, but the definitions have "
+                    + $"failed, and new tables may be gone with their rows. Do not repeat all of it. {e.Message}",
+                e)
+            {
+                State = SqlError.StatementCompletionUnknown,
+            };
+        }
+    }
+
+    private bool OutlastsRollback(string topic) =>
+        Node.Engine.Sources.Any(source => source.Topic == topic && !StagedNames.IsStaged(source.Name));
 
     private void DiscardTransaction()
     {

@@ -13,6 +13,11 @@ internal sealed class DefinitionRunner(ClientSession session, Output output, Can
 
     public async Task RunAsync(Statement statement)
     {
+        if (statement is RefreshView or CreateView && session.Transaction.Writes.Length > 0)
+        {
+            output.Report("WARNING", States.Warning, "The query sees the rows of this transaction only after COMMIT.");
+        }
+
         if (statement is RefreshView refresh)
         {
             await RefreshAsync(refresh);
