@@ -9,7 +9,7 @@ namespace Milena.Sql.Server.Running;
 /// have begun may continue on any thread.
 /// </summary>
 /// <remarks>
-/// Each partition of a key has its own entry, so a write needs no read. An entry's key sorts as the record's key does:
+/// Each partition of a key has its own entry, so a write needs no read. An entry's key sorts as the normalized key does:
 /// <code>
 /// key without its window, with 0x00 written as 0x00 0xFF | 0x00 0x00 | window | partition (4 bytes, big-endian)
 /// </code>
@@ -27,7 +27,9 @@ internal sealed class DiskRecords(IDiskMap disk, int windowLength) : IDisposable
     /// <summary>An estimate.</summary>
     public long Count => disk.Count + _unwritten.Count;
 
-    public void Put(in StoredRecord record) => AddChange(EncodeKey(record.Key!, record.Partition), Serialize(record));
+    /// <param name="key">The normalized key.</param>
+    public void Put(byte[] key, in StoredRecord record) =>
+        AddChange(EncodeKey(key, record.Partition), Serialize(record));
 
     /// <summary>Forgets the key's record in one partition.</summary>
     public void Remove(byte[] key, int partition) => AddChange(EncodeKey(key, partition), value: null);
@@ -38,16 +40,18 @@ internal sealed class DiskRecords(IDiskMap disk, int windowLength) : IDisposable
     {
         WriteChanges();
         LatestRecords? latest = null;
-        foreach (var (_, value) in ScanEntries(key))
+        byte[] previousKey = [];
+        foreach (var (entryKey, value) in ScanEntries(key))
         {
             var record = Deserialize(value);
-            if (latest is { } complete && !RecordKeyComparer.Instance.Equals(complete.Winner.Key, record.Key))
+            if (latest is { } complete && !DifferOnlyInPartition(previousKey, entryKey))
             {
                 yield return complete;
                 latest = null;
             }
 
             latest = latest?.With(record) ?? new LatestRecords(record, []);
+            previousKey = entryKey;
         }
 
         if (latest is { } last)
@@ -57,6 +61,9 @@ internal sealed class DiskRecords(IDiskMap disk, int windowLength) : IDisposable
     }
 
     public void Dispose() => disk.Dispose();
+
+    private static bool DifferOnlyInPartition(byte[] first, byte[] second) =>
+        first.AsSpan(..^sizeof(int)).SequenceEqual(second.AsSpan(..^sizeof(int)));
 
     /// <summary>Escapes and terminates a key, and leaves space for a suffix.</summary>
     private static byte[] EscapeKey(ReadOnlySpan<byte> key, int suffixLength)

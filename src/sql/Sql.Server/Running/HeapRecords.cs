@@ -31,15 +31,20 @@ internal sealed class HeapRecords(int windowLength)
         return _windowedKeys.GetValueOrDefault(key)?.Select(windowedKey => _records[windowedKey]) ?? [];
     }
 
+    public IEnumerable<(byte[] Key, StoredRecord Record)> ListRecords() =>
+        _records.SelectMany(entry => entry.Value.All, (entry, record) => (entry.Key, record));
+
+    /// <param name="key">The normalized key.</param>
     /// <returns>The change in memory use, in bytes.</returns>
-    public long Put(in StoredRecord record)
+    public long Put(byte[] key, in StoredRecord record)
     {
-        ref var latest = ref CollectionsMarshal.GetValueRefOrAddDefault(_records, record.Key!, out var isKnown);
+        ref var latest = ref CollectionsMarshal.GetValueRefOrAddDefault(_records, key, out var isKnown);
         if (!isKnown)
         {
             latest = new LatestRecords(record, []);
-            AddWindow(record.Key!);
-            return EstimateSize(record);
+            AddWindow(key);
+            var keyBytes = ReferenceEquals(key, record.Key) ? 0 : Sizes.Entry + key.Length;
+            return EstimateSize(record) + keyBytes;
         }
 
         var bytesBefore = EstimateSize(latest);

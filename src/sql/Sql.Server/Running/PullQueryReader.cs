@@ -5,6 +5,7 @@ using Milena.Model;
 using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;
+using Milena.Sql.Views;
 using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
@@ -218,7 +219,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         await Task.WhenAll(tables.Select(table => table.DisposeAsync().AsTask()));
     }
 
-    private static string GetTableKey(Source table) => $"{table.Topic} {table.Window?.Kind}";
+    private static string GetTableKey(Source table) =>
+        $"{table.Topic} {table.Window?.Kind} {TableKeys.DescribeEquality(table)}";
 
     private MemoryAccount ReserveMemory(long bytes)
     {
@@ -261,6 +263,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         {
             // Only the view writes to its topic, and it may delete as many keys as it writes.
             KeepsTombstones = !source.IsMaintained,
+            NormalizeKey = TableKeys.CreateNormalizer(source),
         };
         return new FollowedTable(client, source.Topic, copy, cuts: CreateCutReads(source));
     }

@@ -42,6 +42,9 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
     /// </summary>
     public bool KeepsTombstones { get; init; } = true;
 
+    /// <summary>Returns equal bytes for keys that count as equal. It is called under the lock.</summary>
+    public Func<byte[], byte[]> NormalizeKey { get; init; } = key => key;
+
     /// <summary>
     /// Describes the records that were skipped because their key is null or too short to contain a window; null if
     /// there are none.
@@ -130,7 +133,8 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
             ThrowIfUnusable();
             try
             {
-                var found = _disk?.Scan(key) ?? _heap.Find(key);
+                var normalKey = NormalizeKey(key);
+                var found = _disk?.Scan(normalKey) ?? _heap.Find(normalKey);
                 return found.Select(latest => latest.Where(CreateLogFilter())).FirstOrDefault();
             }
             catch (StreamsException e)
@@ -150,13 +154,15 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
         lock (_lock)
         {
             ThrowIfUnusable();
+            var normalKey = key is null ? null : NormalizeKey(key);
             if (_disk is not null)
             {
-                return OpenDiskSnapshot(_disk.Scan(key).GetEnumerator(), reportHidden);
+                return OpenDiskSnapshot(_disk.Scan(normalKey).GetEnumerator(), reportHidden);
             }
 
             rows = new List<StoredRecord>(key is null ? _heap.Count : 1);
-            rows.AddRange(SelectRows(key is null ? _heap.All : _heap.Find(key), CreateLogFilter(), reportHidden));
+            var found = normalKey is null ? _heap.All : _heap.Find(normalKey);
+            rows.AddRange(SelectRows(found, CreateLogFilter(), reportHidden));
         }
 
         // Comparing the keys alone avoids copying two records for each comparison.
@@ -268,23 +274,24 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
         }
         else if (_disk is not null)
         {
-            _disk.Remove(record.Key, record.Partition);
+            _disk.Remove(NormalizeKey(record.Key), record.Partition);
         }
         else
         {
-            AddHeapBytes(_heap.Remove(record.Key, record.Partition));
+            AddHeapBytes(_heap.Remove(NormalizeKey(record.Key), record.Partition));
         }
     }
 
     private void PutRecord(in StoredRecord record)
     {
+        var key = NormalizeKey(record.Key!);
         if (_disk is not null)
         {
-            _disk.Put(record);
+            _disk.Put(key, record);
         }
         else
         {
-            AddHeapBytes(_heap.Put(record));
+            AddHeapBytes(_heap.Put(key, record));
         }
     }
 
@@ -329,9 +336,9 @@ internal sealed class TableCopy(string topic, int windowLength, ServiceMemory me
         }
 
         _disk = new DiskRecords(state.OpenDisk($"table-{topic}"), windowLength);
-        foreach (var record in _heap.All.SelectMany(latest => latest.All))
+        foreach (var (key, record) in _heap.ListRecords())
         {
-            _disk.Put(record);
+            _disk.Put(key, record);
         }
 
         ReleaseHeap();

@@ -4,6 +4,7 @@ using Milena.Sql.Execution;
 using Milena.Sql.Formats;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
+using Milena.Sql.Views;
 using Milena.Streams;
 
 namespace Milena.Sql.PullQueries;
@@ -244,13 +245,18 @@ internal sealed partial class SourceRows
 
     private bool MatchesKey(byte[]? key, byte[] wanted)
     {
-        if (key is null || !key.AsSpan().StartsWith(wanted))
+        if (key is null)
         {
             return false;
         }
 
         var windowLength = _source.Window is { } window ? KeyWindow.LengthOf(window) : 0;
-        return key.Length == wanted.Length + windowLength;
+        if (key.Length == wanted.Length + windowLength && key.AsSpan().StartsWith(wanted))
+        {
+            return true;
+        }
+
+        return windowLength == 0 && TableKeys.AreEqual(_source, key, wanted);
     }
 
     private async IAsyncEnumerable<object?[]> ReadWithDecoderAsync(

@@ -79,7 +79,7 @@ internal static class SourceStep
         {
             var table = new TableLayout<object?[]>(source.Topic, partitions, topology.NewTableName(), format)
             {
-                CreateKeyNormalizer = () => new TableKeys(source, context.Codec).Normalize,
+                CreateKeyNormalizer = () => TableKeys.CreateNormalizer(source),
                 HasOneWriter = source.IsMaintained,
             };
             return decoded.ToLatestRows(table);
