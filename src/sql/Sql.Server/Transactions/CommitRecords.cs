@@ -114,9 +114,11 @@ internal sealed class CommitRecords(SessionTransaction transaction)
             transaction.ChangedTables[topic], deletions.ConvertAll(deletion => deletion.Key!), cancellation);
         foreach (var (deletion, latest) in deletions.Zip(found))
         {
-            foreach (var partition in latest?.PartitionsWithRows.Except([deletion.Claim!.Partition]) ?? [])
+            var rows = latest?.All.Where(record => record.Value is not null) ?? [];
+            foreach (var row in rows.Where(row => row.Partition != deletion.Claim!.Partition))
             {
-                AddTombstone(topic, deletion.Key!, partition, NowMs - 1);
+                // Compaction compares bytes, and the row's producer may have encoded the key in another way.
+                AddTombstone(topic, row.Key!, row.Partition, NowMs - 1);
             }
         }
     }

@@ -83,7 +83,7 @@ internal sealed class ConflictCheck(SessionTransaction transaction)
             return false;
         }
 
-        if (transaction.Writes.FindLatest(record.Topic, key, transaction.Writes.Length)?.Claim is not { } claim)
+        if (transaction.FindClaim(record.Topic, key) is not { } claim)
         {
             return reads is not null && reads.HasKey(key);
         }

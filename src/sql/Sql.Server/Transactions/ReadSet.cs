@@ -1,5 +1,4 @@
 using Milena.Sql.Execution;
-using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Transactions;
 
@@ -21,7 +20,7 @@ internal sealed class ReadSet
         {
             if (!_topics.TryGetValue(source.Topic, out var reads))
             {
-                reads = new TopicReads(snapshot);
+                reads = new TopicReads(snapshot, new TableKeyComparer(source));
                 _topics[source.Topic] = reads;
             }
 
@@ -36,9 +35,9 @@ internal sealed class ReadSet
         }
     }
 
-    public sealed class TopicReads(TopicEnds snapshot)
+    public sealed class TopicReads(TopicEnds snapshot, TableKeyComparer comparer)
     {
-        private HashSet<byte[]>? _keys = new(RecordKeyComparer.Instance);
+        private HashSet<byte[]>? _keys = new(comparer);
         private long _keyBytes;
 
         public TopicEnds Snapshot => snapshot;

@@ -63,15 +63,17 @@ internal sealed class SessionTransaction(
     public void Add(PendingRecord record)
     {
         // All records of a key follow its first claim, so that they go to one partition and stay in order.
-        if (record.Key is not null
-            && _changedTables.ContainsKey(record.Topic)
-            && Writes.FindLatest(record.Topic, record.Key, Writes.Length)?.Claim is { } claim)
+        if (record.Key is not null && FindClaim(record.Topic, record.Key) is { } claim)
         {
             record = record with { Claim = claim };
         }
 
         Writes.Append(record);
     }
+
+    /// <returns>Null unless the transaction has written the key after reading it.</returns>
+    public RowClaim? FindClaim(string topic, byte[] key) =>
+        _changedTables.TryGetValue(topic, out var table) ? Writes.FindLatest(table, key, Writes.Length)?.Claim : null;
 
     public StoredRecord ToStoredRecord(PendingRecord record) => record.ToStoredRecord(start.ToUnixTimeMilliseconds());
 

@@ -2,7 +2,6 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;
-using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Transactions;
 
@@ -11,13 +10,13 @@ namespace Milena.Sql.Server.Transactions;
 internal sealed class TableChanges(SessionTransaction transaction, Source table, TopicView topic, int readIndex)
 {
     private readonly long _startLength = transaction.Writes.Length;
-    private readonly Dictionary<byte[], StoredRecord> _committed = new(RecordKeyComparer.Instance);
+    private readonly Dictionary<byte[], StoredRecord> _committed = new(new TableKeyComparer(table));
 
     /// <summary>Loads the keys that are looked up next, in place of the previous ones.</summary>
     public async Task LoadAsync(IEnumerable<byte[]> keys, CancellationToken cancellation)
     {
         _committed.Clear();
-        var missing = keys.Distinct(RecordKeyComparer.Instance)
+        var missing = keys.Distinct(_committed.Comparer)
             .Where(key => FindOwn(key, _startLength) is null)
             .ToList();
         if (missing.Count == 0)
@@ -76,7 +75,7 @@ internal sealed class TableChanges(SessionTransaction transaction, Source table,
     }
 
     private PendingRecord? FindOwn(byte[] key, long writtenLength) =>
-        transaction.Writes.FindLatest(table.Topic, key, writtenLength);
+        transaction.Writes.FindLatest(table, key, writtenLength);
 
     private RowClaim ClaimNewKey(byte[] key) => new(readIndex, topic.FindPartitionOfKey(key), MinTimestampMs: 0);
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Server.Running;
 
@@ -9,7 +10,7 @@ namespace Milena.Sql.Server.Transactions;
 /// Rows that have not changed come from the table's current state. The earlier rows of the other keys come from the
 /// log, which is then read from its start.
 /// </remarks>
-internal sealed class TableHistory(PartitionLogs logs, TopicEnds snapshot, CancellationToken cancellation)
+internal sealed class TableHistory(PartitionLogs logs, Source table, TopicEnds snapshot, CancellationToken cancellation)
 {
     private const int BitsPerWord = 64;
 
@@ -58,7 +59,7 @@ internal sealed class TableHistory(PartitionLogs logs, TopicEnds snapshot, Cance
         }
 
         // For each changed key, its last record below the snapshot in each partition.
-        var versions = new Dictionary<byte[], List<StoredRecord>>(RecordKeyComparer.Instance);
+        var versions = new Dictionary<byte[], List<StoredRecord>>(new TableKeyComparer(table));
         var changes = snapshot.GetSpansUntil(now).Where(span => !span.IsEmpty).ToList();
         await foreach (var record in logs.ReadRecordsAsync(changes, readCommitted: true, cancellation))
         {

@@ -114,7 +114,7 @@ internal sealed class TransactionReader(SessionTransaction transaction, long wri
             return key => keys.Any(prefix => key.AsSpan().StartsWith(prefix));
         }
 
-        return keys.ToHashSet(RecordKeyComparer.Instance).Contains;
+        return keys.ToHashSet(new TableKeyComparer(table)).Contains;
     }
 
     private bool HasOwnRows(Source source) => transaction.Writes.HasRecords(source.Topic, writtenLength);
@@ -169,7 +169,7 @@ internal sealed class TransactionReader(SessionTransaction transaction, long wri
         if (await BeginReadAsync(table, keys, cancellation) is { } ends)
         {
             var maxRows = table.Window is null ? keys?.Count : null;
-            rows = new TableHistory(transaction.Host.Logs, ends, cancellation)
+            rows = new TableHistory(transaction.Host.Logs, table, ends, cancellation)
                 .RewindAsync(rows, isWanted, maxRows, cancellation);
         }
 
@@ -189,7 +189,7 @@ internal sealed class TransactionReader(SessionTransaction transaction, long wri
     }
 
     private PendingRecord? FindOwn(Source table, byte[] key) =>
-        transaction.Writes.FindLatest(table.Topic, key, writtenLength);
+        transaction.Writes.FindLatest(table, key, writtenLength);
 
     /// <summary>The last own record of each key.</summary>
     private IEnumerable<StoredRecord> ReadOwnRows(Source table, IReadOnlyList<byte[]>? keys)

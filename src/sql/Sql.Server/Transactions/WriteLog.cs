@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Milena.Sql.Execution;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Transactions;
@@ -78,19 +79,20 @@ internal sealed class WriteLog(MemoryAccount memory, string? directory) : IDispo
     public IEnumerable<PendingRecord> Read(long length) => Read(0, length);
 
     /// <summary>Finds the last record of a key below a length.</summary>
-    public PendingRecord? FindLatest(string topic, byte[] key, long length)
+    public PendingRecord? FindLatest(Source table, byte[] key, long length)
     {
         lock (_lock)
         {
-            if (!HasRecords(topic, length))
+            if (!HasRecords(table.Topic, length))
             {
                 return null;
             }
 
-            return GetOrBuildIndex(topic).FindCandidates(key)
+            var index = GetOrBuildIndex(table);
+            return index.FindCandidates(key)
                 .Where(position => position < length)
                 .Select(position => ReadAt(position, out _))
-                .FirstOrDefault(record => record.Key.AsSpan().SequenceEqual(key));
+                .FirstOrDefault(record => index.Comparer.Equals(record.Key, key));
         }
     }
 
@@ -208,14 +210,15 @@ internal sealed class WriteLog(MemoryAccount memory, string? directory) : IDispo
         _writer = null;
     }
 
-    private KeyPositions GetOrBuildIndex(string topic)
+    private KeyPositions GetOrBuildIndex(Source table)
     {
+        var topic = table.Topic;
         if (_indexes.TryGetValue(topic, out var index))
         {
             return index;
         }
 
-        index = new KeyPositions();
+        index = new KeyPositions(new TableKeyComparer(table));
         foreach (var record in Read(_firstPositions[topic], Length))
         {
             if (record.Topic == topic && record.Key is { } key)
@@ -244,18 +247,20 @@ internal sealed class WriteLog(MemoryAccount memory, string? directory) : IDispo
         };
 
     /// <summary>The positions of a topic's records by the hashes of their keys, so that no key is in memory.</summary>
-    private sealed class KeyPositions
+    private sealed class KeyPositions(TableKeyComparer comparer)
     {
         private readonly Dictionary<int, long> _latest = [];
 
         /// <summary>For each position, the previous one with the same hash.</summary>
         private readonly Dictionary<long, long> _previous = [];
 
+        public TableKeyComparer Comparer => comparer;
+
         public long Count => _latest.Count + _previous.Count;
 
         public void Add(byte[] key, long position)
         {
-            var hash = RecordKeyComparer.Instance.GetHashCode(key);
+            var hash = comparer.GetHashCode(key);
             if (_latest.TryGetValue(hash, out var previous))
             {
                 _previous[position] = previous;
@@ -267,7 +272,7 @@ internal sealed class WriteLog(MemoryAccount memory, string? directory) : IDispo
         /// <returns>The latest first.</returns>
         public IEnumerable<long> FindCandidates(byte[] key)
         {
-            var isFound = _latest.TryGetValue(RecordKeyComparer.Instance.GetHashCode(key), out var position);
+            var isFound = _latest.TryGetValue(comparer.GetHashCode(key), out var position);
             while (isFound)
             {
                 yield return position;
@@ -278,7 +283,7 @@ internal sealed class WriteLog(MemoryAccount memory, string? directory) : IDispo
         /// <summary>Removes the key's candidates from a position on.</summary>
         public void RemoveFrom(byte[] key, long from)
         {
-            var hash = RecordKeyComparer.Instance.GetHashCode(key);
+            var hash = comparer.GetHashCode(key);
             while (_latest.TryGetValue(hash, out var position) && position >= from)
             {
                 if (_previous.Remove(position, out var previous))

@@ -42,6 +42,28 @@ public sealed class TableChangeTests(WritesInTest servers)
     }
 
     [Fact]
+    public async Task A_key_in_another_encoding_is_the_same_key_for_conflicts_snapshots_and_deletions()
+    {
+        await servers.CreateAsync("spaced", "id INT PRIMARY KEY, n INT", properties: "FORMAT='JSON', PARTITIONS=3");
+        await servers.SendAsync("spaced", " 1", """{"n":1}""", partition: 0);
+        await using var session = await TestSession.OpenAsync(servers.FirstPort);
+        const string Increment = "INSERT INTO spaced VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET n = spaced.n + 1";
+        await session.AssertAsync("[1|3]", $"{Increment}; {Increment}; SELECT * FROM spaced WHERE id = 1");
+
+        await session.AssertAsync("[1]", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1");
+        await servers.SendAsync("spaced", "1 ", """{"n":9}""", partition: 0);
+        await session.AssertAsync("[1|3]", "TABLE spaced");
+        await session.AssertAsync("1", Increment);
+        await session.AssertAsync("40001", "COMMIT");
+
+        await servers.SendAsync("spaced", "  1", """{"n":7}""", partition: 1);
+        await session.AssertAsync("1", "DELETE FROM spaced");
+        var tombstones = (await servers.ReadAsync("spaced")).Where(record => record.Value is null)
+            .OrderBy(record => record.Partition);
+        Assert.Equal(["1 ", "  1"], tombstones.Select(record => Encoding.UTF8.GetString(record.Key!)));
+    }
+
+    [Fact]
     public async Task An_update_is_refused_where_another_format_would_lose_something()
     {
         const string Avro = "VALUE_FORMAT='AVRO', PARTITIONS=1";
