@@ -1,6 +1,8 @@
 using System.Text;
 using Milena.Client;
 using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+using Milena.Sql.Postgres;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres.Writes;
 
@@ -40,6 +42,28 @@ public sealed class TableChangeTests(WritesInTest servers)
     }
 
     [Fact]
+    public async Task A_key_in_another_encoding_is_the_same_key_for_conflicts_snapshots_and_deletions()
+    {
+        await servers.CreateAsync("spaced", "id INT PRIMARY KEY, n INT", properties: "FORMAT='JSON', PARTITIONS=3");
+        await servers.SendAsync("spaced", " 1", """{"n":1}""", partition: 0);
+        await using var session = await TestSession.OpenAsync(servers.FirstPort);
+        const string Increment = "INSERT INTO spaced VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET n = spaced.n + 1";
+        await session.AssertAsync("[1|3]", $"{Increment}; {Increment}; SELECT * FROM spaced WHERE id = 1");
+
+        await session.AssertAsync("[1]", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1");
+        await servers.SendAsync("spaced", "1 ", """{"n":9}""", partition: 0);
+        await session.AssertAsync("[1|3]", "TABLE spaced");
+        await session.AssertAsync("1", Increment);
+        await session.AssertAsync("40001", "COMMIT");
+
+        await servers.SendAsync("spaced", "  1", """{"n":7}""", partition: 1);
+        await session.AssertAsync("1", "DELETE FROM spaced");
+        var tombstones = (await servers.ReadAsync("spaced")).Where(record => record.Value is null)
+            .OrderBy(record => record.Partition);
+        Assert.Equal(["1 ", "  1"], tombstones.Select(record => Encoding.UTF8.GetString(record.Key!)));
+    }
+
+    [Fact]
     public async Task An_update_is_refused_where_another_format_would_lose_something()
     {
         const string Avro = "VALUE_FORMAT='AVRO', PARTITIONS=1";
@@ -70,6 +94,8 @@ public sealed class TableChangeTests(WritesInTest servers)
             record => Assert.Equal(Partitioners.Consistent("placed", record.Key, true, 3), record.Partition));
 
         await session.AssertAsync("12", "INSERT INTO placed SELECT 'k' || g, 3 FROM generate_series(1, 12) g");
+        await Task.WhenAll(
+            Enumerable.Range(0, 3).Select(partition => servers.SendAsync("placed", "k1", """{"n":4}""", partition)));
         await session.AssertAsync("12", "DELETE FROM placed");
         await servers.WhenPurgedAsync("placed", partitions: 3, (key, _) => key != "~");
         await using var other = await TestSession.OpenAsync(servers.SecondPort);
@@ -100,11 +126,10 @@ public sealed class TableChangeTests(WritesInTest servers)
     public async Task A_plain_insert_of_an_existing_key_fails_only_where_the_table_says_so()
     {
         await servers.CreateAsync("replacing", Columns);
-        var engine = (await servers.First.NodeAsync()).Engine;
-        var strict = engine.Find("REPLACING") with { Name = "STRICT", RejectsDuplicateKeys = true };
-        engine.Apply(new AddSource(strict, OrReplace: false), number: 0, text: "");
         await using var session = await TestSession.OpenAsync(servers.FirstPort);
         await session.AssertAsync("2", "INSERT INTO replacing VALUES ('a', 1), ('a', 2)");
+        await session.AssertAsync(
+            "1", "CREATE TABLE strict (id text PRIMARY KEY, n int); INSERT INTO strict TABLE replacing");
         await session.AssertAsync("23505", "INSERT INTO strict VALUES ('b', 1), ('a', 3)");
         await session.AssertAsync("23505", "INSERT INTO strict VALUES ('b', 1), ('b', 2)");
         await session.AssertAsync("[a|2]", "TABLE strict");
@@ -118,6 +143,15 @@ public sealed class TableChangeTests(WritesInTest servers)
         await servers.CreateAsync("events", "id STRING KEY, n INT", "STREAM");
         await servers.CreateAsync("fixed", Columns, "SOURCE TABLE");
         await servers.CreateAsync("plain", Columns);
+        var engine = (await servers.First.NodeAsync()).Engine;
+        var fixedTable = engine.Find("FIXED");
+        var captured = fixedTable with
+        {
+            Name = "CAPTURED",
+            KeyFormat = RowFormat.Captured,
+            Exact = new ExactColumns(fixedTable.Keys, fixedTable.Values, PostgresViews.Instance),
+        };
+        engine.Apply(new AddSource(captured, OrReplace: false), number: 0, text: "");
         await using var session = await TestSession.OpenAsync(servers.FirstPort);
         (string State, string Sql)[] cases =
         [
@@ -128,7 +162,9 @@ public sealed class TableChangeTests(WritesInTest servers)
             ("0A000", "DELETE FROM topics.plain"),
             ("0A000", "DELETE FROM pg_class"),
             ("0A000", "WITH gone AS (DELETE FROM plain RETURNING *) SELECT * FROM gone"),
-            ("0A000", "WITH plain AS (SELECT 1) DELETE FROM plain"),
+            ("0", "WITH plain AS (SELECT 1) DELETE FROM plain"),
+            ("42809", "INSERT INTO captured VALUES ('a')"),
+            ("42809", "TRUNCATE captured"),
             ("0A000", "UPDATE plain SET n = generate_series(1, 2)"),
             ("42P10", "INSERT INTO plain VALUES ('a') ON CONFLICT (n) DO NOTHING"),
             ("42703", "INSERT INTO plain VALUES ('a') ON CONFLICT (id) DO UPDATE SET n = nothing"),
