@@ -269,7 +269,9 @@ internal sealed class RocksMap : IDiskMap
             {
                 nint error = 0;
                 RocksApi.Flush(_database, RocksOptions.ForBackgroundFlush, ref error);
-                RocksApi.ThrowIfFailed(error);
+
+                // A database that cannot flush refuses its next write, so its own writer gets this error.
+                RocksApi.Free(error);
             }
         }
     }

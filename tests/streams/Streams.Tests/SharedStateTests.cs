@@ -114,6 +114,95 @@ public sealed class SharedStateTests : IDisposable
         map.Close();
     }
 
+    [Fact]
+    public void A_spill_that_fails_half_way_fails_the_spilled_store_and_not_the_one_that_needs_memory()
+    {
+        var disk = new WatchedDisk(new RocksDisk(_folder), watchedName: "join") { MaxWrites = 1 };
+        var memory = new StateMemory(disk, MaxBytes);
+        var join = memory.CreateWindows("join", retentionMs: 60_000);
+        var busy = memory.CreateMap("busy");
+        for (var number = 0; number < 350; number++)
+        {
+            join.Add(CreateKey(number), startMs: 1000, new byte[900]);
+        }
+
+        Fill(busy, entries: 300);
+
+        // The first records are now both on the disk and in memory, so the join would find them twice.
+        var error = Assert.Throws<StreamsException>(() => join.Fetch(CreateKey(0), 0, 2000));
+        Assert.Contains("state store join", error.Message, StringComparison.Ordinal);
+        Assert.Equal(300, busy.Scan().Count());
+        join.Close();
+        busy.Close();
+        Assert.Equal(0, memory.Budget.Bytes);
+    }
+
+    [Fact]
+    public void Many_restores_at_once_stay_near_the_budget()
+    {
+        var memory = new StateMemory(new RocksDisk(_folder), MaxBytes);
+        var maps = Enumerable.Range(0, 64).Select(number => memory.CreateMap($"map{number}")).ToList();
+        maps.ForEach(map => map.BeginRestore());
+        var peakBytes = 0L;
+
+        for (var entry = 0; entry < 12; entry++)
+        {
+            maps.ForEach(map => map.Put(CreateKey(entry), new byte[900]));
+            peakBytes = Math.Max(peakBytes, memory.Budget.Bytes);
+        }
+
+        Assert.InRange(peakBytes, MaxBytes, 3 * MaxBytes / 2);
+        maps.ForEach(map => map.Close());
+        Assert.Equal(0, memory.Budget.Bytes);
+    }
+
+    [Fact]
+    public void The_records_of_one_join_key_reserve_memory_because_they_cannot_spill_in_parts()
+    {
+        var reservedBytes = 0L;
+        var memory = new StateMemory(new RocksDisk(_folder), MaxBytes, bytes => reservedBytes += bytes);
+        var join = memory.CreateWindows("join", retentionMs: 60_000);
+
+        for (var record = 0; record < 2000; record++)
+        {
+            join.Add(CreateKey(1), startMs: record, new byte[1000]);
+        }
+
+        Assert.InRange(reservedBytes, 2_000_000, 10_000_000);
+        join.Close();
+        Assert.Equal(0, reservedBytes);
+    }
+
+    [Fact]
+    public void A_sorted_map_leaves_the_disk_alone_once_its_spilled_entries_are_removed()
+    {
+        var disk = new WatchedDisk(new RocksDisk(_folder), watchedName: "unmatched");
+        var map = new StateMemory(disk, maxBytes: 20_000).CreateSortedMap("unmatched");
+        Fill(map, entries: 50);
+        map.Scan().ToList().ForEach(entry => map.Remove(entry.Key));
+        Assert.Empty(map.Scan(from: null, CreateKey(1)));
+        var usesBefore = disk.Writes + disk.Scans;
+
+        map.Put(CreateKey(60), [1]);
+        Assert.Single(map.Scan());
+        map.Remove(CreateKey(60));
+
+        Assert.Equal(usesBefore, disk.Writes + disk.Scans);
+        map.Close();
+    }
+
+    [Fact]
+    public void A_new_disk_deletes_a_database_whose_deletion_was_interrupted_but_not_one_that_is_being_created()
+    {
+        var halfDeleted = Directory.CreateDirectory(Path.Combine(_folder, $"sums-1-{Guid.NewGuid():N}")).FullName;
+        File.WriteAllBytes(Path.Combine(halfDeleted, "000009.sst"), [1]);
+        var beingCreated = Directory.CreateDirectory(Path.Combine(_folder, $"sums-2-{Guid.NewGuid():N}")).FullName;
+
+        _ = new RocksDisk(_folder);
+
+        Assert.Equal([beingCreated], Directory.GetDirectories(_folder));
+    }
+
     private static byte[] CreateKey(int number) => Encoding.UTF8.GetBytes($"key-{number:00000}");
 
     private static void Fill(ByteMap map, int entries)

@@ -39,6 +39,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
     /// </summary>
     private const int MinBulkChanges = 50_000;
 
+    private readonly SpillGuard _spills = new();
     private Generation<T, TFormat> _young = new();
     private Generation<T, TFormat> _old = new();
     private IDiskMap? _disk;
@@ -69,7 +70,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
     /// <summary>The bytes that it uses in memory.</summary>
     public long Bytes => _young.Bytes + _old.Bytes;
 
-    long ISpillable.SpillableBytes => Bytes;
+    long ISpillable.SpillableBytes => _spills.HasFailed ? 0 : Bytes;
 
     public T? Get(ReadOnlySpan<byte> key)
     {
@@ -160,7 +161,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
         return SortedScans.Merge<T, TFormat>(inMemory, onDisk, order);
     }
 
-    public void TrySpill() => Lock.RunIfIdle(() =>
+    public void TrySpill() => _spills.SpillIfIdle(Lock, () =>
     {
         while (memory.IsFull && Bytes > 0)
         {
@@ -266,6 +267,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
         {
             memory.Budget.RemoveHolder(this);
             _isHolder = false;
+            _spills.Reset();
             ClearMemory();
             _disk?.Dispose();
             _disk = null;
@@ -297,6 +299,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
 
     private void Put(ReadOnlySpan<byte> key, T? value, bool isWritten)
     {
+        _spills.ThrowIfFailed();
         BecomeHolder();
         var bytesBefore = _young.Bytes;
         var hasNothingToHide = value is null && _disk is null && !_old.Contains(key);

@@ -9,6 +9,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
     private readonly StoreSize _size;
     private readonly OrderedMap _inMemory;
     private readonly Lock _lock = new();
+    private readonly SpillGuard _spills = new();
     private IDiskMap? _disk;
     private bool _isHolder;
 
@@ -37,7 +38,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
         }
     }
 
-    public long SpillableBytes => _size.Bytes;
+    public long SpillableBytes => _spills.HasFailed ? 0 : _size.Bytes;
 
     public override byte[]? Get(ReadOnlySpan<byte> key)
     {
@@ -51,6 +52,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
     {
         lock (_lock)
         {
+            _spills.ThrowIfFailed();
             if (!_isHolder)
             {
                 _memory.Budget.AddHolder(this);
@@ -100,7 +102,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
         }
     }
 
-    public void TrySpill() => _lock.RunIfIdle(SpillIfFull);
+    public void TrySpill() => _spills.SpillIfIdle(_lock, SpillIfFull);
 
     public override void Save(StateWriter writer)
     {
@@ -128,6 +130,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
         {
             _memory.Budget.RemoveHolder(this);
             _isHolder = false;
+            _spills.Reset();
             _inMemory.Close();
             _diskStart = [];
             _disk?.Dispose();

@@ -26,13 +26,17 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     /// </summary>
     private readonly List<JoinSlice> _slices = [];
 
+    /// <summary>After a failed spill, a slice's records may be in its segment too.</summary>
+    private readonly SpillGuard _spills = new();
+
     /// <summary>An upper bound for the start times of the windows in the segments.</summary>
     private long _lastInSegmentsMs = long.MinValue;
 
+    private long _sliceBytes;
     private bool _isHolder;
 
     /// <summary>The memory of the slices. Segments are holders of their own.</summary>
-    public long SpillableBytes { get; private set; }
+    public long SpillableBytes => _spills.HasFailed ? 0 : _sliceBytes;
 
     public override string Shape => $"disk {RetentionMs} {_segmentMs} {_timeIndex is not null}";
 
@@ -85,6 +89,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     {
         lock (Lock)
         {
+            _spills.ThrowIfFailed();
             if (!TryAdmitWindow(startMs))
             {
                 return;
@@ -118,6 +123,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     {
         lock (Lock)
         {
+            _spills.ThrowIfFailed();
             var firstMs = Math.Max(fromMs, FirstMs);
             var found = new List<(long, byte[])>();
             var mayBeInSegments = firstMs <= Math.Min(toMs, _lastInSegmentsMs);
@@ -177,7 +183,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         }
     }
 
-    public void TrySpill() => Lock.RunIfIdle(SpillSlices);
+    public void TrySpill() => _spills.SpillIfIdle(Lock, SpillSlices);
 
     public override void Close()
     {
@@ -197,6 +203,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             _timeIndex?.Close();
             memory.Budget.RemoveHolder(this);
             _isHolder = false;
+            _spills.Reset();
             ResetTimes();
         }
     }
@@ -294,6 +301,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     /// <summary>Moves all slices into their segments, for operations that read only segments.</summary>
     private void MergeSlices()
     {
+        _spills.ThrowIfFailed();
         while (_slices.Count > 0)
         {
             var segment = GetOrCreateSegment(_slices[0].LastMs);
@@ -314,7 +322,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             _isHolder = true;
         }
 
-        SpillableBytes += bytes;
+        _sliceBytes += bytes;
         memory.Add(bytes);
     }
 

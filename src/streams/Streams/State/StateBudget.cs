@@ -7,6 +7,7 @@ internal interface ISpillable
     long SpillableBytes { get; }
 
     /// <summary>Spills until the memory is no longer full. Does nothing if the state is in use right now.</summary>
+    /// <remarks>It does not throw: an error belongs to the owner of the state.</remarks>
     void TrySpill();
 }
 
@@ -15,7 +16,7 @@ internal sealed class StateBudget(long maxBytes)
 {
     private const int MinShares = 32;
 
-    /// <summary>The holders that have entries. The array is replaced, never changed.</summary>
+    /// <summary>The holders that have or restore entries. The array is replaced, never changed.</summary>
     private volatile ISpillable[] _holders = [];
     private readonly Lock _holdersLock = new();
     private long _bytes;
