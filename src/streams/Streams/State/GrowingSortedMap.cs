@@ -14,9 +14,10 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
     private bool _isHolder;
 
     /// <summary>
-    /// A lower bound for the keys on the disk. Scans start here, to skip the tombstones of removed entries.
+    /// A lower bound for the keys on the disk; null if it has none. Scans start here, to skip the tombstones of removed
+    /// entries.
     /// </summary>
-    private byte[] _diskStart = [];
+    private byte[]? _diskStart;
 
     public GrowingSortedMap(string name, StateMemory memory)
     {
@@ -72,7 +73,12 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
     {
         lock (_lock)
         {
-            _disk?.Write([new(key.ToArray(), null)]);
+            // Most removed entries have never spilled, and every scan would have to pass their tombstones.
+            if (_disk?.Get(key) is not null)
+            {
+                _disk.Write([new(key.ToArray(), null)]);
+            }
+
             _inMemory.Remove(key);
         }
     }
@@ -120,6 +126,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
         lock (_lock)
         {
             _disk = reader.ReadMap() is { } savedPath ? _memory.OpenDisk(_name, savedPath) : null;
+            _diskStart = _disk is null ? null : [];
             base.Load(reader);
         }
     }
@@ -132,7 +139,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
             _isHolder = false;
             _spills.Reset();
             _inMemory.Close();
-            _diskStart = [];
+            _diskStart = null;
             _disk?.Dispose();
             _disk = null;
         }
@@ -141,16 +148,19 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
     private IEnumerable<KeyValuePair<byte[], byte[]>> MergeWithDisk(
         IEnumerable<KeyValuePair<byte[], byte[]>> inMemory, byte[]? from, byte[]? to)
     {
-        if (_disk is null)
+        if (_disk is null || _diskStart is null || !ByteOrder.IsWithin(_diskStart, from: null, to))
         {
             return inMemory;
         }
 
         var isFromStart = from is null || ByteOrder.Instance.Compare(from, _diskStart) <= 0;
-        var onDisk = SortedScans.StartEagerly(_disk.Scan(isFromStart ? _diskStart : from, to), out var first);
-        if (isFromStart && (first ?? to) is { } bound && ByteOrder.Instance.Compare(bound, _diskStart) > 0)
+
+        // Without an end, the scan also finds a first key that lies beyond the range.
+        var onDisk = SortedScans.StartEagerly(_disk.Scan(isFromStart ? _diskStart : from, to: null), out var first)
+            .TakeWhile(entry => ByteOrder.IsWithin(entry.Key, from: null, to));
+        if (isFromStart)
         {
-            _diskStart = bound;
+            _diskStart = first;
         }
 
         return SortedScans.Merge<byte[], RawFormat>(inMemory.Select(ToChange), onDisk, ByteOrder.Instance);
@@ -168,7 +178,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
 
         _disk ??= _memory.OpenDisk(_name);
         var lowest = _inMemory.EnumerateUnlocked().First().Key;
-        if (ByteOrder.Instance.Compare(lowest, _diskStart) < 0)
+        if (_diskStart is null || ByteOrder.Instance.Compare(lowest, _diskStart) < 0)
         {
             _diskStart = lowest;
         }
