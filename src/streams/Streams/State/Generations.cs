@@ -39,6 +39,13 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
     /// </summary>
     private const int MinBulkChanges = 50_000;
 
+    private const int MaxUnreservedValueBytes = 1 << 20;
+
+    /// <summary>A value is in memory as an object, as bytes, and in the disk's write batch.</summary>
+    private const int CopiesOfLargeValue = 3;
+
+    /// <summary>A value in use cannot spill, and the windows of one key have no other limit.</summary>
+    private readonly StoreSize? _largestValue = memory.CreateSize();
     private readonly SpillGuard _spills = new();
     private Generation<T, TFormat> _young = new();
     private Generation<T, TFormat> _old = new();
@@ -180,6 +187,15 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
         }
     }
 
+    /// <summary>Counts the map among those that share the memory, although the caller holds its entries.</summary>
+    public void BeginRestore()
+    {
+        lock (Lock)
+        {
+            BecomeHolder();
+        }
+    }
+
     /// <summary>Writes restored changes straight to the disk.</summary>
     public void WriteRestored(Generation<T, TFormat> changes)
     {
@@ -268,6 +284,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
             memory.Budget.RemoveHolder(this);
             _isHolder = false;
             _spills.Reset();
+            _largestValue?.Set(0);
             ClearMemory();
             _disk?.Dispose();
             _disk = null;
@@ -287,6 +304,20 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
         }
     }
 
+    private void ReserveMemoryIfLarge(T? value)
+    {
+        if (_largestValue is null || value is null)
+        {
+            return;
+        }
+
+        long bytes = TFormat.SizeOf(value);
+        if (bytes > MaxUnreservedValueBytes)
+        {
+            _largestValue.Set(Math.Max(_largestValue.Bytes, CopiesOfLargeValue * bytes));
+        }
+    }
+
     private bool ShouldSpillRestored(Generation<T, TFormat> changes)
     {
         if (_disk is null || changes.Bytes < memory.MinSpillBytes)
@@ -300,6 +331,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
     private void Put(ReadOnlySpan<byte> key, T? value, bool isWritten)
     {
         _spills.ThrowIfFailed();
+        ReserveMemoryIfLarge(value);
         BecomeHolder();
         var bytesBefore = _young.Bytes;
         var hasNothingToHide = value is null && _disk is null && !_old.Contains(key);

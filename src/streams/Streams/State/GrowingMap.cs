@@ -42,7 +42,11 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
     public override IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from = null, byte[]? to = null) =>
         _entries.Scan(from, to, isBack: true);
 
-    public override void BeginRestore() => _restored ??= new();
+    public override void BeginRestore()
+    {
+        _restored ??= new();
+        _entries.BeginRestore();
+    }
 
     public override void EndRestore()
     {
