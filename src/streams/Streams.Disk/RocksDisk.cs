@@ -67,8 +67,8 @@ public sealed partial class RocksDisk : IStateDisk
     private static void DeleteIfAbandoned(string path)
     {
         // RocksDB writes CURRENT after it has taken the lock. If the file is missing, a process may be about to open
-        // this database.
-        if (!File.Exists(Path.Combine(path, "CURRENT")))
+        // this database. One with table files is older, and has lost the file in a deletion that did not finish.
+        if (!File.Exists(Path.Combine(path, "CURRENT")) && !HasTableFiles(path))
         {
             return;
         }
@@ -83,5 +83,18 @@ public sealed partial class RocksDisk : IStateDisk
 
         // Destroying the database does not delete a table file that was written but not yet ingested.
         RocksMap.DeleteFolder(path);
+    }
+
+    private static bool HasTableFiles(string path)
+    {
+        try
+        {
+            return Directory.EnumerateFiles(path, "*.sst").Any();
+        }
+        catch (Exception e) when (e is DirectoryNotFoundException or UnauthorizedAccessException)
+        {
+            // Its process has just deleted it, or it belongs to another user.
+            return false;
+        }
     }
 }

@@ -66,15 +66,16 @@ internal sealed class RocksMap : IDiskMap
         }
     }
 
+    /// <summary>Leaves what cannot be deleted now to the next <see cref="RocksDisk"/> in this folder.</summary>
     public static void DeleteFolder(string path)
     {
         try
         {
             Directory.Delete(path, recursive: true);
         }
-        catch (DirectoryNotFoundException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Keep has moved the folder, or RocksDB or another process has deleted it as abandoned.
+            // The folder may be gone already. If it is not, its task must still go on to close its other stores.
         }
     }
 
