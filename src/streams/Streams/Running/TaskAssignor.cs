@@ -89,9 +89,8 @@ internal sealed class TaskAssignor(
 
         IEnumerable<TopicPartition> ToPartitions(TopicPartition task) => sourceTopics[task.Topic]
             .SelectMany(
-                topic => Enumerable.Range(0, topics[topic].Partitions),
-                (topic, partition) => new TopicPartition(topic, partition))
-            .Where(partition => setup.Topology.GetTaskNumber(partition.Partition) == task.Partition);
+                topic => setup.Topology.ListPartitions(task.Partition, topics[topic].Partitions),
+                (topic, partition) => new TopicPartition(topic, partition));
     }
 
     /// <summary>

@@ -109,6 +109,17 @@ public sealed partial class Topology
     /// <summary>The number of the task that reads a partition, within its subtopology.</summary>
     internal int GetTaskNumber(int partition) => SingleTask is null ? partition : 0;
 
+    /// <summary>The partitions that a task reads of a topic with so many partitions.</summary>
+    internal IEnumerable<int> ListPartitions(int taskNumber, int partitionCount)
+    {
+        if (SingleTask is not null)
+        {
+            return Enumerable.Range(0, partitionCount);
+        }
+
+        return taskNumber < partitionCount ? [taskNumber] : [];
+    }
+
     /// <summary>The number of tasks of a subtopology whose topics have these partition counts.</summary>
     internal int CountTasks(IEnumerable<int> partitionCounts) =>
         partitionCounts.Select(count => GetTaskNumber(count - 1) + 1).DefaultIfEmpty(0).Max();
