@@ -106,7 +106,7 @@ internal static class SourceStep
         Func<object?[], long> getTimeMs = row => (long)row[rowTimeIndex]!;
         return context.Options.Layout == ViewLayout.SingleTask
             ? appended.WithPartitionWatermarks(context.Options.Partitions(source.Topic), getTimeMs, grace)
-            : appended.WithWatermark(getTimeMs, grace);
+            : appended.AddWatermark(getTimeMs, grace, postponesFutureTimes: true);
     }
 
     /// <summary>

@@ -62,7 +62,12 @@ public sealed class KRelation<T>
     /// How far a row may be behind the latest one of its partition. A partition without rows keeps all groups open.
     /// </param>
     /// <exception cref="InvalidOperationException">Rows of this relation can be removed.</exception>
-    public KRelation<T> WithWatermark(Func<T, long> timeMs, TimeSpan grace)
+    public KRelation<T> WithWatermark(Func<T, long> timeMs, TimeSpan grace) =>
+        AddWatermark(timeMs, grace, postponesFutureTimes: false);
+
+    /// <summary>As <see cref="WithWatermark"/>.</summary>
+    /// <param name="postponesFutureTimes">See <see cref="LatestRowTime"/>.</param>
+    internal KRelation<T> AddWatermark(Func<T, long> timeMs, TimeSpan grace, bool postponesFutureTimes)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(grace, TimeSpan.Zero);
         if (!IsAppendOnly)
@@ -73,7 +78,10 @@ public sealed class KRelation<T>
 
         var graceMs = (long)grace.TotalMilliseconds;
         var node = Node.AddStatefulStep<T>(
-            "WATERMARK", (output, store) => new WatermarkRows<T>(output, store, timeMs, graceMs), hasWatermark: true);
+            "WATERMARK",
+            (output, store) =>
+                new WatermarkRows<T>(output, store, timeMs, graceMs) { PostponesFutureTimes = postponesFutureTimes },
+            hasWatermark: true);
         return new(node, _rows, isAppendOnly: true);
     }
 

@@ -27,6 +27,9 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
     /// <summary>Null if the step has its store to itself, and gets the rows of its task's own partition.</summary>
     public RowTimeKey? SharedKey { get; init; }
 
+    /// <summary>False to let every time count at once, even if it lies far in the future.</summary>
+    public bool PostponesFutureTimes { get; init; } = true;
+
     public override bool HoldsChanges => true;
 
     private RowTimeKey TimeKey => SharedKey ?? new RowTimeKey(store, _context.Id.Partition);
@@ -48,7 +51,15 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
     public override void Change(T row, long count)
     {
         var rowMs = timeMs(row);
-        _latest.Observe(rowMs);
+        if (PostponesFutureTimes)
+        {
+            _latest.Observe(rowMs);
+        }
+        else
+        {
+            _latest.Ms = Math.Max(_latest.Ms, rowMs);
+        }
+
         UpdateWatermark();
         if (rowMs < _watermarkMs)
         {

@@ -16,6 +16,25 @@ public sealed class KRelationTests
 
     public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 1, nightly: 20)];
 
+    [Fact]
+    public void A_watermark_follows_the_times_of_the_rows_whatever_the_clock_says()
+    {
+        var builder = new StreamsBuilder();
+        var accepted = new List<long>();
+        builder.Stream<string, long>("times").ToRelation(partitions: 1)
+            .WithWatermark(timeMs => timeMs, TimeSpan.Zero)
+            .ToChanges<string>()
+            .ForEach((_, change) => accepted.Add(change.Row));
+        using var driver = new TopologyTestDriver(builder.Build());
+        var futureMs = new DateTimeOffset(2500, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
+
+        driver.Send("times", "key", 1000L);
+        driver.Send("times", "key", futureMs);
+        driver.Send("times", "key", 2000L);
+
+        Assert.Equal([1000, futureMs], accepted);
+    }
+
     [Theory]
     [MemberData(nameof(Seeds))]
     public void The_top_rows_follow_updates_and_deletions(int seed) => Compare(
