@@ -200,7 +200,7 @@ public sealed record SqlOptions
         }
 
         var folder = Path.Combine(StateDirectory, "spilled");
-        if (OpenDisk(folder) is not { } disk)
+        if (!StateFolder.IsWritable(folder) || OpenDisk(folder) is not { } disk)
         {
             return null;
         }

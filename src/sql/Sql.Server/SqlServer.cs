@@ -61,7 +61,7 @@ public sealed partial class SqlServer : IAsyncDisposable
         options = options with { HasTls = security?.Tls is not null, SharedState = options.OpenSharedState() };
         if (options is { OpenDisk: not null, SharedState: null })
         {
-            NoDisk(logs.CreateLogger("Milena.Sql"));
+            NoDisk(logs.CreateLogger("Milena.Sql"), options.StateDirectory);
         }
 
         var server = new SqlServer(options, logs, security);
@@ -158,6 +158,7 @@ public sealed partial class SqlServer : IAsyncDisposable
 
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "RocksDB's library does not load on this system, so the state of SQL queries must fit in memory")]
-    private static partial void NoDisk(ILogger log);
+        Message = "The state of SQL queries must fit in memory: {Directory} cannot be written, "
+            + "or RocksDB's library does not load on this system")]
+    private static partial void NoDisk(ILogger log, string? directory);
 }

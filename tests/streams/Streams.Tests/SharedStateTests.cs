@@ -203,6 +203,17 @@ public sealed class SharedStateTests : IDisposable
         Assert.Equal([beingCreated], Directory.GetDirectories(_folder));
     }
 
+    [Fact]
+    public void The_test_of_a_state_directory_creates_nothing_and_notices_a_path_that_cannot_be_created()
+    {
+        Assert.True(StateFolder.IsWritable(Path.Combine(_folder, "state", "spilled")));
+        Assert.Empty(Directory.GetFileSystemEntries(_folder));
+
+        File.WriteAllBytes(Path.Combine(_folder, "state"), []);
+
+        Assert.False(StateFolder.IsWritable(Path.Combine(_folder, "state", "spilled")));
+    }
+
     private static byte[] CreateKey(int number) => Encoding.UTF8.GetBytes($"key-{number:00000}");
 
     private static void Fill(ByteMap map, int entries)

@@ -24,6 +24,27 @@ internal sealed class StateFolder(string directory, string applicationId)
 
     private readonly string _path = Path.Combine(directory, $"{FileNames.ToPortable(applicationId)}.state");
 
+    /// <summary>Tests whether a directory can be created and written, and leaves nothing behind.</summary>
+    public static bool IsWritable(string directory)
+    {
+        var existing = new DirectoryInfo(directory);
+        while (!Path.Exists(existing.FullName) && existing.Parent is { } parent)
+        {
+            existing = parent;
+        }
+
+        try
+        {
+            var probe = Path.Combine(existing.FullName, $"{Guid.NewGuid():N}.tmp");
+            File.Create(probe, bufferSize: 1, FileOptions.DeleteOnClose).Dispose();
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Finds the saved partitions of the given stores.</summary>
     public IEnumerable<(string Store, int Partition)> FindSaved(IEnumerable<string> stores)
     {
