@@ -44,10 +44,11 @@ public sealed class WriteThirdPartyNotice : Task
         if (shipped.Exists(nuspec => Path.GetFileName(nuspec) == "rocksdb.nuspec"))
         {
             // The package's metadata covers only its .NET code.
+            string[] licenses = ["Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "Zlib", "bzip2-1.0.6"];
             AddEntry(
-                "RocksDB's native library, with LevelDB's code and libraries for compression", "Apache-2.0 AND BSD-2-Clause AND BSD-3-Clause",
-                "Meta Platforms, Inc. and affiliates; The LevelDB Authors; Yann Collet; Google Inc.", "https://github.com/facebook/rocksdb",
-                [StandardText("Apache-2.0"), StandardText("BSD-2-Clause"), StandardText("BSD-3-Clause")]);
+                "RocksDB's native library, with code of LevelDB, LZ4, Snappy, Zstandard, zlib and bzip2", string.Join(" AND ", licenses),
+                "Meta Platforms, Inc. and affiliates; The LevelDB Authors; Yann Collet; Google Inc.; Jean-loup Gailly and Mark Adler; Julian R Seward",
+                "https://github.com/facebook/rocksdb", [.. licenses.Select(StandardText)]);
         }
 
         if (RuntimeFolder.Length > 0)

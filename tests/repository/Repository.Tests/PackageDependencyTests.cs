@@ -14,19 +14,23 @@ public sealed class PackageDependencyTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task The_Testing_package_pins_exact_versions_and_has_no_optional_database_drivers()
+    public async Task The_Testing_package_pins_exact_versions_and_has_no_optional_database_drivers_and_no_RocksDB()
     {
         var packed = await BuildScript.StartAsync(
             "dotnet", "pack", Checkout.InProject("Testing"), "-c", Checkout.Configuration, "--no-build",
             "-p:MilenaBuild=7", "-o", _folder);
         Assert.True(packed.ExitCode == 0, packed.Text + packed.Error);
 
-        var dependencies = AssertExactVersions(
-            Assert.Single(Directory.GetFiles(_folder)), $"{ReleaseTests.MainVersion}.7");
+        var package = Assert.Single(Directory.GetFiles(_folder));
+        var dependencies = AssertExactVersions(package, $"{ReleaseTests.MainVersion}.7");
 
         Assert.Superset(
             new HashSet<string> { "Milena.Client", "Milena.Connect.Api", "Milena.Connectors.Jdbc" }, dependencies);
         Assert.All(dependencies, id => Assert.DoesNotMatch("(?i)duckdb|oracle|firebird", id));
+        using var zip = ZipFile.OpenRead(package);
+        Assert.All(
+            dependencies.Concat(zip.Entries.Select(entry => entry.Name)),
+            name => Assert.DoesNotMatch(@"(?i)rocksdb|Streams\.Disk", name));
     }
 
     /// <summary>Asserts that Milena dependencies are pinned. Only the plug-in APIs allow newer versions.</summary>

@@ -20,6 +20,8 @@ public sealed class ReleaseTests : IDisposable
     // .ci/testrun/runner.py.
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(75);
 
+    private static readonly Regex RocksDbLibrary = new(@"rocksdb[^/\n]*\.(so|dylib|dll)$", RegexOptions.Multiline);
+
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-release-").FullName;
 
     internal static string MainVersion { get; } =
@@ -85,7 +87,14 @@ public sealed class ReleaseTests : IDisposable
             var contents = Shell($"{print} {archive}/milena.deps.json");
             Assert.Contains($"runtimepack.Microsoft.NETCore.App.Runtime.{system}", contents, StringComparison.Ordinal);
             AssertNoticeCovers(contents, Shell($"{print} {archive}/{Notice}"));
+            var list = system == "win-x64" ? $"unzip -Z1 {archive}.zip" : $"tar -tzf {archive}.tar.gz";
+            Assert.Single(RocksDbLibrary.Matches(Shell(list)));
         }
+
+        // Only the tool is installed on any system, so only it has RocksDB for all five.
+        Assert.Single(RocksDbLibrary.Matches(Shell($"tar -tzf {name}.tar.gz")));
+        Assert.Equal(5, RocksDbLibrary.Count(Shell($"unzip -Z1 {tool}")));
+        Assert.Contains("\nRocksDB's native library", ReadPackageEntry(tool, Notice), StringComparison.Ordinal);
 
         var buildTool = Path.Combine(release, $"Milena.Schemas.Build.{MainVersion}.nupkg");
         AssertNoticeCovers(
