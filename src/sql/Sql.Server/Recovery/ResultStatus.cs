@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Logging;
 using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Running;
@@ -9,11 +10,12 @@ namespace Milena.Sql.Server.Recovery;
 
 /// <summary>Tells the reader of a view or table that its rows are incomplete, wrong or out of date.</summary>
 /// <param name="checkTimeout">How long a reader waits for a starting query to check its state, and to catch up.</param>
-internal sealed class ResultStatus(
+internal sealed partial class ResultStatus(
     SharedCatalog catalog,
     IReadOnlyDictionary<string, PersistentQuery> running,
     QueryHealth health,
-    TimeSpan checkTimeout)
+    TimeSpan checkTimeout,
+    ILogger logger)
 {
     private static readonly TimeSpan FollowInterval = TimeSpan.FromSeconds(1);
 
@@ -164,7 +166,8 @@ internal sealed class ResultStatus(
         [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var updating = UpdateWarningAsync(access, first, ending.Token);
+        var updating = SupervisedLoop.Restarts((error, _) => WarningUnknown(logger, error.Message))
+            .Start(() => UpdateWarningAsync(access, first, ending.Token), ending.Token);
         try
         {
             await foreach (var row in rows.WithCancellation(cancellation))
@@ -178,6 +181,9 @@ internal sealed class ResultStatus(
             await updating.ConfigureAwait(ServiceThreads.SuppressThrowing);
         }
     }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The warning of a push query cannot be updated: {Reason}")]
+    private static partial void WarningUnknown(ILogger log, string reason);
 
     /// <summary>Changes the warning only for a new kind of problem, so that a growing count floods no client.</summary>
     private async Task UpdateWarningAsync(ReadAccess access, ResultWarnings shown, CancellationToken cancellation)
