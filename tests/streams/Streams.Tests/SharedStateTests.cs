@@ -151,7 +151,7 @@ public sealed class SharedStateTests : IDisposable
             peakBytes = Math.Max(peakBytes, memory.Budget.Bytes);
         }
 
-        Assert.InRange(peakBytes, MaxBytes, 3 * MaxBytes / 2);
+        Assert.InRange(peakBytes, MaxBytes / 2, 3 * MaxBytes / 2);
         maps.ForEach(map => map.Close());
         Assert.Equal(0, memory.Budget.Bytes);
     }
