@@ -57,6 +57,9 @@ internal static unsafe partial class RocksApi
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_max_log_file_size")]
     public static partial void SetMaxLogFileSize(nint options, nuint bytes);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_manifest_preallocation_size")]
+    public static partial void SetManifestPreallocation(nint options, nuint bytes);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_stats_dump_period_sec")]
     public static partial void SetStatisticsPeriod(nint options, uint seconds);
 

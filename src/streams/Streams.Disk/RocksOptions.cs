@@ -4,7 +4,8 @@ namespace Milena.Streams.Disk;
 internal static class RocksOptions
 {
     /// <summary>
-    /// A small write buffer, because stores use the disk only when memory is full. RocksDB's default is 64 MB per store.
+    /// A small write buffer, because stores use the disk only when memory is full. RocksDB's default is 64 MB per
+    /// store.
     /// </summary>
     public const int WriteBufferBytes = 8 << 20;
 
@@ -24,6 +25,9 @@ internal static class RocksOptions
     /// the default of 4 would write each entry about twice as often.
     /// </summary>
     private const int MaxSortedRuns = 12;
+
+    /// <summary>The default is 4 MB of disk for each database, and a node may have hundreds of small ones.</summary>
+    private const int ManifestPreallocationBytes = 64 << 10;
 
     private const int BloomFilterBitsPerKey = 10;
     private const int UniversalCompaction = 1;
@@ -66,6 +70,7 @@ internal static class RocksOptions
         RocksApi.SetWriteBufferSize(options, WriteBufferBytes);
         RocksApi.SetWriteBufferFilterRatio(options, WriteBufferFilterRatio);
         RocksApi.SetWriteBufferFiltersKeys(options, 1);
+        RocksApi.SetManifestPreallocation(options, ManifestPreallocationBytes);
 
         // At a close, the files are deleted anyway, unless they have just been flushed to be kept.
         RocksApi.SetAvoidFlushAtClose(options, 1);
