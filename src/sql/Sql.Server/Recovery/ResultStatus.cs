@@ -41,7 +41,8 @@ internal sealed partial class ResultStatus(
 
         var warnings = await FindWarningsAsync(access, waitsSince: null, cancellation);
         access.Warning = warnings.Text;
-        return changes with { Rows = FollowRowsAsync(changes.Rows, access, warnings, CancellationToken.None) };
+        var rows = FollowRowsAsync(changes.Rows, access, warnings, CancellationToken.None);
+        return changes with { Rows = rows };
     }
 
     /// <summary>Notes that a view and the views that it reads have just caught up.</summary>
