@@ -9,13 +9,15 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
     private readonly StoreSize _size;
     private readonly OrderedMap _inMemory;
     private readonly Lock _lock = new();
+    private readonly SpillGuard _spills = new();
     private IDiskMap? _disk;
     private bool _isHolder;
 
     /// <summary>
-    /// A lower bound for the keys on the disk. Scans start here, to skip the tombstones of removed entries.
+    /// A lower bound for the keys on the disk; null if it has none. Scans start here, to skip the tombstones of removed
+    /// entries.
     /// </summary>
-    private byte[] _diskStart = [];
+    private byte[]? _diskStart;
 
     public GrowingSortedMap(string name, StateMemory memory)
     {
@@ -37,7 +39,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
         }
     }
 
-    public long SpillableBytes => _size.Bytes;
+    public long SpillableBytes => _spills.HasFailed ? 0 : _size.Bytes;
 
     public override byte[]? Get(ReadOnlySpan<byte> key)
     {
@@ -51,6 +53,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
     {
         lock (_lock)
         {
+            _spills.ThrowIfFailed();
             if (!_isHolder)
             {
                 _memory.Budget.AddHolder(this);
@@ -70,7 +73,12 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
     {
         lock (_lock)
         {
-            _disk?.Write([new(key.ToArray(), null)]);
+            // Most removed entries have never spilled, and every scan would have to pass their tombstones.
+            if (_disk?.Get(key) is not null)
+            {
+                _disk.Write([new(key.ToArray(), null)]);
+            }
+
             _inMemory.Remove(key);
         }
     }
@@ -100,7 +108,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
         }
     }
 
-    public void TrySpill() => _lock.RunIfIdle(SpillIfFull);
+    public void TrySpill() => _spills.SpillIfIdle(_lock, SpillIfFull);
 
     public override void Save(StateWriter writer)
     {
@@ -118,6 +126,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
         lock (_lock)
         {
             _disk = reader.ReadMap() is { } savedPath ? _memory.OpenDisk(_name, savedPath) : null;
+            _diskStart = _disk is null ? null : [];
             base.Load(reader);
         }
     }
@@ -128,8 +137,9 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
         {
             _memory.Budget.RemoveHolder(this);
             _isHolder = false;
+            _spills.Reset();
             _inMemory.Close();
-            _diskStart = [];
+            _diskStart = null;
             _disk?.Dispose();
             _disk = null;
         }
@@ -138,16 +148,19 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
     private IEnumerable<KeyValuePair<byte[], byte[]>> MergeWithDisk(
         IEnumerable<KeyValuePair<byte[], byte[]>> inMemory, byte[]? from, byte[]? to)
     {
-        if (_disk is null)
+        if (_disk is null || _diskStart is null || !ByteOrder.IsWithin(_diskStart, from: null, to))
         {
             return inMemory;
         }
 
         var isFromStart = from is null || ByteOrder.Instance.Compare(from, _diskStart) <= 0;
-        var onDisk = SortedScans.StartEagerly(_disk.Scan(isFromStart ? _diskStart : from, to), out var first);
-        if (isFromStart && (first ?? to) is { } bound && ByteOrder.Instance.Compare(bound, _diskStart) > 0)
+
+        // Without an end, the scan also finds a first key that lies beyond the range.
+        var onDisk = SortedScans.StartEagerly(_disk.Scan(isFromStart ? _diskStart : from, to: null), out var first)
+            .TakeWhile(entry => ByteOrder.IsWithin(entry.Key, from: null, to));
+        if (isFromStart)
         {
-            _diskStart = bound;
+            _diskStart = first;
         }
 
         return SortedScans.Merge<byte[], RawFormat>(inMemory.Select(ToChange), onDisk, ByteOrder.Instance);
@@ -165,7 +178,7 @@ internal sealed class GrowingSortedMap : SortedMap, ISpillable
 
         _disk ??= _memory.OpenDisk(_name);
         var lowest = _inMemory.EnumerateUnlocked().First().Key;
-        if (ByteOrder.Instance.Compare(lowest, _diskStart) < 0)
+        if (_diskStart is null || ByteOrder.Instance.Compare(lowest, _diskStart) < 0)
         {
             _diskStart = lowest;
         }
