@@ -3,6 +3,7 @@ using Milena.Client.Sql;
 using Milena.Data.Modules;
 using Milena.Sql.Modules;
 using Milena.Streams;
+using Milena.Streams.Disk;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -28,9 +29,13 @@ public sealed class CompactedSourceTests : IAsyncLifetime
             $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
             "--set", "log.cleaner.backoff.ms=20", "--set", "allow.everyone.if.no.acl.found=true",
             "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "ksql.state.memory.bytes=1",
         ];
+
+        // The state is on disk, and so are the keys that a repair compares with it.
+        var sqlModule = new SqlModule { OpenDisk = folder => new RocksDisk(folder) };
         _cluster = await InProcessCluster.StartedAsync(
-            [new SchemasModule(), new SqlModule()], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
+            [new SchemasModule(), sqlModule], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
         _client = _cluster[1].CreateClient();
         _sql = new SqlClient(_cluster[1].AddressOf(SqlModule.Port)!.Authority);
     }
