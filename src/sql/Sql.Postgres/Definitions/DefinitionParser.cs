@@ -50,6 +50,11 @@ internal sealed partial class DefinitionParser : PgParser
             throw CreateUnsupportedError($"{verb} {Current.Text}");
         }
 
+        if (Current.Is("TYPE") && Peek(3).Is("ENUM") && Peek(4).Is("("))
+        {
+            throw CreateUnsupportedError("an enum");
+        }
+
         return verb switch
         {
             "CREATE" when TryTake("VIEW") => ParseCreateView(orReplace),
@@ -153,8 +158,10 @@ internal sealed partial class DefinitionParser : PgParser
             return new AddColumns(name, ifExists);
         }
 
-        var actions = kind == RelationKind.Table ? "ADD COLUMN, RENAME TO" : "RENAME TO";
-        throw CreateError(SqlError.FeatureNotSupported, $"{tag} takes only {actions} and SET SCHEMA");
+        var actions = kind == RelationKind.Table
+            ? $"ADD COLUMN, RENAME TO and SET SCHEMA; to change a column, {UnsupportedFeatures.CopyAdvice}"
+            : "RENAME TO and SET SCHEMA";
+        throw CreateError(SqlError.FeatureNotSupported, $"{tag} takes only {actions}");
     }
 
     private (RelationKind Kind, string Words)? ParseKind()

@@ -97,7 +97,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         new(message) { State = state, Position = Current.Start + 1 };
 
     protected SqlException CreateUnsupportedError(string what) =>
-        CreateError(SqlError.FeatureNotSupported, $"{what} is not supported");
+        CreateError(SqlError.FeatureNotSupported, UnsupportedFeatures.Describe(what));
 
     protected void ExpectEnd()
     {

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using System.Text.Unicode;
 
 namespace Milena.Sql.Server.Postgres.Writes;
 
@@ -92,7 +93,14 @@ internal sealed class CopyFields(CopyOptions options)
             throw SqlError.Of(SqlError.CharacterNotInRepertoire, "a text cannot hold a zero byte");
         }
 
-        return options.SingleByteEncoding?.GetString(bytes) ?? Message.Decode(bytes);
+        if (options.SingleByteEncoding is null && !Utf8.IsValid(bytes))
+        {
+            throw SqlError.Of(
+                SqlError.CharacterNotInRepertoire,
+                "the data is not UTF-8; name its encoding with the option ENCODING 'WIN1252' or 'LATIN1'");
+        }
+
+        return (options.SingleByteEncoding ?? Encoding.UTF8).GetString(bytes);
     }
 
     /// <returns>The length of the field in the line.</returns>

@@ -167,7 +167,10 @@ internal sealed class TextCopyParser : CopyParser
         var fields = _fields.Split(line);
         if (fields.Count != _columns.Count)
         {
-            throw CreateFormatError($"the line has {fields.Count} values for {_columns.Count} columns");
+            var problem = fields.Count == 1
+                ? $"the line has one value for {_columns.Count} columns; check the options FORMAT csv and DELIMITER"
+                : $"the line has {fields.Count} values for {_columns.Count} columns";
+            throw CreateFormatError(problem);
         }
 
         return [.. fields.Select(ConvertField)];
