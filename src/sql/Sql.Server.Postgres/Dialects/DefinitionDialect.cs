@@ -15,8 +15,9 @@ namespace Milena.Sql.Server.Postgres.Dialects;
 internal sealed class DefinitionDialect(ClientSession session)
 {
     private const string PostgresNotice =
-        "The table has the rows that its query gives in PostgreSQL's dialect, and stays current. It takes no "
-            + $"INSERT or ALTER, and DROP TABLE deletes its topic. {DialectNotices.HowToGetKsql}";
+        "The table is not a copy: it stays current, also when rows of its source tables change or are deleted. "
+            + $"For a copy, {UnsupportedFeatures.CopyAdvice}. This table takes no writes or ALTER, and DROP TABLE "
+            + $"deletes its topic. Its query is in PostgreSQL's dialect. {DialectNotices.HowToGetKsql}";
 
     private const string ReplacementNotice =
         "The table is in PostgreSQL's dialect, so it was computed again from what its sources hold now. "

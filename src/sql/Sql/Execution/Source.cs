@@ -152,7 +152,9 @@ internal sealed record Source(
     {
         if (IsMaintained)
         {
-            var advice = IsPostgresTable ? KsqlTableAdvice : "Change its sources, or create it again.";
+            var advice = IsPostgresTable
+                ? $"For a copy, create a table with a list of columns, and use INSERT … SELECT. {KsqlTableAdvice}"
+                : "Change its sources, or create it again.";
             throw SqlError.Of(
                 SqlError.WrongObjectType,
                 $"The {Kind} {Name} holds exactly the results of its query, and takes no {statementName}. {advice}");

@@ -120,7 +120,8 @@ internal sealed class ViewPlan
             {
                 throw SqlError.Of(
                     SqlError.FeatureNotSupported,
-                    "The query reads no stream or table, so nothing could change it. Ask it once.");
+                    "The query reads no stream or table, so there is nothing to keep current. Run it as a plain "
+                        + "SELECT, or store its rows with INSERT … SELECT in psql.");
             }
 
             return new ViewPlan(results, context);

@@ -44,6 +44,7 @@ public sealed class DialectChoiceTests(PostgresInTest server) : IAsyncLifetime
     public async Task A_table_has_the_rows_of_its_query_and_serves_a_lookup()
     {
         await RunAsync($"CREATE TABLE choice_sums AS {Sums}");
+        Assert.Contains(_notices, notice => notice.StartsWith("The table is not a copy", StringComparison.Ordinal));
         Assert.Contains(_notices, notice => notice.Contains("PostgreSQL's dialect", StringComparison.Ordinal));
         Assert.Equal(
             ["giver text|total bigint", "NULL|5", "a|4000000000", "b|NULL"], await RunAsync("TABLE choice_sums"));
