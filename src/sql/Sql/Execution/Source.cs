@@ -170,7 +170,7 @@ internal sealed record Source(
             throw SqlError.Of(
                 SqlError.WrongObjectType,
                 $"The table {Name} has PostgreSQL's types and constraints, and takes no {statementName} in ksqlDB's "
-                    + "dialect. Use PostgreSQL's port.");
+                    + $"dialect. Use {Parsing.UnsupportedSql.PostgresClients}.");
         }
     }
 

@@ -8,6 +8,9 @@ namespace Milena.Sql.Parsing;
 /// </remarks>
 internal static class UnsupportedSql
 {
+    /// <summary>Follows "use" or "needs" in an error of ksqlDB's dialect.</summary>
+    public const string PostgresClients = "psql or 'milena sql --dialect postgres'";
+
     private const string JoinExample = "SELECT o.id, c.city FROM orders o JOIN customers c ON o.customer = c.name";
     private const string DerivedStreamExample = "CREATE STREAM large AS SELECT * FROM orders WHERE amount > 100";
     private const string TotalsExample = "SELECT customer, SUM(amount) AS total FROM orders GROUP BY customer";
@@ -63,13 +66,18 @@ internal static class UnsupportedSql
         ], "Ask for each grouping.", SubtotalsExample),
         new("A window in FROM", ["TABLE ( TUMBLE|HOP|SESSION"], "", WindowExample),
         new("WITH RECURSIVE", ["WITH RECURSIVE _"], "Join once for each level.", JoinExample),
-        new("A view that is not materialized", ["CREATE|REPLACE VIEW"], "A materialized view is always up to date.",
+        new("A view that is not materialized", ["CREATE|REPLACE VIEW"],
+            $"It needs {PostgresClients}. Here, a materialized view is always up to date.",
             $"CREATE MATERIALIZED VIEW totals AS {TotalsExample}"),
         new("An index", ["CREATE INDEX|UNIQUE"], "A table is found by its key: make one with the key that you need.",
             $"CREATE TABLE totals AS {TotalsExample}"),
         new("A query in parentheses behind AS", ["STREAM|TABLE _ AS (", ") AS ( SELECT"], "", DerivedStreamExample),
-        new("UPDATE or MERGE", ["UPDATE _ SET", "MERGE INTO"], "A new row of a table replaces the row with the same key.", InsertExample),
-        new("DELETE or TRUNCATE", ["DELETE FROM", "TRUNCATE _|TABLE"], "Records stay as they were written. Copy the rows that you need.", DerivedStreamExample),
+        new("UPDATE or MERGE", ["UPDATE _ SET", "MERGE INTO"],
+            $"UPDATE needs {PostgresClients}. Here, a new row of a table replaces the row with the same key.",
+            InsertExample),
+        new("DELETE or TRUNCATE", ["DELETE FROM", "TRUNCATE _|TABLE"],
+            $"On a table, it needs {PostgresClients}. From a stream, copy the rows that you need.",
+            DerivedStreamExample),
     ];
 
     /// <summary>Advice by function name, including functions without parentheses such as CURRENT_DATE.</summary>
@@ -118,7 +126,9 @@ internal static class UnsupportedSql
         ("ROLLUP CUBE", "Ask for each grouping.", SubtotalsExample));
 
     private static readonly Dictionary<string, string> AdviceByType = IndexAdviceByName(
-        ("TEXT CHAR NVARCHAR VARCHAR2 UUID JSON JSONB", "", "CAST(amount AS STRING)"),
+        ("TEXT CHAR NVARCHAR VARCHAR2 UUID JSON JSONB",
+            $"A table with PostgreSQL's types has no KAFKA_TOPIC, and needs {PostgresClients}. Here, use STRING.",
+            "CAST(amount AS STRING)"),
         ("FLOAT REAL FLOAT8 FLOAT64", "", "CAST(amount AS DOUBLE)"),
         ("DECIMAL NUMERIC NUMBER", "A DECIMAL names its digits: in all, and behind the point.",
             "CAST(amount AS DECIMAL(10, 2))"),

@@ -65,6 +65,8 @@ public sealed class UnsupportedSyntaxTests
     [InlineData("CREATE INDEX i ON orders (customer)", "index", null)]
     [InlineData("CREATE STREAM s AS (SELECT * FROM orders)", "parentheses", null)]
     [InlineData("UPDATE customers SET city = 'Oslo'", "UPDATE", null)]
+    [InlineData("UPDATE customers SET city = 'Lima'", "--dialect postgres", null)]
+    [InlineData("CREATE TABLE t (id int PRIMARY KEY, name text)", "--dialect postgres", null)]
     [InlineData("DELETE FROM orders WHERE id = 1", "DELETE", null)]
     [InlineData("INSERT INTO customers VALUES ('a', 'b'), ('c', 'd')", "several rows", null)]
     [InlineData(
