@@ -76,7 +76,7 @@ internal sealed class NameCommands(DefinitionScope scope)
             .Select(PostgresViews.ToStoredName)
             .ToList();
         var members = drop.Cascades ? schemas.SelectMany(scope.Catalog.ListRelationsIn) : [];
-        AddRemovals([.. members], drop.Cascades, schemas.Select(schema => new RemoveSchema(schema)));
+        AddRemovals([.. members], drop.Cascades, schemas);
     }
 
     private bool MayDropSchema(string name, bool ifExists)
@@ -109,16 +109,19 @@ internal sealed class NameCommands(DefinitionScope scope)
         return isStoredName ? name.Name : scope.FindRelation(name, ifExists);
     }
 
-    private void AddRemovals(List<string> names, bool cascades, IEnumerable<CatalogEdit> laterEdits)
+    /// <param name="schemas">The schemas that DROP SCHEMA names; empty if the statement names relations.</param>
+    private void AddRemovals(List<string> names, bool cascades, List<string> schemas)
     {
         var catalog = scope.Catalog;
         var topics = new Dialects.DroppedTopics(scope, catalog);
         var removals = Removals.Of(names, catalog)
             .FindAll(removal => cascades || !removal.IsCascaded)
             .ConvertAll(topics.KeepIfUndeletable);
-        scope.Draft.Add([.. removals, .. laterEdits]);
+        scope.Draft.Add([.. removals, .. schemas.Select(schema => new RemoveSchema(schema))]);
         removals.ForEach(topics.AnnounceDeletion);
-        var dependents = removals.Where(removal => removal.IsCascaded).Select(removal => removal.Name).ToList();
+        var dependents = removals.Where(removal => removal.IsCascaded || schemas.Count > 0)
+            .Select(removal => removal.Name)
+            .ToList();
         if (dependents.Count > 0)
         {
             var notice = $"CASCADE also drops [{string.Join(", ", dependents)}].";

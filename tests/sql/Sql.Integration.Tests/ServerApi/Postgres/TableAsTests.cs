@@ -72,6 +72,8 @@ public sealed class TableAsTests(BrokerFixture broker) : IClassFixture<BrokerFix
         Assert.Equal("named x", await RunAsync("SELECT relname FROM pg_class WHERE relnamespace = 's'::regnamespace"));
         await RunAsync("DROP TABLE x");
         Assert.Contains($"The topic {_prefix}S.X__TMP of S.X is deleted with it.", _notices);
+        await RunAsync("DROP SCHEMA s CASCADE");
+        Assert.Contains("CASCADE also drops [S.NAMED].", _notices);
     }
 
     [Fact]
