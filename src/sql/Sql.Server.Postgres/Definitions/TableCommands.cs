@@ -83,6 +83,16 @@ internal sealed class TableCommands(DefinitionScope scope)
 
     private async Task AlterInKsqlDialectAsync(AddColumns add, Source table)
     {
+        // These come before the parser, whose error about a type of PostgreSQL would hide the real obstacle.
+        table.CheckNotMaintained("ALTER");
+        if (table.IsCaptured)
+        {
+            throw SqlError.Of(
+                SqlError.WrongObjectType,
+                "a captured table gets its columns from its database; add the column there, and then run "
+                    + "CREATE OR REPLACE TABLE with the same WITH");
+        }
+
         if (scope.Session.IsInBlock)
         {
             throw SqlError.Of(

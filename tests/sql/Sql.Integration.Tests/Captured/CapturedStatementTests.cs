@@ -63,7 +63,8 @@ public sealed class CapturedStatementTests(BrokerFixture broker) : IClassFixture
         }
 
         await sql.AssertRejectedAsync("INSERT INTO t VALUES (2, 2);", 40001);
-        Assert.NotNull((await psql.TryRunAsync("ALTER TABLE t ADD COLUMN more int")).Error);
+        var altered = await psql.TryRunAsync("ALTER TABLE t ADD COLUMN more text");
+        Assert.Contains("CREATE OR REPLACE TABLE", altered.Error, StringComparison.Ordinal);
         await AssertRowsAsync(psql, "SELECT * FROM t", "1\t10");
         await psql.RunAsync("DROP TABLE t CASCADE");
         await AssertRowsAsync(psql, "SELECT count(*) FROM topics.writes", "1");
