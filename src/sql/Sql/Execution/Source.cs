@@ -152,7 +152,9 @@ internal sealed record Source(
     {
         if (IsMaintained)
         {
-            var advice = IsPostgresTable ? KsqlTableAdvice : "Change its sources, or create it again.";
+            var advice = IsPostgresTable
+                ? $"For a copy, create a table with a list of columns, and use INSERT … SELECT. {KsqlTableAdvice}"
+                : "Change its sources, or create it again.";
             throw SqlError.Of(
                 SqlError.WrongObjectType,
                 $"The {Kind} {Name} holds exactly the results of its query, and takes no {statementName}. {advice}");
@@ -168,7 +170,7 @@ internal sealed record Source(
             throw SqlError.Of(
                 SqlError.WrongObjectType,
                 $"The table {Name} has PostgreSQL's types and constraints, and takes no {statementName} in ksqlDB's "
-                    + "dialect. Use PostgreSQL's port.");
+                    + $"dialect. Use {Parsing.UnsupportedSql.PostgresClients}.");
         }
     }
 
