@@ -8,6 +8,8 @@ namespace Milena.Sql.Server.Postgres.Writes;
 /// <summary>Computes the rows of an INSERT.</summary>
 internal sealed class Insertion : IRowStatement
 {
+    private const string UntypedMark = "$untyped";
+
     private readonly WriteContext _context;
     private readonly Insert _insert;
     private readonly RowEncoder _encoder;
@@ -42,7 +44,7 @@ internal sealed class Insertion : IRowStatement
     {
         if (_insert.Query is { } query)
         {
-            CompileCasts(await _context.DescribeAsync(CreateSelect(query)));
+            CompileCasts(await _context.DescribeAsync(await CreateSelectAsync(query)));
         }
 
         foreach (var row in _insert.Rows)
@@ -85,9 +87,17 @@ internal sealed class Insertion : IRowStatement
     private static bool HasSubquery(IReadOnlyList<Expression> row) =>
         row.Any(value => value is not (Literal or Parameter) && value.All.Any(part => part is SubQuery));
 
+    private static bool IsUntyped(SelectItem item) => item.Value is Literal { Value: null or string } or Parameter;
+
+    private static QueryExpression ReplaceItems(QueryExpression query, IEnumerable<SelectItem> items)
+    {
+        var branch = query.Branches[0];
+        return query with { Branches = [branch with { Select = branch.Select! with { Items = [.. items] } }] };
+    }
+
     private async Task InsertResultsAsync(QueryExpression query, RowInserter inserter)
     {
-        await using var rows = await _context.OpenAsync(CreateSelect(query));
+        await using var rows = await _context.OpenAsync(await CreateSelectAsync(query));
         var targets = GetTargets(rows.Columns.Count);
         var casts = CompileCasts(rows.Columns);
         await foreach (var row in _context.ReadAsync(rows, _context.Cancellation))
@@ -134,22 +144,34 @@ internal sealed class Insertion : IRowStatement
     }
 
     /// <remarks>A literal or parameter that is selected alone takes the type of its column, as in VALUES.</remarks>
-    private Select CreateSelect(QueryExpression query)
+    private async Task<Select> CreateSelectAsync(QueryExpression query)
     {
-        if (query.Branches is [{ Select: { } select } branch]
-            && select.Items.Count <= _columns.Length
-            && !select.Items.Any(item => item.IsAll))
+        if (query.Branches is not [{ Select.Items: var items }] || !items.Any(IsUntyped))
         {
-            var items = select.Items.Zip(_columns, AssignIfUntyped);
-            query = query with { Branches = [branch with { Select = select with { Items = [.. items] } }] };
+            return CreateSelect(query);
         }
 
-        return _insert.CreateSelect(new QueryBranch(SetOperator.UnionAll, Select: null, query));
+        var columns = new Queue<int>(await FindUntypedTargetsAsync(query, items));
+        var typed = items.Select(
+            item => IsUntyped(item) ? item with { Value = Assign(item.Value!, columns.Dequeue()) } : item);
+        return CreateSelect(ReplaceItems(query, typed));
+    }
 
-        SelectItem AssignIfUntyped(SelectItem item, int column) =>
-            item.Value is Literal { Value: null or string } or Parameter
-                ? item with { Value = Assign(item.Value, column) }
-                : item;
+    private Select CreateSelect(QueryExpression query) =>
+        _insert.CreateSelect(new QueryBranch(SetOperator.UnionAll, Select: null, query));
+
+    /// <returns>The target column of each untyped item.</returns>
+    private async Task<IEnumerable<int>> FindUntypedTargetsAsync(QueryExpression query, IReadOnlyList<SelectItem> items)
+    {
+        if (!items.Any(item => item.IsAll))
+        {
+            return GetTargets(items.Count).Where((_, index) => IsUntyped(items[index]));
+        }
+
+        // Only the planner knows how many columns a * has. ORDER BY could use a name that a mark replaces.
+        var marked = items.Select(item => IsUntyped(item) ? Syntax.CreateItem(new Literal(0), UntypedMark) : item);
+        var results = await _context.DescribeAsync(CreateSelect(ReplaceItems(query, marked) with { OrderBy = [] }));
+        return GetTargets(results.Count).Where((_, index) => results[index].Name == UntypedMark);
     }
 
     /// <summary>The target column for each value of a row.</summary>

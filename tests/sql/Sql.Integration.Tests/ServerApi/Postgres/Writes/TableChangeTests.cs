@@ -138,6 +138,23 @@ public sealed class TableChangeTests(WritesInTest servers)
     }
 
     [Fact]
+    public async Task A_star_fills_a_table_without_a_key_and_literals_beside_it_get_the_types_of_their_columns()
+    {
+        await using var session = await TestSession.OpenAsync(servers.FirstPort);
+        await session.AssertAsync("1", """
+            CREATE TABLE pairs (a int, b int); CREATE TABLE padded (a int, b int, c int, d int, e int, f date);
+            INSERT INTO pairs VALUES (1, 2)
+            """);
+        await session.AssertAsync("1", "INSERT INTO padded TABLE pairs");
+        await session.AssertAsync("1", "INSERT INTO padded SELECT *, NULL AS c FROM pairs ORDER BY c");
+        await session.AssertAsync(
+            "1", "INSERT INTO padded SELECT n.*, '3', *, '2027-01-02' FROM pairs n WHERE a = $1", 1);
+        await session.AssertAsync("42601", "INSERT INTO pairs SELECT *, NULL FROM pairs");
+        await session.AssertAsync("[1|2|3|1|2|2027-01-02]", "SELECT * FROM padded WHERE c IS NOT NULL");
+        await session.AssertAsync("[3]", "SELECT count(*) FROM padded");
+    }
+
+    [Fact]
     public async Task Statements_that_cannot_change_rows_say_why()
     {
         await servers.CreateAsync("events", "id STRING KEY, n INT", "STREAM");
