@@ -89,7 +89,6 @@ internal sealed class WriteContext(ClientSession session, StatementPlanner plann
     private static string? FindObstacle(Source source) => source switch
     {
         { IsTable: false } => "it is a stream, whose rows can only be appended",
-        { IsCaptured: true } => "it is a captured table, which only its connector writes",
         { IsReadOnly: true } => "it was created as a read-only SOURCE table",
         { Window: not null } => "its keys have windows, which a statement cannot name",
         _ => null,
