@@ -26,14 +26,7 @@ internal sealed class Commit(SessionTransaction transaction)
             }
 
             await _records.LocateKeysAsync(cancellation);
-            if (_conflicts.IsNeeded || !_records.IsSingleRecord)
-            {
-                await SendInTransactionAsync(cancellation);
-            }
-            else
-            {
-                await SendWithoutTransactionAsync(cancellation);
-            }
+            await SendWithAcceptedTimestampsAsync(cancellation);
         }
         catch (ClientException e) when (IsTemporary(e))
         {
@@ -53,6 +46,22 @@ internal sealed class Commit(SessionTransaction transaction)
         {
             State = SqlError.StatementCompletionUnknown,
         };
+
+    private async Task SendWithAcceptedTimestampsAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await SendAsync(cancellation);
+        }
+        catch (ClientException) when (_records.AreTombstonesTooOld)
+        {
+            await SendAsync(cancellation);
+        }
+    }
+
+    private Task SendAsync(CancellationToken cancellation) => _conflicts.IsNeeded || !_records.IsSingleRecord
+        ? SendInTransactionAsync(cancellation)
+        : SendWithoutTransactionAsync(cancellation);
 
     private async Task SendInTransactionAsync(CancellationToken cancellation)
     {

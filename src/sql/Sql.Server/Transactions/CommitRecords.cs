@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Execution;
+using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Transactions;
 
@@ -15,9 +16,13 @@ internal sealed class CommitRecords(SessionTransaction transaction)
     private static readonly TimeSpan ClockTick = TimeSpan.FromMilliseconds(2);
 
     private readonly TransactionHost _host = transaction.Host;
-    private readonly List<PlacedRecord> _rivalTombstones = [];
+    private readonly List<Tombstone> _rivalTombstones = [];
 
     public WrittenOffsets Written { get; } = new();
+
+    /// <summary>Whether a topic that limits the age of records may have rejected a tombstone.</summary>
+    /// <remarks>No row has been sent then. The next <see cref="SendAsync"/> uses later timestamps.</remarks>
+    public bool AreTombstonesTooOld { get; private set; }
 
     public bool IsSingleRecord => _rivalTombstones.Count == 0 && !Records.Skip(1).Any();
 
@@ -45,7 +50,7 @@ internal sealed class CommitRecords(SessionTransaction transaction)
     {
         if (_rivalTombstones.Count > 0)
         {
-            await SendAllAsync(producer, _rivalTombstones, cancellation);
+            await SendTombstonesAsync(producer, cancellation);
             await Task.Delay(ClockTick, cancellation);
         }
 
@@ -91,7 +96,7 @@ internal sealed class CommitRecords(SessionTransaction transaction)
         {
             foreach (var rival in contested.Rivals)
             {
-                AddTombstone(topic, contested.Row.Key!, rival.Partition, rival.TombstoneTimestampMs);
+                AddTombstone(topic, contested.Row.Key!, rival, contested.TimestampMs - 1);
             }
         }
     }
@@ -118,15 +123,34 @@ internal sealed class CommitRecords(SessionTransaction transaction)
             foreach (var row in rows.Where(row => row.Partition != deletion.Claim!.Partition))
             {
                 // Compaction compares bytes, and the row's producer may have encoded the key in another way.
-                AddTombstone(topic, row.Key!, row.Partition, NowMs - 1);
+                var timestampMs = NowMs - 1;
+                AddTombstone(topic, row.Key!, new Rival(row.Partition, timestampMs), timestampMs);
             }
         }
     }
 
-    private void AddTombstone(string topic, byte[] key, int partition, long timestampMs)
+    private void AddTombstone(string topic, byte[] key, Rival rival, long maxTimestampMs)
     {
         StatementBudget.Step((3 * Sizes.Entry) + key.Length);
-        _rivalTombstones.Add(new PlacedRecord(new PendingRecord(topic, key, Value: null), partition, timestampMs));
+        _rivalTombstones.Add(new Tombstone(new PendingRecord(topic, key, Value: null), rival, maxTimestampMs));
+    }
+
+    private async Task SendTombstonesAsync(Producer producer, CancellationToken cancellation)
+    {
+        var placed = _rivalTombstones.Select(tombstone => new PlacedRecord(
+            tombstone.Record,
+            tombstone.Rival.Partition,
+            AreTombstonesTooOld ? tombstone.MaxTimestampMs : tombstone.Rival.TombstoneTimestampMs));
+        try
+        {
+            await SendAllAsync(producer, placed, cancellation);
+        }
+        catch (ClientException e) when (e.Code is ErrorCode.InvalidTimestamp or ErrorCode.TransactionAbortable)
+        {
+            // A rejected record also fails the others of its transaction, and their error may come first.
+            AreTombstonesTooOld = true;
+            throw;
+        }
     }
 
     private async Task SendAllAsync(
@@ -157,6 +181,9 @@ internal sealed class CommitRecords(SessionTransaction transaction)
             bytesInFlight = 0;
         }
     }
+
+    /// <param name="MaxTimestampMs">The latest timestamp with which it still loses against the new row.</param>
+    private readonly record struct Tombstone(PendingRecord Record, Rival Rival, long MaxTimestampMs);
 
     /// <param name="Partition">Null where the producer chooses.</param>
     private readonly record struct PlacedRecord(PendingRecord Record, int? Partition, long TimestampMs);

@@ -126,6 +126,27 @@ public sealed class AtomicCommitTests(WritesInTest servers)
     }
 
     [Fact]
+    public async Task An_insert_replaces_a_rival_that_is_older_than_its_topic_accepts()
+    {
+        await servers.CreateAsync("aged", "id STRING PRIMARY KEY, n INT");
+        var other = (Murmur2Hash.PartitionOf("a"u8, 3) + 1) % 3;
+        var yesterday = DateTimeOffset.UtcNow.AddDays(-1);
+        await SendOldRowAsync();
+        await servers.Client.Admin.AlterConfigsAsync(
+            ConfigResource.Topic("aged"), [ConfigChange.Set("message.timestamp.before.max.ms", "3600000")]);
+        await Wait.UntilAsync(async () => await Record.ExceptionAsync(SendOldRowAsync) is ClientException);
+        await using var session = await TestSession.OpenAsync(servers.FirstPort);
+
+        await session.AssertAsync("2", "INSERT INTO aged VALUES ('a', 2), ('b', 3)");
+
+        await session.AssertAsync("[a|2 b|3]", "TABLE aged");
+        Assert.Equal(other, Assert.Single(await servers.ReadAsync("aged"), record => record.Value is null).Partition);
+
+        async Task SendOldRowAsync() =>
+            await servers.Client.SendAsync("aged", "a", """{"n":1}""", partition: other, timestamp: yesterday);
+    }
+
+    [Fact]
     public async Task Definitions_that_fail_after_the_rows_are_committed_ask_for_no_retry()
     {
         await servers.CreateAsync("half", Columns);
