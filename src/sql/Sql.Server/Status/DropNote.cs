@@ -22,6 +22,9 @@ internal sealed record DropNote(string Task, long Sequence, long AcceptedAtMs)
     /// <summary>The failures of expressions in the present rows.</summary>
     public long Failed { get; init; }
 
+    /// <summary>Further failures in the present rows, which a user has accepted.</summary>
+    public long AcceptedFailed { get; init; }
+
     /// <summary>The records that were outside the times that the query accepts.</summary>
     public long Late { get; init; }
 

@@ -47,7 +47,7 @@ internal sealed class TaskDrops(Plan query, TaskId task) : ITaskNote
 
         if (note.AcceptedAtMs < _note.AcceptedAtMs)
         {
-            Update(_note with { Sequence = note.Sequence });
+            Update(_note with { Sequence = note.Sequence, AcceptedFailed = note.AcceptedFailed + note.Failed });
             return;
         }
 
@@ -102,9 +102,18 @@ internal sealed class TaskDrops(Plan query, TaskId task) : ITaskNote
     /// <param name="copies">The copies of the row whose expression fails; negative if they are removed.</param>
     public void AddFailed(DropCause cause, long copies)
     {
-        // A row that an earlier release has added, or a user has accepted, was not counted.
-        var failed = Math.Max(0, _note.Failed + copies);
-        Update(_note with { Failed = failed, LastFailure = copies > 0 ? Shorten(cause) : _note.LastFailure });
+        if (copies > 0)
+        {
+            Update(_note with { Failed = _note.Failed + copies, LastFailure = Shorten(cause) });
+            return;
+        }
+
+        // It is unknown whether a removed row was accepted. Assuming so never ends a warning too early.
+        var acceptedCopies = Math.Min(-copies, _note.AcceptedFailed);
+
+        // A row that an earlier release has added was not counted.
+        var failed = Math.Max(0, _note.Failed + copies + acceptedCopies);
+        Update(_note with { Failed = failed, AcceptedFailed = _note.AcceptedFailed - acceptedCopies });
     }
 
     private static long Hash(ReadOnlySpan<byte> bytes) => unchecked((long)Murmur3.Hash(bytes));

@@ -72,6 +72,24 @@ public sealed class TaskDropsTests
         Assert.Equal(1, Sum(accepted, before.Entry, after.Entry).Dropped);
     }
 
+    [Fact]
+    public void Removing_an_accepted_failure_does_not_end_the_warning_of_a_later_one()
+    {
+        var cause = new DropCause("an expression cannot be computed");
+        var before = new TaskDrops(Query, task: default);
+        before.AddFailed(cause, copies: 2);
+        var accepted = Query with { AcceptedAt = DateTimeOffset.UtcNow };
+        var after = Move(before, accepted);
+        after.AddFailed(cause, copies: 1);
+
+        var moved = Move(after, accepted);
+        moved.AddFailed(cause, copies: -2);
+        Assert.Equal(1, Sum(accepted, moved.Entry).Failed);
+
+        moved.AddFailed(cause, copies: -1);
+        Assert.False(Sum(accepted, moved.Entry).AreResultsWrong);
+    }
+
     private static byte[] ToBytes(int key) => BitConverter.GetBytes(key);
 
     private static TaskDrops Move(TaskDrops from, Plan query)
