@@ -26,6 +26,9 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     private const int GroupOverheadBytes = 256;
     private const int MsPerSecond = 1000;
 
+    /// <summary>Bounds the search for closing times. Reading a whole store could outlast a transaction.</summary>
+    private const int MaxScannedKeys = 100_000;
+
     private readonly Dictionary<byte[], TGroup>.AlternateLookup<ReadOnlySpan<byte>> _groups =
         new Dictionary<byte[], TGroup>(ByteKeys.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
 
@@ -34,6 +37,9 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
 
     /// <summary>The distinct closing times of the stored groups, in seconds.</summary>
     private readonly SortedSet<long> _closingSeconds = [];
+
+    /// <summary>Later times may be missing from <see cref="_closingSeconds"/>; null if none is.</summary>
+    private long? _lastScannedSecond;
     private bool _isBeyondPartitionCount;
 
     public sealed override bool HoldsChanges => true;
@@ -48,10 +54,7 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
         _isBeyondPartitionCount = context.Id.Partition >= Output.Partitions;
         if (key.ClosesAtMs is not null)
         {
-            foreach (var storedKey in Store.ScanKeysUpTo(last: null))
-            {
-                _closingSeconds.Add(FlipSignBit(BinaryPrimitives.ReadInt64BigEndian(storedKey)));
-            }
+            ScanClosingSeconds(firstKey: null);
         }
     }
 
@@ -135,6 +138,25 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
         }
 
         _closingSeconds.RemoveWhere(second => second < firstOpenSecond);
+        if (_lastScannedSecond < firstOpenSecond)
+        {
+            ScanClosingSeconds(CreateKeyPrefix(firstOpenSecond));
+        }
+    }
+
+    private void ScanClosingSeconds(byte[]? firstKey)
+    {
+        _lastScannedSecond = null;
+        foreach (var (index, storedKey) in Store.ScanKeysUpTo(last: null, firstKey).Index())
+        {
+            var second = FlipSignBit(BinaryPrimitives.ReadInt64BigEndian(storedKey));
+            _closingSeconds.Add(second);
+            if (index == MaxScannedKeys)
+            {
+                _lastScannedSecond = second;
+                return;
+            }
+        }
     }
 
     private TGroup LoadIntoCache(byte[] prefix, T first, long? closingSecond)

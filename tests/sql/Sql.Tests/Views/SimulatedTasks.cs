@@ -80,6 +80,8 @@ internal sealed class SimulatedTasks
         }
     }
 
+    public void RestartAll() => _tasks.ForEach(task => task.Restart());
+
     /// <summary>Processes and commits until nothing changes.</summary>
     public void RunUntilIdle()
     {

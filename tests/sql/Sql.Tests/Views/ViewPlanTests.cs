@@ -29,6 +29,34 @@ public sealed class ViewPlanTests
         AssertPastWindowsAreDeleted(sql, ViewLayout.SingleTask);
     }
 
+    [Fact]
+    public void Windows_close_on_time_after_a_restart_with_more_state_than_the_start_reads()
+    {
+        Assert.Equal(CountRemainingEntries(firstGroups: 1), CountRemainingEntries(firstGroups: 100_010));
+
+        static long CountRemainingEntries(int firstGroups)
+        {
+            const string Query = "SELECT date_trunc('second', t), k, count(*) FROM s GROUP BY 1, 2";
+            using var view = new SimulatedView(Query, [1, 1, 1], TimeSpan.FromMinutes(1), new Random(1));
+            for (var group = 0; group < firstGroups; group++)
+            {
+                view.Write(new InputRow("s", Id: 0, K: group, G: null, V: null, TimeMs: 0));
+            }
+
+            ProcessRowAt(10_000);
+            view.Tasks.RestartAll();
+            ProcessRowAt(65_000);
+            ProcessRowAt(75_000);
+            return view.Tasks.StateEntries;
+
+            void ProcessRowAt(long timeMs)
+            {
+                view.Write(new InputRow("s", Id: 0, K: 0, G: null, V: null, timeMs));
+                view.Tasks.RunUntilIdle();
+            }
+        }
+    }
+
     private static void AssertPastWindowsAreDeleted(string sql, ViewLayout layout)
     {
         using var view = new SimulatedView(sql, [2, 3, 1], Grace, new Random(1), layout: layout);
