@@ -442,6 +442,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
             Rights.Reauthorize(Security.Operation.Write, topic);
         }
 
+        await _transaction.Copies.CheckUnchangedAsync(Draft.ListDroppedOrRenamed(), closing);
         await _transaction.CommitAsync(closing);
     }
 
@@ -450,6 +451,13 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         var writtenTopics = _transaction?.Writes.Topics ?? [];
         try
         {
+            if (_transaction is not null)
+            {
+                // Committing a large copy takes long, and others may have written to the original meanwhile.
+                var originals = Draft.ListDroppedOrRenamed().Except(writtenTopics);
+                await _transaction.Copies.CheckUnchangedAsync(originals, closing);
+            }
+
             await Draft.CommitAsync(closing);
         }
         catch (Exception e) when (e is not OperationCanceledException && writtenTopics.Any(OutlastsRollback))

@@ -52,6 +52,11 @@ internal sealed class CatalogDraft(SqlNode node, UserPermissions rights)
 
     public bool HasAddedColumns => _edits.Exists(edit => edit is ExtendTable);
 
+    /// <summary>Lists the identities of the relations that the transaction drops or renames.</summary>
+    public IEnumerable<string> ListDroppedOrRenamed() => _edits.OfType<RemoveRelation>()
+        .Select(remove => remove.Identity)
+        .Union(_edits.OfType<RenameRelation>().Select(rename => rename.Identity));
+
     /// <inheritdoc cref="EditPermissions.Check" path="/exception"/>
     public void Check(IEnumerable<CatalogEdit> edits)
     {

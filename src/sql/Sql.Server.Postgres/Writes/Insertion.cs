@@ -88,6 +88,7 @@ internal sealed class Insertion : IRowStatement
     private async Task InsertResultsAsync(QueryExpression query, RowInserter inserter)
     {
         await using var rows = await _context.OpenAsync(CreateSelect(query));
+        await _context.TrackCopiedTablesAsync(rows);
         var targets = GetTargets(rows.Columns.Count);
         var casts = CompileCasts(rows.Columns);
         await foreach (var row in _context.ReadAsync(rows, _context.Cancellation))

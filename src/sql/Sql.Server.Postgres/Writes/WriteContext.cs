@@ -62,6 +62,21 @@ internal sealed class WriteContext(ClientSession session, StatementPlanner plann
     public Task<Cursor> OpenAsync(Select select) => planner.OpenPullAsync(
         select, new Arguments(context.Parameters.Types, context.Parameters.Values), Reader, Cancellation);
 
+    /// <summary>Notes the tables that a query copies, because the transaction may yet drop or rename them.</summary>
+    public async Task TrackCopiedTablesAsync(Cursor rows)
+    {
+        if (!session.IsInBlock)
+        {
+            return;
+        }
+
+        var tables = session.Draft.Catalog.Sources.Values.Where(source => source.Definition is not null);
+        foreach (var topic in tables.Select(table => table.Topic).Intersect(rows.Access!.Topics))
+        {
+            await Transaction.Copies.AddAsync(topic, Transaction.Snapshot, Cancellation);
+        }
+    }
+
     /// <summary>Reads all rows, and passes the query's warning on to the client.</summary>
     public async IAsyncEnumerable<object?[]> ReadAsync(
         Cursor rows, [EnumeratorCancellation] CancellationToken cancellation)

@@ -17,6 +17,8 @@ internal sealed class SessionTransaction(
 
     public WriteLog Writes { get; } = new(memory, host.SpillDirectory);
 
+    public CopiedTables Copies { get; } = new(host.Logs);
+
     /// <summary>Null unless the isolation level has one, and a statement has run.</summary>
     public Snapshot? Snapshot { get; private set; }
 

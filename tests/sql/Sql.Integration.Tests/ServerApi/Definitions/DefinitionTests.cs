@@ -183,6 +183,27 @@ public sealed class DefinitionTests(BrokerFixture broker) : IClassFixture<Broker
     }
 
     [Fact]
+    public async Task A_copy_does_not_replace_a_table_that_has_got_more_rows()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "copied_");
+        var address = sql.ListenForPostgres();
+        await using var session = await PostgresSession.OpenAsync(address);
+        await using var writer = await PostgresSession.OpenAsync(address);
+        const string Migration = """
+            BEGIN
+            ALTER TABLE loans RENAME TO old_loans
+            CREATE TABLE loans (id bigint PRIMARY KEY)
+            INSERT INTO loans SELECT * FROM old_loans
+            DROP TABLE old_loans
+            """;
+        await session.RunAsync($"CREATE TABLE loans (id int PRIMARY KEY)\nINSERT INTO loans VALUES (1)\n{Migration}");
+        await writer.RunAsync("INSERT INTO loans VALUES (2)");
+
+        Assert.Equal("!40001", await session.TryAsync("COMMIT"));
+        Assert.Equal("3", await session.RunAsync($"{Migration}\nCOMMIT\nSELECT sum(id) FROM loans"));
+    }
+
+    [Fact]
     public async Task A_plain_view_gives_no_rights_and_only_its_owner_changes_it()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "owners_");
