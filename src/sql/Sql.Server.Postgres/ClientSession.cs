@@ -442,6 +442,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
             Rights.Reauthorize(Security.Operation.Write, topic);
         }
 
+        _transaction.CheckTopicOwners(Node.Engine.Catalog);
         await _transaction.Copies.CheckUnchangedAsync(Draft.ListDroppedOrRenamed(), closing);
         await _transaction.CommitAsync(closing);
     }

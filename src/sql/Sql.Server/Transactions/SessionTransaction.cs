@@ -85,6 +85,22 @@ internal sealed class SessionTransaction(
         _tableReads.RemoveRange(mark.TableReadCount, _tableReads.Count - mark.TableReadCount);
     }
 
+    /// <summary>Checks that no written topic has lost or got a table of PostgreSQL's dialect, or a view.</summary>
+    /// <remarks>The rows would vanish with a dropped table, or evade the constraints of a new one.</remarks>
+    /// <exception cref="SqlException">Another session has dropped or created such a relation.</exception>
+    public void CheckTopicOwners(Catalog catalog)
+    {
+        foreach (var topic in Writes.Topics)
+        {
+            var hadOwner = _changedTables.GetValueOrDefault(topic) is { HasExclusiveTopic: true };
+            var hasOwner = catalog.Sources.Values.Any(source => source.Topic == topic && source.HasExclusiveTopic);
+            if (hadOwner != hasOwner)
+            {
+                throw Catalog.CreateConflictError($"The table of the topic {topic}");
+            }
+        }
+    }
+
     /// <inheritdoc cref="Commit.RunAsync"/>
     public Task CommitAsync(CancellationToken cancellation) =>
         Writes.Length == 0 ? Task.CompletedTask : new Commit(this).RunAsync(cancellation);

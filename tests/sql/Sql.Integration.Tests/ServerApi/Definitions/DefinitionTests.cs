@@ -204,6 +204,29 @@ public sealed class DefinitionTests(BrokerFixture broker) : IClassFixture<Broker
     }
 
     [Fact]
+    public async Task Rows_are_not_committed_to_a_table_that_was_dropped_meanwhile()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "recreated_");
+        var address = sql.ListenForPostgres();
+        await using var session = await PostgresSession.OpenAsync(address);
+        await using var writer = await PostgresSession.OpenAsync(address);
+        await session.RunAsync(
+            "CREATE TABLE fines (id INT PRIMARY KEY, n INT) "
+                + "WITH (KAFKA_TOPIC='FINES', VALUE_FORMAT='JSON', PARTITIONS=1)");
+        await writer.RunAsync("BEGIN\nINSERT INTO fines VALUES (1, -5)");
+        await session.RunAsync("""
+            DROP TABLE fines DELETE TOPIC
+            CREATE TABLE fines (id int PRIMARY KEY, n int CHECK (n > 0))
+            """);
+        Assert.Equal("!40001", await writer.TryAsync("COMMIT"));
+
+        // The topic of a renamed table outlasts its DROP by a minute.
+        await writer.RunAsync("ALTER TABLE fines RENAME TO fees\nBEGIN\nINSERT INTO fees VALUES (1, 5)");
+        await session.RunAsync("DROP TABLE fees");
+        Assert.Equal("!40001", await writer.TryAsync("COMMIT"));
+    }
+
+    [Fact]
     public async Task A_plain_view_gives_no_rights_and_only_its_owner_changes_it()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "owners_");
