@@ -1,4 +1,5 @@
 using Milena.Sql.Binding;
+using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Functions;
@@ -45,8 +46,9 @@ internal static class Validation
 
         var node = session.Node;
         var settings = node.Engine.Settings.With(session.Settings.OfQueries);
-        return FindError(
-            () => QueryResponses.Explain(statement.Text, statement, session.Draft.Catalog, settings, node.Schemas));
+        var catalog = session.Draft.Catalog;
+        statement = new DefaultTopics(catalog, settings, host: null).Assign(statement);
+        return FindError(() => QueryResponses.Explain(statement.Text, statement, catalog, settings, node.Schemas));
     }
 
     /// <summary>Looks for a function or system column that PostgreSQL itself does not have.</summary>

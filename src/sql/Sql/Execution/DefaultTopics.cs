@@ -7,7 +7,8 @@ namespace Milena.Sql.Execution;
 /// Chooses the topic of a relation whose statement names none. A topic cannot be renamed, so the topic with the
 /// relation's name may belong to a relation that had the name before.
 /// </summary>
-internal sealed partial class DefaultTopics(Catalog catalog, SqlSettings settings, IStreamHost host)
+/// <param name="host">Null for a statement that is only checked, and so may name any topic without a relation.</param>
+internal sealed partial class DefaultTopics(Catalog catalog, SqlSettings settings, IStreamHost? host)
 {
     public const string TopicProperty = "KAFKA_TOPIC";
 
@@ -68,7 +69,7 @@ internal sealed partial class DefaultTopics(Catalog catalog, SqlSettings setting
         || catalog.Sources.Values.Any(source => source.Topic == topic && StagedNames.IsStaged(source.Name));
 
     private bool IsUsed(string topic) =>
-        catalog.Sources.Values.Any(source => source.Topic == topic) || host.PartitionsOf(topic) is not null;
+        catalog.Sources.Values.Any(source => source.Topic == topic) || host?.PartitionsOf(topic) is not null;
 
     [GeneratedRegex(@"__[0-9]+\z")]
     private static partial Regex Suffix();

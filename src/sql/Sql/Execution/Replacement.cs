@@ -41,6 +41,7 @@ internal static class Replacement
         var previousQuery = SelectAliases.ResolveInKeys(existingPlan.Query, existingPlan.Sources);
         var newQuery = SelectAliases.ResolveInKeys(change.Query, currentSources);
         CheckStateIsCompatible(previousQuery, newQuery, change.Settings.Functions);
+        CheckSourcesKeepNames(existingPlan);
         if (isOld)
         {
             return change;
@@ -109,6 +110,20 @@ internal static class Replacement
             {
                 throw new SqlException(
                     $"CREATE OR REPLACE cannot upgrade `{before.Name}`, because its {property} would change from {from} to {to}");
+            }
+        }
+    }
+
+    /// <summary>After a RENAME, the same text reads another source, to which the state does not belong.</summary>
+    private static void CheckSourcesKeepNames(Plan plan)
+    {
+        foreach (var (name, currentName) in plan.Inputs!.CurrentNames)
+        {
+            if (name != currentName)
+            {
+                throw new SqlException(
+                    $"An upgrade has to keep the sources of the query, and its {name} has been renamed. "
+                        + $"Drop {plan.Sink.Name} first to start from the beginning.");
             }
         }
     }

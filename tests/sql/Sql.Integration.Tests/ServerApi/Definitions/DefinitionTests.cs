@@ -227,6 +227,28 @@ public sealed class DefinitionTests(BrokerFixture broker) : IClassFixture<Broker
     }
 
     [Fact]
+    public async Task A_reused_name_inherits_neither_the_state_nor_the_dialect_of_a_ksql_query()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "reused_");
+        await using var session = await PostgresSession.OpenAsync(sql.ListenForPostgres());
+        const string Totals = "TABLE tip_totals AS SELECT g, sum(n) AS n FROM tips GROUP BY g";
+        await session.RunAsync("""
+            CREATE STREAM tips (g STRING, n INT) WITH (KAFKA_TOPIC='tips1', VALUE_FORMAT='JSON', PARTITIONS=1)
+            CREATE STREAM new_tips (g STRING, n INT) WITH (KAFKA_TOPIC='tips2', VALUE_FORMAT='JSON', PARTITIONS=1)
+            INSERT INTO new_tips VALUES ('a', 2000000000), ('a', 2000000000)
+            """);
+        await sql.RunAsync($"CREATE {Totals};");
+        await session.RunAsync("ALTER STREAM tips RENAME TO old_tips\nALTER STREAM new_tips RENAME TO tips");
+
+        await sql.AssertRejectedAsync($"CREATE OR REPLACE {Totals};", 40001);
+        Assert.Equal("a|4000000000", await session.RunAsync($"""
+            ALTER TABLE tip_totals RENAME TO old_totals
+            CREATE {Totals}
+            SELECT * FROM tip_totals
+            """));
+    }
+
+    [Fact]
     public async Task A_plain_view_gives_no_rights_and_only_its_owner_changes_it()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "owners_");
