@@ -183,6 +183,72 @@ public sealed class DefinitionTests(BrokerFixture broker) : IClassFixture<Broker
     }
 
     [Fact]
+    public async Task A_copy_does_not_replace_a_table_that_has_got_more_rows()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "copied_");
+        var address = sql.ListenForPostgres();
+        await using var session = await PostgresSession.OpenAsync(address);
+        await using var writer = await PostgresSession.OpenAsync(address);
+        const string Migration = """
+            BEGIN
+            ALTER TABLE loans RENAME TO old_loans
+            CREATE TABLE loans (id bigint PRIMARY KEY)
+            INSERT INTO loans SELECT * FROM old_loans
+            DROP TABLE old_loans
+            """;
+        await session.RunAsync($"CREATE TABLE loans (id int PRIMARY KEY)\nINSERT INTO loans VALUES (1)\n{Migration}");
+        await writer.RunAsync("INSERT INTO loans VALUES (2)");
+
+        Assert.Equal("!40001", await session.TryAsync("COMMIT"));
+        Assert.Equal("3", await session.RunAsync($"{Migration}\nCOMMIT\nSELECT sum(id) FROM loans"));
+    }
+
+    [Fact]
+    public async Task Rows_are_not_committed_to_a_table_that_was_dropped_meanwhile()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "recreated_");
+        var address = sql.ListenForPostgres();
+        await using var session = await PostgresSession.OpenAsync(address);
+        await using var writer = await PostgresSession.OpenAsync(address);
+        await session.RunAsync(
+            "CREATE TABLE fines (id INT PRIMARY KEY, n INT) "
+                + "WITH (KAFKA_TOPIC='FINES', VALUE_FORMAT='JSON', PARTITIONS=1)");
+        await writer.RunAsync("BEGIN\nINSERT INTO fines VALUES (1, -5)");
+        await session.RunAsync("""
+            DROP TABLE fines DELETE TOPIC
+            CREATE TABLE fines (id int PRIMARY KEY, n int CHECK (n > 0))
+            """);
+        Assert.Equal("!40001", await writer.TryAsync("COMMIT"));
+
+        // The topic of a renamed table outlasts its DROP by a minute.
+        await writer.RunAsync("ALTER TABLE fines RENAME TO fees\nBEGIN\nINSERT INTO fees VALUES (1, 5)");
+        await session.RunAsync("DROP TABLE fees");
+        Assert.Equal("!40001", await writer.TryAsync("COMMIT"));
+    }
+
+    [Fact]
+    public async Task A_reused_name_inherits_neither_the_state_nor_the_dialect_of_a_ksql_query()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "reused_");
+        await using var session = await PostgresSession.OpenAsync(sql.ListenForPostgres());
+        const string Totals = "TABLE tip_totals AS SELECT g, sum(n) AS n FROM tips GROUP BY g";
+        await session.RunAsync("""
+            CREATE STREAM tips (g STRING, n INT) WITH (KAFKA_TOPIC='tips1', VALUE_FORMAT='JSON', PARTITIONS=1)
+            CREATE STREAM new_tips (g STRING, n INT) WITH (KAFKA_TOPIC='tips2', VALUE_FORMAT='JSON', PARTITIONS=1)
+            INSERT INTO new_tips VALUES ('a', 2000000000), ('a', 2000000000)
+            """);
+        await sql.RunAsync($"CREATE {Totals};");
+        await session.RunAsync("ALTER STREAM tips RENAME TO old_tips\nALTER STREAM new_tips RENAME TO tips");
+
+        await sql.AssertRejectedAsync($"CREATE OR REPLACE {Totals};", 40001);
+        Assert.Equal("a|4000000000", await session.RunAsync($"""
+            ALTER TABLE tip_totals RENAME TO old_totals
+            CREATE {Totals}
+            SELECT * FROM tip_totals
+            """));
+    }
+
+    [Fact]
     public async Task A_plain_view_gives_no_rights_and_only_its_owner_changes_it()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "owners_");
