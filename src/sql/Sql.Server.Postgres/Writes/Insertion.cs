@@ -95,6 +95,19 @@ internal sealed class Insertion : IRowStatement
         return query with { Branches = [branch with { Select = branch.Select! with { Items = [.. items] } }] };
     }
 
+    /// <summary>Makes a query with as many columns, in which each untyped item has a mark for its name.</summary>
+    /// <remarks>Only the planner knows how many columns a * has. No clause that may name an item remains.</remarks>
+    private static QueryExpression CreateProbe(QueryExpression query)
+    {
+        var branch = query.Branches[0];
+        var select = branch.Select! with { GroupBy = [], GroupingSets = null, Having = null, DistinctOn = [] };
+        var probe = query with { Branches = [branch with { Select = select }], OrderBy = [] };
+        return ReplaceItems(probe, select.Items.Select(item => item.IsAll ? item : CreateMark(item)));
+
+        static SelectItem CreateMark(SelectItem item) =>
+            Syntax.CreateItem(new Literal(0), IsUntyped(item) ? UntypedMark : "$typed");
+    }
+
     private async Task InsertResultsAsync(QueryExpression query, RowInserter inserter)
     {
         await using var rows = await _context.OpenAsync(await CreateSelectAsync(query));
@@ -169,9 +182,7 @@ internal sealed class Insertion : IRowStatement
             return GetTargets(items.Count).Where((_, index) => IsUntyped(items[index]));
         }
 
-        // Only the planner knows how many columns a * has. ORDER BY could use a name that a mark replaces.
-        var marked = items.Select(item => IsUntyped(item) ? Syntax.CreateItem(new Literal(0), UntypedMark) : item);
-        var results = await _context.DescribeAsync(CreateSelect(ReplaceItems(query, marked) with { OrderBy = [] }));
+        var results = await _context.DescribeAsync(CreateSelect(CreateProbe(query)));
         return GetTargets(results.Count).Where((_, index) => results[index].Name == UntypedMark);
     }
 

@@ -70,7 +70,8 @@ internal sealed class WriteContext(ClientSession session, StatementPlanner plann
             return;
         }
 
-        var tables = session.Draft.Catalog.Sources.Values.Where(source => source.Definition is not null);
+        var tables = session.Draft.Catalog.Sources.Values
+            .Where(source => source is { IsTable: true, IsMaintained: false });
         foreach (var topic in tables.Select(table => table.Topic).Intersect(rows.Access!.Topics))
         {
             await Transaction.Copies.AddAsync(topic, Transaction.Snapshot, Cancellation);

@@ -151,7 +151,8 @@ public sealed class TableChangeTests(WritesInTest servers)
             "1", "INSERT INTO padded SELECT n.*, '3', *, '2027-01-02' FROM pairs n WHERE a = $1", 1);
         await session.AssertAsync("42601", "INSERT INTO pairs SELECT *, NULL FROM pairs");
         await session.AssertAsync("[1|2|3|1|2|2027-01-02]", "SELECT * FROM padded WHERE c IS NOT NULL");
-        await session.AssertAsync("[3]", "SELECT count(*) FROM padded");
+        await session.AssertAsync("1", "INSERT INTO padded SELECT *, '4' AS tag FROM pairs GROUP BY a, b, tag");
+        await session.AssertAsync("[4]", "SELECT count(*) FROM padded");
     }
 
     [Fact]
