@@ -18,8 +18,9 @@ public static class NodeModules
     public static IReadOnlyList<NodeModule> All { get; } = ListModules(new SqlModule());
 
     /// <summary>For the program alone, because a test's broker does not have RocksDB's assembly.</summary>
-    internal static IReadOnlyList<NodeModule> ListWithDisk() => ListModules(
-        new SqlModule { OpenDisk = folder => RocksDisk.IsSupported ? new RocksDisk(folder) : null });
+    internal static IReadOnlyList<NodeModule> ListWithDisk() => ListModules(new SqlModule { CreateDisk = CreateDisk });
+
+    private static SqlDisk CreateDisk() => new(folder => RocksDisk.IsSupported ? new RocksDisk(folder) : null);
 
     private static IReadOnlyList<NodeModule> ListModules(SqlModule sql) =>
     [

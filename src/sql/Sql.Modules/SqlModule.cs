@@ -21,8 +21,8 @@ public sealed class SqlModule : NodeModule
         Rights = PortRights.Service,
     };
 
-    /// <inheritdoc cref="SqlOptions.OpenDisk"/>
-    public Func<string, IStateDisk?>? OpenDisk { get; init; }
+    /// <summary>Null if all state must fit in memory.</summary>
+    public Func<SqlDisk>? CreateDisk { get; init; }
 
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
@@ -47,7 +47,7 @@ public sealed class SqlModule : NodeModule
     public override void AddTo(NodeContext node)
     {
         var settings = node.Configuration.SettingsOf<SqlSettings>();
-        var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>(), OpenDisk));
+        var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>(), CreateDisk));
         node.Add(new LossyLog("processing log", service.CountLostLogEntries));
         node.Add(new SqlStatements(service.FindHeldStatement));
         var usesTopic = node.Configuration.AddressOf(Port) is not null

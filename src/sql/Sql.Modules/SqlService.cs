@@ -7,14 +7,13 @@ using Milena.Host.Remote;
 using Milena.Metadata.Releases;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Postgres;
-using Milena.Streams;
 using ResourceType = Milena.Metadata.Image.ConfigResourceType;
 
 namespace Milena.Sql.Modules;
 
 /// <summary>Runs SQL over the cluster's topics, and exposes it through ksqlDB's HTTP API.</summary>
 internal sealed class SqlService(
-    NodeContext node, SqlSettings settings, SchemasService schemas, Func<string, IStateDisk?>? openDisk)
+    NodeContext node, SqlSettings settings, SchemasService schemas, Func<SqlDisk>? createDisk)
     : OnDemandService(node, SqlModule.Port)
 {
     private MilenaClient? _client;
@@ -133,7 +132,7 @@ internal sealed class SqlService(
         FindBrokerBelow = FindBrokerBelow,
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
-        OpenDisk = openDisk,
+        OpenDisk = createDisk?.Invoke().Open,
     };
 
     private int? FindBrokerBelow(short level) =>

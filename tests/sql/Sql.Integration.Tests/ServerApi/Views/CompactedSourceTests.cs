@@ -33,7 +33,7 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         ];
 
         // The state is on disk, and so are the keys that a repair compares with it.
-        var sqlModule = new SqlModule { OpenDisk = folder => new RocksDisk(folder) };
+        var sqlModule = new SqlModule { CreateDisk = () => new SqlDisk(folder => new RocksDisk(folder)) };
         _cluster = await InProcessCluster.StartedAsync(
             [new SchemasModule(), sqlModule], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
         _client = _cluster[1].CreateClient();
