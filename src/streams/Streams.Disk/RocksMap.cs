@@ -49,7 +49,12 @@ internal sealed class RocksMap : IDiskMap
             lock (_lock)
             {
                 var status = RocksApi.GetProperty(Database, "rocksdb.estimate-num-keys", out var count);
-                return status == 0 ? (long)count : throw new IOException($"{_path} cannot estimate its keys.");
+                if (status != 0)
+                {
+                    throw new IOException($"{_path} cannot estimate its keys.");
+                }
+
+                return (long)count;
             }
         }
     }

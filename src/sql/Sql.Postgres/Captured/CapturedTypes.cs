@@ -140,7 +140,12 @@ internal static class CapturedTypes
     private static object FitReal(object value)
     {
         var number = (double)value;
-        return number.Equals((double)(float)number) ? value : throw new OverflowException("A real has fewer digits.");
+        if (!number.Equals((double)(float)number))
+        {
+            throw new OverflowException("A real has fewer digits.");
+        }
+
+        return value;
     }
 
     private static List<object?> ConvertItems(object items, Func<object, object?> convert) =>

@@ -57,10 +57,15 @@ internal sealed record ReadRules(bool IsKey)
         _ => null,
     };
 
-    private static object RequireEqual(object fitted, object number, SqlType type) =>
-        Decimals.Compare(fitted, number) == 0
-            ? fitted
-            : throw new ArithmeticException($"{Decimals.Format(number, 0)} has more decimal places than {type}.");
+    private static object RequireEqual(object fitted, object number, SqlType type)
+    {
+        if (Decimals.Compare(fitted, number) != 0)
+        {
+            throw new ArithmeticException($"{Decimals.Format(number, 0)} has more decimal places than {type}.");
+        }
+
+        return fitted;
+    }
 
     private static Func<object, object?> FindTimeReader(TimeCount count, SqlType to)
     {
