@@ -7,6 +7,12 @@ namespace Milena.Benchmarks.Nexmark;
 /// <summary>Measures queries in one JVM, which holds Flink's planner, job manager and task manager.</summary>
 internal sealed class FlinkRunner : IDisposable
 {
+    private const string SampleFolder = "sample";
+    private const string MeasuredFolder = "measured";
+
+    /// <summary>A link to one of the two inputs, so that one plan and its generated classes can read both.</summary>
+    private const string InputLink = "input";
+
     private readonly string _folder;
     private readonly Process _driver;
 
@@ -19,9 +25,10 @@ internal sealed class FlinkRunner : IDisposable
     /// <param name="libraries">The folder with Flink's jars.</param>
     /// <param name="overrides">Further settings of Flink, as <c>name=value</c>.</param>
     public static async Task<FlinkRunner> StartAsync(
-        string libraries, IEnumerable<string> overrides, EventGenerator events, string folder)
+        string libraries, IEnumerable<string> overrides, NexmarkInput input, string folder)
     {
-        WriteInput(events, folder);
+        WriteInput(input.Sample, Path.Combine(folder, SampleFolder));
+        WriteInput(input.Measured, Path.Combine(folder, MeasuredFolder));
         var classes = Path.Combine(folder, "classes");
         var classPath = $"{classes}{Path.PathSeparator}{Path.Combine(libraries, "*")}";
         var source = Path.Combine(AppContext.BaseDirectory, "Nexmark", "FlinkDriver.java");
@@ -41,7 +48,7 @@ internal sealed class FlinkRunner : IDisposable
         var runner = new FlinkRunner(folder, Process.Start(start)!);
         try
         {
-            foreach (var definition in FlinkDialect.Definitions(folder))
+            foreach (var definition in FlinkDialect.Definitions(Path.Combine(folder, InputLink)))
             {
                 await runner.SendAsync("define", definition);
             }
@@ -55,20 +62,19 @@ internal sealed class FlinkRunner : IDisposable
         }
     }
 
-    /// <summary>
-    /// Runs the query twice. The first run warms up and gives the result; the second is measured, and discards its
-    /// rows.
-    /// </summary>
+    /// <summary>Runs the query on the sample, which gives the result, and then on the measured input.</summary>
     /// <exception cref="InvalidOperationException">Flink cannot plan or run the query.</exception>
     public async Task<(Usage Usage, ResultDigest? Result)> MeasureAsync(NexmarkQuery query)
     {
         string[] files = query.FlinkOutput == FlinkOutput.Files ? [Path.Combine(_folder, query.Name)] : [];
+        SelectInput(SampleFolder);
         await SendAsync(["plan", FlinkDialect.SqlOf(query), .. files]);
         var digest = (await SendAsync("digest", $"{query.KeyColumns}"))
             .Split(' ')
             .Select(n => long.Parse(n, CultureInfo.InvariantCulture))
             .ToArray();
         await SendAsync("collect");
+        SelectInput(MeasuredFolder);
         var usage = await Usage.MeasureAsync(_driver.Id, () => SendAsync("run"));
         return (usage, query.FlinkOutput == FlinkOutput.Comparable ? new ResultDigest(digest[0], digest[1]) : null);
     }
@@ -125,6 +131,7 @@ internal sealed class FlinkRunner : IDisposable
 
     private static void WriteInput(EventGenerator events, string folder)
     {
+        Directory.CreateDirectory(folder);
         File.WriteAllLines(
             Path.Combine(folder, "side"), Enumerable.Range(0, EventGenerator.Labels).Select(EventGenerator.LabelOf));
         using var persons = File.Create(Path.Combine(folder, "person"));
@@ -136,6 +143,13 @@ internal sealed class FlinkRunner : IDisposable
             file.Write(json);
             file.WriteByte((byte)'\n');
         }
+    }
+
+    private void SelectInput(string name)
+    {
+        var link = Path.Combine(_folder, InputLink);
+        File.Delete(link);
+        Directory.CreateSymbolicLink(link, name);
     }
 
     private async Task<string> SendAsync(params string[] command)

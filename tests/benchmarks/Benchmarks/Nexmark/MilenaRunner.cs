@@ -22,39 +22,49 @@ internal sealed class MilenaRunner : IAsyncDisposable
     private readonly NpgsqlDataSource _postgres;
     private readonly SqlClient _http;
     private readonly MilenaClient _client;
+    private readonly AuctionSite _measuredSite;
 
     public MilenaRunner()
     {
         _postgres = AuctionSite.Connect(_postgresPort);
         _http = new SqlClient($"http://127.0.0.1:{_httpPort}");
         _client = MilenaClient.Connect(_node.Address);
-        Site = new AuctionSite(_postgres, _client);
+        _measuredSite = new AuctionSite(_postgres, _client);
+        SampleSite = new AuctionSite(_postgres, _client, prefix: "sample_");
     }
 
-    public AuctionSite Site { get; }
+    public AuctionSite SampleSite { get; }
 
     /// <summary>Starts the node, loads the events, and restarts the node to free the memory used for loading.</summary>
-    public async Task StartAsync(EventGenerator events)
+    /// <param name="settings">Further settings of the node, as <c>name=value</c>.</param>
+    public async Task StartAsync(NexmarkInput input, IEnumerable<string> settings)
     {
         string[] arguments =
             [
                 "--sql-listen", $"127.0.0.1:{_httpPort}", "--postgres-listen", $"127.0.0.1:{_postgresPort}",
                 .. NodeProcess.SmallCoordinators,
+
+                // A dropped result must not be deleted during the next measurement.
+                "--set", "log.segment.delete.delay.ms=0",
+                .. settings.SelectMany(setting => new[] { "--set", setting }),
             ];
         _node.Start(arguments);
-        await Site.LoadAsync(events);
+        await SampleSite.LoadAsync(input.Sample);
+        await _measuredSite.LoadAsync(input.Measured);
         _node.Stop();
         _node.Start(arguments);
     }
 
     /// <summary>
-    /// Runs the query twice. The first run warms up; the second is measured, and leaves its result under the query's
-    /// name.
+    /// Runs the query on the sample, which leaves its result under the query's name, and then on the measured input.
     /// </summary>
     public async Task<Usage> MeasureAsync(NexmarkQuery query)
     {
-        await RunAsync(query, $"{query.Name}_warm_up");
-        return await RunAsync(query, query.Name);
+        await RunAsync(SampleSite, query, query.Name);
+        var result = $"measured_{query.Name}_result";
+        var usage = await RunAsync(_measuredSite, query, result);
+        await _measuredSite.DropAsync(query, result);
+        return usage;
     }
 
     public async ValueTask DisposeAsync()
@@ -65,14 +75,14 @@ internal sealed class MilenaRunner : IAsyncDisposable
         _node.Dispose();
     }
 
-    private async Task<Usage> RunAsync(NexmarkQuery query, string result)
+    private async Task<Usage> RunAsync(AuctionSite site, NexmarkQuery query, string result)
     {
         try
         {
             return await Usage.MeasureAsync(_node.ProcessId, async () =>
             {
-                await Site.StartAsync(query, result, CommitIntervalMs);
-                await WhenCommittedAsync(query, result);
+                await site.StartAsync(query, result, CommitIntervalMs);
+                await WhenCommittedAsync(site, query, result);
             });
         }
         finally
@@ -81,10 +91,10 @@ internal sealed class MilenaRunner : IAsyncDisposable
         }
     }
 
-    private async Task WhenCommittedAsync(NexmarkQuery query, string result)
+    private async Task WhenCommittedAsync(AuctionSite site, NexmarkQuery query, string result)
     {
         using var timer = new PeriodicTimer(PollInterval);
-        for (var polls = 1; !await Site.HasCommittedAsync(query, result); polls++)
+        for (var polls = 1; !await site.HasCommittedAsync(query, result); polls++)
         {
             await timer.WaitForNextTickAsync();
             if (polls % PollsPerStateCheck == 0 && await _http.ListQueriesAsync() is [{ State: "ERROR", Id: var id }])

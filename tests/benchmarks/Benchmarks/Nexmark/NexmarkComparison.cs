@@ -35,29 +35,31 @@ internal static class NexmarkComparison
             }
         }
 
-        var events = new EventGenerator(options.Events, EventsPerSecond);
+        var input = new NexmarkInput(
+            new EventGenerator(options.SampleEvents, EventsPerSecond),
+            new EventGenerator(options.Events, EventsPerSecond));
         var outcomes = options.Queries.Select(query => new QueryOutcome(query)).ToList();
         if (hasFlink && options.Only != "milena")
         {
-            await RunFlinkAsync(options, events, outcomes);
+            await RunFlinkAsync(options, input, outcomes);
         }
 
         if (options.Only != "flink")
         {
-            await RunMilenaAsync(events, outcomes);
+            await RunMilenaAsync(options, input, outcomes);
         }
 
         NexmarkReport.Print(outcomes, options.Events);
         return outcomes.TrueForAll(outcome => outcome.Failures.Count == 0) ? 0 : 1;
     }
 
-    private static async Task RunFlinkAsync(NexmarkOptions options, EventGenerator events, List<QueryOutcome> outcomes)
+    private static async Task RunFlinkAsync(NexmarkOptions options, NexmarkInput input, List<QueryOutcome> outcomes)
     {
         var folder = Directory.CreateTempSubdirectory("nexmark-");
         try
         {
             using var flink =
-                await FlinkRunner.StartAsync(options.FlinkLibraries!, options.FlinkSettings, events, folder.FullName);
+                await FlinkRunner.StartAsync(options.FlinkLibraries!, options.FlinkSettings, input, folder.FullName);
             await ForEachAsync(
                 "Flink",
                 outcomes,
@@ -69,10 +71,10 @@ internal static class NexmarkComparison
         }
     }
 
-    private static async Task RunMilenaAsync(EventGenerator events, List<QueryOutcome> outcomes)
+    private static async Task RunMilenaAsync(NexmarkOptions options, NexmarkInput input, List<QueryOutcome> outcomes)
     {
         await using var milena = new MilenaRunner();
-        await milena.StartAsync(events);
+        await milena.StartAsync(input, options.MilenaSettings);
         await ForEachAsync(
             "Milena", outcomes, async outcome => outcome.Milena = await milena.MeasureAsync(outcome.Query));
 
@@ -80,7 +82,7 @@ internal static class NexmarkComparison
         await ForEachAsync(
             "Check",
             outcomes.Where(outcome => outcome.Milena is not null),
-            outcome => CheckAsync(milena.Site, outcome));
+            outcome => CheckAsync(milena.SampleSite, outcome));
     }
 
     private static async Task CheckAsync(AuctionSite site, QueryOutcome outcome)

@@ -6,9 +6,14 @@ namespace Milena.Benchmarks.Nexmark;
 internal sealed record NexmarkOptions
 {
     public const string Help =
-        "Options: --events N, --queries q0,q1,…, --only milena|flink, --flink FOLDER, --flink-set NAME=VALUE";
+        "Options: --events N, --sample N, --queries q0,q1,…, --only milena|flink, --flink FOLDER, "
+        + "--flink-set NAME=VALUE, --milena-set NAME=VALUE";
 
-    public int Events { get; private init; } = 500_000;
+    /// <summary>The size of the measured input.</summary>
+    public int Events { get; private init; } = 10_000_000;
+
+    /// <summary>The size of the input that warms the engines up, and whose results are compared.</summary>
+    public int SampleEvents { get; private init; } = 200_000;
 
     public IReadOnlyList<NexmarkQuery> Queries { get; private init; } = NexmarkQueries.All;
 
@@ -20,6 +25,8 @@ internal sealed record NexmarkOptions
 
     public IReadOnlyList<string> FlinkSettings { get; private init; } = [];
 
+    public IReadOnlyList<string> MilenaSettings { get; private init; } = [];
+
     /// <returns>Null if an argument is wrong.</returns>
     public static NexmarkOptions? TryParse(string[] arguments) =>
         arguments.Chunk(2)
@@ -29,6 +36,8 @@ internal sealed record NexmarkOptions
     {
         ["--events", var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var count) && count > 0 =>
             this with { Events = count },
+        ["--sample", var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var count) && count > 0 =>
+            this with { SampleEvents = count },
         ["--queries", var names]
             when names.Split(',').All(name => NexmarkQueries.All.Any(query => query.Name == name)) =>
             this with { Queries = [.. NexmarkQueries.All.Where(query => names.Split(',').Contains(query.Name))] },
@@ -36,6 +45,8 @@ internal sealed record NexmarkOptions
         ["--flink", var folder] => this with { FlinkLibraries = folder },
         ["--flink-set", var setting] when setting.Contains('=', StringComparison.Ordinal) =>
             this with { FlinkSettings = [.. FlinkSettings, setting] },
+        ["--milena-set", var setting] when setting.Contains('=', StringComparison.Ordinal) =>
+            this with { MilenaSettings = [.. MilenaSettings, setting] },
         _ => null,
     };
 }

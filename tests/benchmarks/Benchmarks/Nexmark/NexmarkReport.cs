@@ -11,7 +11,7 @@ internal static class NexmarkReport
     {
         Console.WriteLine($"{events} events");
         Console.WriteLine($"{"",-32}{"1000 events / CPU s",25}{"peak MiB",25}");
-        Console.WriteLine(Columns, "", "Milena", "Flink", "ratio", "Milena", "Flink", "ratio", "result");
+        Console.WriteLine(Columns, "", "Milena", "Flink", "ratio", "Milena", "Flink", "ratio", "result of the sample");
         foreach (var outcome in outcomes)
         {
             PrintRow(

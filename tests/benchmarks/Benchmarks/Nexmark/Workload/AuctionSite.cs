@@ -8,7 +8,8 @@ using Npgsql;
 namespace Milena.Benchmarks.Nexmark;
 
 /// <summary>Nexmark's streams and queries on a Milena server, over PostgreSQL's protocol.</summary>
-internal sealed class AuctionSite(NpgsqlDataSource server, MilenaClient client)
+/// <param name="prefix">Begins the names of the sources and their topics, so that a server can hold several sites.</param>
+internal sealed partial class AuctionSite(NpgsqlDataSource server, MilenaClient client, string prefix = "")
 {
     private const string BidColumns = """
         id BIGINT, auction BIGINT, bidder BIGINT, price BIGINT, channel STRING, url STRING, date_time TIMESTAMP, extra STRING
@@ -32,6 +33,9 @@ internal sealed class AuctionSite(NpgsqlDataSource server, MilenaClient client)
         $"CREATE TABLE side (id BIGINT PRIMARY KEY, label STRING) WITH ({TopicOptionsPrefix}='side')",
     ];
 
+    [GeneratedRegex(@"(?<=FROM |JOIN |tumble\(|hop\(|STREAM |TABLE |TOPIC=')(arriving_bid|person|auction|bid|side)\b")]
+    private static partial Regex SourceName { get; }
+
     public static NpgsqlDataSource Connect(int port) => NpgsqlDataSource.Create(
         $"Host=127.0.0.1;Port={port};Username=nexmark;Timeout=180;Command Timeout=600;Timezone=UTC;Pooling=false;GSS Encryption Mode=Disable");
 
@@ -46,12 +50,12 @@ internal sealed class AuctionSite(NpgsqlDataSource server, MilenaClient client)
 
             // A bid joins only the table rows that are older than itself.
             var value = JsonSerializer.SerializeToUtf8Bytes(new { label = EventGenerator.LabelOf(id) });
-            await producer.PostAsync("side", key, value, timestamp: events.Start.AddSeconds(-1));
+            await producer.PostAsync($"{prefix}side", key, value, timestamp: events.Start.AddSeconds(-1));
         }
 
         foreach (var (stream, json) in events.Generate())
         {
-            await producer.PostAsync(stream, null, json);
+            await producer.PostAsync(prefix + stream, null, json);
         }
 
         await producer.FlushAsync();
@@ -77,7 +81,7 @@ internal sealed class AuctionSite(NpgsqlDataSource server, MilenaClient client)
         // Read the end offsets after the committed offsets, so that they include the output of all committed work.
         // A repartition topic ends with a transaction marker, which takes one more offset.
         var committed = await client.Admin.ListGroupOffsetsAsync(group);
-        return await ReachesEndsAsync(query.Topics, markers: 0)
+        return await ReachesEndsAsync(query.Topics.Select(topic => prefix + topic), markers: 0)
             && await ReachesEndsAsync(
                 (await client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Where(IsRepartitionTopic),
                 markers: 1);
@@ -102,22 +106,27 @@ internal sealed class AuctionSite(NpgsqlDataSource server, MilenaClient client)
     public Task<ResultDigest> ReadAsync(NexmarkQuery query, string result) =>
         DigestAsync($"SELECT {query.Columns} FROM {result}");
 
+    /// <summary>Deletes the result of a statement that has been terminated.</summary>
+    public Task DropAsync(NexmarkQuery query, string result) => ExecuteAsync(query.DropStatementFor(result));
+
     /// <summary>Runs the query once, on the sources.</summary>
     public Task<ResultDigest> QueryOnceAsync(NexmarkQuery query) => DigestAsync(query.Sql);
+
+    private string PrefixSources(string sql) => SourceName.Replace(sql, source => prefix + source.Value);
 
     private async Task ExecuteAsync(params string[] statements)
     {
         await using var connection = await server.OpenConnectionAsync();
         foreach (var statement in statements)
         {
-            await using var command = new NpgsqlCommand(statement, connection);
+            await using var command = new NpgsqlCommand(PrefixSources(statement), connection);
             await command.ExecuteNonQueryAsync();
         }
     }
 
     private async Task<ResultDigest> DigestAsync(string sql)
     {
-        await using var command = server.CreateCommand(sql);
+        await using var command = server.CreateCommand(PrefixSources(sql));
         await using var rows = await command.ExecuteReaderAsync();
         return await ResultDigest.ReadAsync(rows);
     }

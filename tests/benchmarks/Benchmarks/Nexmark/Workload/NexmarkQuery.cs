@@ -32,11 +32,14 @@ internal sealed record NexmarkQuery(string Name, string Title, string Sql)
 
     public string StatementFor(string result) => Statement?.Replace("{0}", result, StringComparison.Ordinal)
         ?? $"CREATE MATERIALIZED VIEW {result} {(HasWindows ? "WITH (grace_period = '4 seconds') " : "")}AS {Sql}";
+
+    public string DropStatementFor(string result) =>
+        Statement is null ? $"DROP MATERIALIZED VIEW {result}" : $"DROP {Statement.Split(' ')[1]} {result} DELETE TOPIC";
 }
 
 internal enum FlinkOutput
 {
-    /// <summary>The first run's result is compared with Milena's.</summary>
+    /// <summary>The sample's result is compared with Milena's.</summary>
     Comparable,
 
     /// <summary>The result depends on the clock.</summary>
