@@ -45,6 +45,12 @@ internal static unsafe partial class RocksApi
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_write_buffer_size")]
     public static partial void SetWriteBufferSize(nint options, nuint bytes);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_max_write_buffer_number")]
+    public static partial void SetMaxWriteBuffers(nint options, int count);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_max_background_jobs")]
+    public static partial void SetMaxBackgroundJobs(nint options, int count);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_compaction_style")]
     public static partial void SetCompactionStyle(nint options, int style);
 

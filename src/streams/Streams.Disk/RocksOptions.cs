@@ -10,6 +10,16 @@ internal static class RocksOptions
     public const int WriteBufferBytes = 8 << 20;
 
     /// <summary>
+    /// A store spills many entries at once. With the default of two buffers, it would wait for the sync of each file.
+    /// </summary>
+    private const int MaxWriteBuffers = 4;
+
+    /// <summary>
+    /// One flush and two merges. With the default of one merge, writes would stop while a large one is running.
+    /// </summary>
+    private const int MaxBackgroundJobs = 3;
+
+    /// <summary>
     /// One cache for the process, since stores keep their recent entries themselves. RocksDB's default is 32 MB per
     /// store.
     /// </summary>
@@ -68,6 +78,8 @@ internal static class RocksOptions
         RocksApi.SetCompactionStyle(options, UniversalCompaction);
         RocksApi.SetCompactionTrigger(options, MaxSortedRuns);
         RocksApi.SetWriteBufferSize(options, WriteBufferBytes);
+        RocksApi.SetMaxWriteBuffers(options, MaxWriteBuffers);
+        RocksApi.SetMaxBackgroundJobs(options, MaxBackgroundJobs);
         RocksApi.SetWriteBufferFilterRatio(options, WriteBufferFilterRatio);
         RocksApi.SetWriteBufferFiltersKeys(options, 1);
         RocksApi.SetManifestPreallocation(options, ManifestPreallocationBytes);
