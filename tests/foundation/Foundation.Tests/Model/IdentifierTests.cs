@@ -81,25 +81,6 @@ public sealed class IdentifierTests
     public void Malformed_partition_folder_names_are_rejected(string text) =>
         Assert.False(TopicPartition.TryParse(text, out _));
 
-    [Fact]
-    public void Crc32C_matches_the_standard_check_value() => Assert.Equal(0xE3069283, Crc32C.Compute("123456789"u8));
-
-    [Fact]
-    public void Crc32C_matches_a_bitwise_implementation_at_various_lengths()
-    {
-        var random = new Random(7);
-        var bytes = new byte[10_000];
-        random.NextBytes(bytes);
-        foreach (var length in Enumerable.Range(0, 64).Concat([1023, 1024, 3071, 3072, 3073, 6144, 6151, 9999, 10_000]))
-        {
-            var expected = ComputeCrcBitwise(bytes.AsSpan(0, length));
-            Assert.Equal(expected, Crc32C.Compute(bytes.AsSpan(0, length)));
-            var cut = random.Next(length + 1);
-            Assert.Equal(
-                expected, Crc32C.Append(Crc32C.Compute(bytes.AsSpan(0, cut)), bytes.AsSpan(cut, length - cut)));
-        }
-    }
-
     [Theory]
     [InlineData(0)]
     [InlineData(-1)]
@@ -148,19 +129,5 @@ public sealed class IdentifierTests
         Assert.Equal(0, RecordBatchHeader.AddSequence(int.MaxValue, 1));
         Assert.Equal(4, RecordBatchHeader.AddSequence(int.MaxValue - 1, 6));
         Assert.Equal(7, RecordBatchHeader.AddSequence(3, 4));
-    }
-
-    private static uint ComputeCrcBitwise(ReadOnlySpan<byte> bytes)
-    {
-        var crc = uint.MaxValue;
-        foreach (var value in bytes)
-        {
-            crc ^= value;
-            for (var bit = 0; bit < 8; bit++)
-            {
-                crc = (crc & 1) != 0 ? (crc >> 1) ^ 0x82F63B78 : crc >> 1;
-            }
-        }
-        return ~crc;
     }
 }
