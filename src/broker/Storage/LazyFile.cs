@@ -88,6 +88,42 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
 
     public void Evict(long position, long length) => RunWithOpenFile(file => file.Evict(position, length));
 
+    /// <returns>False also while the file is closed.</returns>
+    public bool IsCached(long position, int length)
+    {
+        if (HoldIfOpen() is not { } file)
+        {
+            return false;
+        }
+
+        try
+        {
+            return file.IsCached(position, length);
+        }
+        finally
+        {
+            Release();
+        }
+    }
+
+    /// <returns>Null also while the file is closed.</returns>
+    public FileStamp? ReadStamp()
+    {
+        if (HoldIfOpen() is not { } file)
+        {
+            return null;
+        }
+
+        try
+        {
+            return file.ReadStamp();
+        }
+        finally
+        {
+            Release();
+        }
+    }
+
     /// <summary>Opens the file if it is closed, and keeps it open until <see cref="Release"/>.</summary>
     public IDiskFile Hold() => HoldIfOpen() ?? OpenAndHold();
 

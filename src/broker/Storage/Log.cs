@@ -442,6 +442,11 @@ public sealed partial class Log : IDisposable
         long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
         _reader.Read(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch, out info);
 
+    /// <summary>Like <see cref="Read"/>, but does not repeat <see cref="RecentChecks"/>.</summary>
+    public LogSlice? ReadForFetch(
+        long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
+        _reader.ReadForFetch(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch, out info);
+
     /// <summary>Like <see cref="Read"/>, but leaves out a last batch that does not fit.</summary>
     /// <param name="maxRecords">
     /// The read ends with the batch that reaches this number of records; null for no such limit.

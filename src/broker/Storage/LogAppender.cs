@@ -375,7 +375,7 @@ internal sealed class LogAppender(
     {
         try
         {
-            active.Write(batches);
+            RecentChecks.WriteBatches(active, batches);
         }
         catch (Exception error) when (error.IsShortage())
         {

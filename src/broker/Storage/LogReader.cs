@@ -27,6 +27,17 @@ internal sealed class LogReader(
         long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
         Read(new ReadRange(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch), out info);
 
+    /// <inheritdoc cref="Log.ReadForFetch"/>
+    public LogSlice? ReadForFetch(
+        long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info)
+    {
+        var range = new ReadRange(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch)
+        {
+            SharesChecks = maxBytes > RecentChecks.MinBytes,
+        };
+        return Read(range, out info);
+    }
+
     /// <inheritdoc cref="Log.ReadWholeBatches"/>
     public LogSlice? ReadWholeBatches(
         long offset,
@@ -287,16 +298,10 @@ internal sealed class LogReader(
         using var reader =
             new BatchReader(bounds, epochs, Math.Clamp(range.MaxBytes, BatchScanner.BufferBytes, maxBufferBytes));
         var positions = segment.ReadPositions;
-        var isResumed = positions.Find(offset) is { } position
-            && reader.TryResume(offset, position, range.AtLeastOneBatch);
-        if (!isResumed)
-        {
-            var isIndexValid = reader.Seek(offset);
-            if (!isIndexValid && !segment.IsDamaged)
-            {
-                damage.MarkSuspect(segment);
-            }
-        }
+
+        // Take the period before any byte is read, so that it notices each change of the bytes that are checked here.
+        var checks = range.SharesChecks ? RecentChecks.Of(segment) : null;
+        MoveNearOffset(reader, segment, range, checks);
 
         // Do not read a batch that will not be returned.
         if (!range.AtLeastOneBatch && reader.TryPeek(out var first))
@@ -336,13 +341,93 @@ internal sealed class LogReader(
             return null;
         }
 
-        var length = VerifyAndMeasureSlice(reader, bounds, range, ref info);
+        var length = MeasureOrSkipTrusted(reader, bounds, range)
+            ?? VerifyAndMeasureSlice(reader, bounds, range, ref info);
+        if (range.SharesChecks && !TryShareChecks(reader, segment, checks, start, length))
+        {
+            info = info with { EndsAtDamage = false, FirstBatchBytes = 0 };
+            return ReadSliceFromSegment(bounds, range with { SharesChecks = false }, ref info);
+        }
+
         positions.Add(reader.NextOffset, reader.NextPosition);
 
         // Only the first slice of a response keeps its buffer. That bounds the memory that a slow consumer of many
         // partitions holds.
         var buffered = range.AtLeastOneBatch ? reader.TryTakeBuffer(start, length, MaxRetainedBufferBytes) : null;
-        return new LogSlice(segments, segment, start, length, buffered);
+        return new LogSlice(segments, segment, start, length, buffered)
+        {
+            WasCached = reader.Trusted.Contains(start, length),
+        };
+    }
+
+    /// <summary>Moves to the offset's batch or an earlier one, and sets the range that the reader trusts.</summary>
+    private void MoveNearOffset(BatchReader reader, Segment segment, in ReadRange range, RecentChecks? checks)
+    {
+        if (segment.ReadPositions.Find(range.Offset) is { } position)
+        {
+            reader.Trusted = checks?.FindRange(position) ?? default;
+            var needsBatch = range.AtLeastOneBatch && reader.Trusted == default;
+            if (reader.TryResume(range.Offset, position, needsBatch))
+            {
+                return;
+            }
+        }
+
+        var isIndexValid = reader.Seek(range.Offset);
+        if (!isIndexValid && !segment.IsDamaged)
+        {
+            damage.MarkSuspect(segment);
+        }
+
+        reader.Trusted = checks?.FindRange(reader.NextPosition) ?? default;
+    }
+
+    /// <summary>Passes over the trusted batches after the reader's current one, without reading them.</summary>
+    /// <returns>Bytes from the start of the current batch; null if the slice goes on after those batches.</returns>
+    private static int? MeasureOrSkipTrusted(BatchReader reader, in SegmentBounds bounds, in ReadRange range)
+    {
+        var trusted = reader.Trusted;
+        if (reader.NextPosition >= trusted.EndPosition)
+        {
+            return null;
+        }
+
+        var end = (int)Math.Min(bounds.Size, (long)reader.Position + range.MaxBytes);
+        if (trusted.EndOffset > range.MaxOffset)
+        {
+            // A batch that begins below the limit belongs to the slice.
+            var isFound = bounds.Segment.TryLocate(range.MaxOffset, bounds.Size, out var position, out var header);
+            var beginsBelowLimit = isFound && header.BaseOffset < range.MaxOffset;
+            end = Math.Min(end, beginsBelowLimit ? position + header.SizeInBytes : position);
+        }
+
+        if (end < trusted.EndPosition)
+        {
+            return Math.Max(end, reader.NextPosition) - reader.Position;
+        }
+
+        reader.SkipTrusted();
+        return null;
+    }
+
+    /// <summary>Confirms the checks that a read has relied on, and offers its own to later reads.</summary>
+    /// <returns>False if the read must be repeated without trust.</returns>
+    private bool TryShareChecks(BatchReader reader, Segment segment, RecentChecks? checks, int start, int length)
+    {
+        var trustedBytes = Math.Clamp(reader.Trusted.EndPosition - start, 0, length);
+        if (trustedBytes == 0 && length < RecentChecks.MinBytes)
+        {
+            return true;
+        }
+
+        if (checks is null)
+        {
+            RecentChecks.Begin(segment, start, folder.Environment.Clock);
+            return true;
+        }
+
+        var isConfirmed = checks.TryConfirm(new(start, reader.NextPosition, reader.NextOffset), trustedBytes);
+        return isConfirmed || trustedBytes == 0;
     }
 
     /// <summary>Moves to the first batch that ends at or above the offset.</summary>
@@ -416,5 +501,9 @@ internal sealed class LogReader(
         int MaxBytes,
         bool AtLeastOneBatch,
         bool MayCutLastBatch = true,
-        long? MaxRecords = null);
+        long? MaxRecords = null)
+    {
+        /// <summary>Whether the read uses and adds to <see cref="RecentChecks"/>.</summary>
+        public bool SharesChecks { get; init; }
+    }
 }

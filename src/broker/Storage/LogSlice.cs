@@ -36,6 +36,8 @@ public sealed class LogSlice : IRecordsSource
 
     public bool IsInMemory => _buffered is not null;
 
+    public bool WasCached { get; internal init; }
+
     /// <summary>Copies bytes from <paramref name="position"/>, counted from the slice's start.</summary>
     /// <returns>
     /// Bytes copied; fewer than requested at the slice's end, or where a truncation has cut the file.

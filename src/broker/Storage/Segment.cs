@@ -24,6 +24,7 @@ internal sealed class Segment
     private volatile bool _truncated;
     private volatile bool _isSuspect;
     private volatile ReadPositions _readPositions;
+    private volatile RecentChecks? _recentChecks;
     private long _largestTimestamp = RecordBatchHeader.None;
     private int _bytesSinceIndexEntry;
 
@@ -52,6 +53,7 @@ internal sealed class Segment
     public LazyFile File { get; }
     public string Path => File.Path;
     public ReadPositions ReadPositions => _readPositions;
+    public RecentChecks? RecentChecks { get => _recentChecks; set => _recentChecks = value; }
 
     public int Size => _size;
 
@@ -397,6 +399,7 @@ internal sealed class Segment
         _bytesSinceIndexEntry = 0;
         File.SetLength(position);
         _readPositions = new ReadPositions(BaseOffset);
+        RecentChecks.Forget(this);
         FirstTimestamp = null;
         ReadTail();
         return size - position;

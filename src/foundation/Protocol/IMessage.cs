@@ -58,6 +58,9 @@ public interface IRecordsSource : IDisposable
     /// <summary>Whether <see cref="Read"/> only copies from memory, and never waits for a disk.</summary>
     bool IsInMemory => false;
 
+    /// <summary>Whether all bytes were found in the page cache when the source was created.</summary>
+    bool WasCached => false;
+
     /// <summary>
     /// Reads from <paramref name="position"/>. Returns fewer bytes than requested only if the file was truncated.
     /// </summary>

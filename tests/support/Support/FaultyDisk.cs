@@ -65,6 +65,9 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
     /// <summary>Called with the path, position and length of each range that is evicted from memory.</summary>
     public Action<string, long, long>? Evicted { get; set; }
 
+    /// <summary>Whether files report their bytes as cached. Only then do fetches share their checks.</summary>
+    public bool IsAllCached { get; set; }
+
     /// <summary>Bytes that all files may hold together. A write beyond it stores what fits, then fails.</summary>
     public long CapacityBytes { get; set; } = long.MaxValue;
 
@@ -472,6 +475,10 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
             ObjectDisposedException.ThrowIf(_disposed, this);
             disk.Evicted?.Invoke(file.Path, position, length);
         }
+
+        public bool IsCached(long position, int length) => disk.IsAllCached;
+
+        public FileStamp? ReadStamp() => new FileStamp(file.ChangeCount, CacheLosses: 0);
 
         public void Dispose()
         {

@@ -17,6 +17,9 @@ internal sealed class FaultyFile(string path)
     public int OpenHandles { get; set; }
     public int Length { get; private set; }
 
+    /// <summary>Stands for the modification time, which <see cref="Corrupt"/> leaves alone.</summary>
+    public long ChangeCount { get; private set; }
+
     public int Read(int position, Span<byte> destination)
     {
         var count = Math.Clamp(Length - position, 0, destination.Length);
@@ -87,6 +90,7 @@ internal sealed class FaultyFile(string path)
 
     private void Apply(Change change)
     {
+        ChangeCount++;
         if (change.Bytes is not { } bytes)
         {
             Resize(change.Length);

@@ -370,7 +370,7 @@ internal readonly struct ReplicaReader(
                 offset, end, budget.MaxBytes, maxRecords: null, budget.AtLeastOneBatch, out info);
         }
 
-        return log.Read(offset, end, budget.MaxBytes, budget.AtLeastOneBatch, out info);
+        return log.ReadForFetch(offset, end, budget.MaxBytes, budget.AtLeastOneBatch, out info);
     }
 
     /// <returns>The value for <see cref="FetchPartitionState.UnreadBytes"/>.</returns>

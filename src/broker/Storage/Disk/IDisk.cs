@@ -101,6 +101,12 @@ public interface IDiskFile : IDisposable
     {
     }
 
+    /// <summary>Estimates whether these bytes are in the page cache. False on systems that cannot tell.</summary>
+    bool IsCached(long position, int length) => false;
+
+    /// <returns>Null if the file has none.</returns>
+    FileStamp? ReadStamp() => null;
+
     /// <summary>
     /// The operating system's handle, closed with the file; null if every read must go through <see cref="Read"/>.
     /// </summary>

@@ -194,6 +194,8 @@ public sealed class PhysicalDisk : IDisk
 
     private sealed class PhysicalFile(SafeFileHandle handle) : IDiskFile
     {
+        private int _cacheLosses;
+
         public int Read(long position, Span<byte> destination)
         {
             var total = 0;
@@ -224,27 +226,38 @@ public sealed class PhysicalDisk : IDisk
             if (OperatingSystem.IsLinux())
             {
                 _ = LibC.Advise(handle, (nint)position, (nint)length, LibC.DontNeed);
+                Interlocked.Increment(ref _cacheLosses);
             }
         }
 
+        public bool IsCached(long position, int length) => CachedFile.IsRangeCached(handle, position, length);
+
+        public FileStamp? ReadStamp() =>
+            new FileStamp(File.GetLastWriteTimeUtc(handle).Ticks, Volatile.Read(ref _cacheLosses));
+
         public void Dispose() => handle.Dispose();
 
-        // A consumer of old records must not make the other connections of its event loop wait for the disk.
         private int ReadSome(long position, Span<byte> destination)
         {
-            if (EventLoop.ForCurrentThread is not null)
-            {
-                var cachedBytes = CachedFile.Read(handle, position, destination, out var needsDisk);
-                if (cachedBytes > 0)
-                {
-                    return cachedBytes;
-                }
+            var cachedBytes = CachedFile.Read(handle, position, destination, out var needsDisk);
 
-                if (needsDisk)
-                {
-                    EventLoop.HandOff();
-                }
+            // A short read counts too: it starts to load the rest, which the next read may then find in the cache.
+            if (needsDisk || (cachedBytes > 0 && cachedBytes < destination.Length))
+            {
+                Interlocked.Increment(ref _cacheLosses);
             }
+
+            if (cachedBytes > 0)
+            {
+                return cachedBytes;
+            }
+
+            // A consumer of old records must not make the other connections of its event loop wait for the disk.
+            if (needsDisk)
+            {
+                EventLoop.HandOff();
+            }
+
             return RandomAccess.Read(handle, destination, position);
         }
     }

@@ -76,6 +76,9 @@ internal sealed class BatchReader(
     /// </summary>
     public int? FollowingEpoch { get; init; }
 
+    /// <summary>Of the batches in this range, only the headers are read and checked.</summary>
+    public IntactRange Trusted { get; set; }
+
     public bool IsLast => NextPosition == bounds.Size || NextOffset == bounds.EndOffset;
 
     /// <summary>Describes the damage at <see cref="NextPosition"/>; null if none has been found.</summary>
@@ -155,6 +158,13 @@ internal sealed class BatchReader(
         NextOffset = _header.NextOffset;
         Epoch = _header.LeaderEpoch;
         return true;
+    }
+
+    /// <summary>Continues after the last batch of <see cref="Trusted"/>.</summary>
+    public void SkipTrusted()
+    {
+        NextPosition = Trusted.EndPosition;
+        NextOffset = Trusted.EndOffset;
     }
 
     /// <summary>Continues after a fault, at the next intact batch or at the segment's end.</summary>
@@ -290,6 +300,11 @@ internal sealed class BatchReader(
         if (CheckAgainstFollowingBatch(position + header.SizeInBytes, header) is { } fault)
         {
             return fault;
+        }
+
+        if (Trusted.Contains(position, header.SizeInBytes))
+        {
+            return null;
         }
 
         var batch = LoadBytes(position, header.SizeInBytes, readBytes);
