@@ -15,7 +15,7 @@ namespace Milena.Network;
 internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Func<Action, Task> onDiskThread)
 {
     /// <summary>
-    /// Bytes read from a segment at a time: large enough to make few system calls, small enough to keep memory flat.
+    /// Records fill the buffer up to this size: large enough for few system calls, small enough to keep memory flat.
     /// </summary>
     private const int ChunkBytes = 128 * 1024;
 
@@ -47,11 +47,13 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
 
         while (sent < source.Length)
         {
-            sent += await ReadIntoBufferAsync(source, sent, ChunkBytes);
-            if (buffer.Count > ChunkBytes)
+            // Flush only when more records follow, so that the response's last fields share a send with the last chunk.
+            if (buffer.Count >= ChunkBytes)
             {
                 await buffer.FlushAsync(more: true);
             }
+
+            sent += await ReadIntoBufferAsync(source, sent, ChunkBytes - buffer.Count);
         }
     }
 
@@ -70,7 +72,8 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
             var length = Math.Min(source.Length - sent, MaxSendFileBytes);
             SendFileResult result;
             int sentBytes;
-            if (CachedFile.IsRangeCached(file, position + sent, length))
+            var isKnownCached = sent == 0 && source.WasCached;
+            if (isKnownCached || CachedFile.IsRangeCached(file, position + sent, length))
             {
                 (result, sentBytes) = socket.SendFile(file, position + sent, length);
             }

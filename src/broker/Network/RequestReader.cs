@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Milena.Network;
 
@@ -23,6 +24,8 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
     public ValueTask<bool> TryBufferAsync(int bytes) =>
         _bufferEnd - _bufferStart >= bytes ? ValueTask.FromResult(true) : ReadAheadAsync(bytes);
 
+    // Every idle connection waits here, so the state is reused. Only the caller needs to resume in its context.
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<bool> ReadAheadAsync(int bytes)
     {
         while (_bufferEnd - _bufferStart < bytes)
@@ -30,7 +33,7 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
             _readAheadBuffer.AsSpan(_bufferStart.._bufferEnd).CopyTo(_readAheadBuffer);
             _bufferEnd -= _bufferStart;
             _bufferStart = 0;
-            var read = await receive(_readAheadBuffer.AsMemory(_bufferEnd));
+            var read = await receive(_readAheadBuffer.AsMemory(_bufferEnd)).ConfigureAwait(false);
             onProgress();
             if (read == 0)
             {

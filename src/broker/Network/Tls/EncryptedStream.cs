@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Milena.Platform;
 
 namespace Milena.Network;
@@ -12,6 +13,9 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
 
     /// <summary>If fewer bytes are available, they are read straight into the caller's buffer.</summary>
     private const int MinBufferedBytes = 32 * 1024;
+
+    /// <summary>More than any cipher adds to the full-sized TLS records of one send.</summary>
+    private const int MaxOverheadBytes = 2 * 1024;
 
     /// <summary>The first byte of every TLS connection.</summary>
     private const byte HandshakeContentType = 22;
@@ -42,7 +46,12 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
     }
 
     /// <summary>Buffers writes until <see cref="SendBufferedWritesAsync"/>, or until the buffer is full.</summary>
-    public void StartBufferingWrites() => _isBufferingWrites = true;
+    /// <param name="plainBytes">How many bytes will be encrypted.</param>
+    public void StartBufferingWrites(int plainBytes)
+    {
+        _isBufferingWrites = true;
+        _writeBuffer = BytePool.Rent(Math.Min(plainBytes + MaxOverheadBytes, MaxBytes));
+    }
 
     public async ValueTask SendBufferedWritesAsync(bool more)
     {
@@ -59,19 +68,22 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
         }
     }
 
+    // SslStream awaits with ConfigureAwait(false). If this method resumed in the event loop's context, SslStream would
+    // continue on the thread pool, and cost each request two thread switches.
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         if (_readStart == _readEnd)
         {
             if (buffer.IsEmpty || socket.Available < MinBufferedBytes)
             {
-                var read = await ReceiveAsync(buffer, cancellationToken);
+                var read = await ReceiveAsync(buffer, cancellationToken).ConfigureAwait(false);
                 CheckFirstByteIsTls(buffer, read);
                 return read;
             }
 
             _readBuffer = BytePool.Rent(MaxBytes);
-            var received = await socket.ReceiveAsync(_readBuffer);
+            var received = await socket.ReceiveAsync(_readBuffer).ConfigureAwait(false);
             CheckFirstByteIsTls(_readBuffer, received);
             _readStart = 0;
             _readEnd = received;
@@ -99,15 +111,15 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
 
         if (_bufferedWriteBytes + buffer.Length > _writeBuffer.Length)
         {
-            if (_bufferedWriteBytes > 0 && _writeBuffer.Length >= MaxBytes)
-            {
-                await socket.SendAsync(_writeBuffer.AsMemory(0, _bufferedWriteBytes), more: true);
-                _bufferedWriteBytes = 0;
-            }
-            else
-            {
-                GrowWriteBuffer(_bufferedWriteBytes + buffer.Length);
-            }
+            await socket.SendAsync(_writeBuffer.AsMemory(0, _bufferedWriteBytes), more: true);
+            _bufferedWriteBytes = 0;
+        }
+
+        // A client may ask for short records, whose overhead is larger.
+        if (buffer.Length > _writeBuffer.Length)
+        {
+            await socket.SendAsync(buffer, more: true);
+            return;
         }
 
         buffer.Span.CopyTo(_writeBuffer.AsSpan(_bufferedWriteBytes));
@@ -135,14 +147,12 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
 
     public override void SetLength(long value) => throw new NotSupportedException();
 
-    private async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation)
-    {
-        // Only the handshake can be cancelled.
-        if (!cancellation.CanBeCanceled)
-        {
-            return await socket.ReceiveAsync(buffer);
-        }
+    // Only the handshake can be cancelled.
+    private ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation) =>
+        cancellation.CanBeCanceled ? ReceiveUntilCancelledAsync(buffer, cancellation) : socket.ReceiveAsync(buffer);
 
+    private async ValueTask<int> ReceiveUntilCancelledAsync(Memory<byte> buffer, CancellationToken cancellation)
+    {
         using var _ = cancellation.UnsafeRegister(static socket => ((ClientSocket)socket!).Shutdown(), socket);
         return await socket.ReceiveAsync(buffer);
     }
@@ -158,14 +168,6 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
                 throw new IOException("The client speaks without TLS.");
             }
         }
-    }
-
-    private void GrowWriteBuffer(int bytes)
-    {
-        var larger = BytePool.Rent(Math.Max(bytes, Math.Min(2 * _writeBuffer.Length, MaxBytes)));
-        _writeBuffer.AsSpan(0, _bufferedWriteBytes).CopyTo(larger);
-        ReturnToPool(ref _writeBuffer);
-        _writeBuffer = larger;
     }
 
     private static void ReturnToPool(ref byte[] array)

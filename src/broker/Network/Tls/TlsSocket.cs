@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Win32.SafeHandles;
@@ -72,22 +73,24 @@ internal sealed class TlsSocket : IClientSocket
         }
     }
 
+    // The continuations run where the socket's event arrives, which is on the event loop.
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<int> ReceiveAsync(Memory<byte> destination)
     {
         if (destination.Length <= MaxIdleReadBytes)
         {
             // The zero-byte read waits without holding a buffer, which matters when many connected clients are idle.
-            _ = await _tls.ReadAsync(Memory<byte>.Empty);
+            _ = await _tls.ReadAsync(Memory<byte>.Empty).ConfigureAwait(false);
         }
 
-        return await _tls.ReadAsync(destination);
+        return await _tls.ReadAsync(destination).ConfigureAwait(false);
     }
 
     public async ValueTask SendAsync(ReadOnlyMemory<byte> bytes, bool more)
     {
         if (!bytes.IsEmpty)
         {
-            _encrypted.StartBufferingWrites();
+            _encrypted.StartBufferingWrites(bytes.Length);
             await _tls.WriteAsync(bytes);
         }
 
