@@ -72,17 +72,10 @@ public sealed class FetchWait : IFetchWaiter
     /// <summary>Completes at the next wake after the last <see cref="Rearm"/>.</summary>
     public Task Woken => Volatile.Read(ref _woken).Task;
 
-    /// <summary>Like <see cref="Woken"/>; the timeout and the token count as wakes.</summary>
+    /// <summary>Begins a wait for which the timeout and the token count as wakes. Dispose it afterwards.</summary>
     /// <remarks><c>Task.WaitAsync</c> would take each wake through the thread pool.</remarks>
-    public async Task WaitAsync(TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
-    {
-        var woken = Volatile.Read(ref _woken);
-        using var timer = time.CreateTimer(Complete, woken, timeout, Timeout.InfiniteTimeSpan);
-        using var registration = cancellationToken.UnsafeRegister(Complete, woken);
-        await woken.Task;
-
-        static void Complete(object? source) => ((TaskCompletionSource)source!).TrySetResult();
-    }
+    public TimedWait BeginWait(TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken) =>
+        new(Volatile.Read(ref _woken), timeout, time, cancellationToken);
 
     /// <summary>
     /// Call it before checking the partitions again, so that a change during the check ends the next wait.
@@ -96,4 +89,29 @@ public sealed class FetchWait : IFetchWaiter
                 ref _woken, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         }
     }
+}
+
+/// <summary>One wait of a <see cref="FetchWait"/>. A struct, because thousands of fetches may wait at once.</summary>
+public readonly struct TimedWait : IDisposable
+{
+    private readonly ITimer _timer;
+    private readonly CancellationTokenRegistration _registration;
+
+    internal TimedWait(
+        TaskCompletionSource woken, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
+    {
+        Ended = woken.Task;
+        _timer = time.CreateTimer(Complete, woken, timeout, Timeout.InfiniteTimeSpan);
+        _registration = cancellationToken.UnsafeRegister(Complete, woken);
+    }
+
+    public Task Ended { get; }
+
+    public void Dispose()
+    {
+        _registration.Dispose();
+        _timer.Dispose();
+    }
+
+    private static void Complete(object? source) => ((TaskCompletionSource)source!).TrySetResult();
 }

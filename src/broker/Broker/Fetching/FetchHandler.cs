@@ -1,6 +1,7 @@
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
+using Milena.Replication;
 using Milena.Security;
 
 namespace Milena.Broker.Fetching;
@@ -21,6 +22,9 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     private const short TopicIdVersion = 13;
     private const short NodeEndpointsVersion = 16;
     private const sbyte ReadCommittedLevel = 1;
+
+    /// <summary>A larger request counts against the memory limits while it waits: its partitions take memory.</summary>
+    private const int MaxReleasedRequestBytes = 1024;
 
     private readonly bool _isRackAwareFetchEnabled =
         !string.IsNullOrEmpty(broker.Settings.Find("replica.selector.class"));
@@ -216,6 +220,12 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     private async ValueTask<IResponseMessage?> WaitForRecordsAsync(
         FetchPlan plan, FetchLimits limits, IFetchScope scope, TimeSpan maxWait)
     {
+        if (limits.Client.RequestBytes <= MaxReleasedRequestBytes)
+        {
+            // Thousands of waiting fetches would exhaust the pool of small buffers.
+            limits.Client.ReleaseBytes();
+        }
+
         var started = broker.Time.GetTimestamp();
         using var ownedScope = scope;
         var connection = limits.Client.Connection;
@@ -233,24 +243,19 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
                 return BuildResponse(plan, limits, result);
             }
 
-            var woken = WaitForNextAttemptAsync(scope, wait, connection.Closed);
-            // Suppress timeout and cancellation. The next iteration checks the deadline and the connection itself.
-            await woken.ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            // The next iteration checks the deadline and the connection itself.
+            using var timedWait = BeginWait(scope, wait, connection.Closed);
+            await timedWait.Ended;
         }
     }
 
-    private Task WaitForNextAttemptAsync(IFetchScope scope, Wait wait, CancellationToken connectionClosed)
+    private TimedWait BeginWait(IFetchScope scope, Wait wait, CancellationToken connectionClosed)
     {
         // .NET does not wait for a part of a millisecond, so the caller would spin until the fetch's deadline.
         var minDelay = TimeSpan.FromMilliseconds(1);
         var delay = wait.Time < minDelay ? minDelay : wait.Time;
-        if (wait.EndsOnChange)
-        {
-            return scope.Changed.WaitAsync(delay, broker.Time, connectionClosed);
-        }
-
-        return Task.Delay(delay, broker.Time, connectionClosed);
+        var signal = wait.EndsOnChange ? scope.Changed : new FetchWait();
+        return signal.BeginWait(delay, broker.Time, connectionClosed);
     }
 
     private FetchResponse BuildResponse(in FetchPlan plan, in FetchLimits limits, FetchReadResult result)

@@ -19,6 +19,7 @@ public sealed class FetchReader(BrokerContext broker)
         IReadOnlyCollection<FetchPartitionState> partitions, in FetchLimits limits, bool isFirstRead)
     {
         var result = new FetchReadResult();
+        result.Partitions.Capacity = partitions.Count;
         var remainingBytes = (long)limits.MaxBytes;
         foreach (var state in partitions)
         {

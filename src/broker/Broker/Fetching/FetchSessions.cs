@@ -46,6 +46,7 @@ public sealed class FetchSessions(
     private static readonly TimeSpan MaxFullScanInterval = TimeSpan.FromSeconds(1);
 
     private const int FullScansPerLag = 4;
+    private const int MaxSearchedPartitions = 16;
     private const int FinalEpoch = -1;
     private const int InitialEpoch = 0;
     private const int NoSessionId = 0;
@@ -90,6 +91,12 @@ public sealed class FetchSessions(
     /// <param name="mayHaveSession">Whether a session may be created for this client.</param>
     public FetchPlan Plan(FetchRequest request, bool usesTopicIds, int? follower = null, bool mayHaveSession = true)
     {
+        var isOutsideSessions = request is { SessionId: NoSessionId, SessionEpoch: FinalEpoch };
+        if (isOutsideSessions && TryListFewPartitions(request) is { } partitions)
+        {
+            return new FetchPlan(ErrorCode.None, NoSessionId, partitions, Incremental: false);
+        }
+
         lock (_gate)
         {
             if (request.SessionEpoch is FinalEpoch or InitialEpoch)
@@ -99,6 +106,48 @@ public sealed class FetchSessions(
 
             return PlanIncrementalFetch(request, usesTopicIds);
         }
+    }
+
+    /// <summary>Lists a request's partitions as a new session would, without its tables and without the lock.</summary>
+    /// <returns>Null if they are too many for a linear search.</returns>
+    private static List<FetchPartitionState>? TryListFewPartitions(FetchRequest request)
+    {
+        var count = 0;
+        foreach (var topic in request.Topics)
+        {
+            count += topic.Partitions.Count;
+        }
+
+        if (count > MaxSearchedPartitions)
+        {
+            return null;
+        }
+
+        var states = new List<FetchPartitionState>(count);
+        foreach (var topic in request.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                var key = new FetchPartitionKey(topic.TopicId, topic.Topic, partition.Partition);
+                FindOrAddState(states, key).Update(partition);
+            }
+        }
+
+        return states;
+    }
+
+    private static FetchPartitionState FindOrAddState(List<FetchPartitionState> states, in FetchPartitionKey key)
+    {
+        foreach (var state in states)
+        {
+            if (state.Key == key)
+            {
+                return state;
+            }
+        }
+
+        states.Add(new FetchPartitionState(key));
+        return states[^1];
     }
 
     private FetchPlan PlanFullFetch(FetchRequest request, bool usesTopicIds, int? follower, bool mayHaveSession)

@@ -30,7 +30,8 @@ internal static class TieredBatches
                     return result;
                 }
 
-                await wait.WaitAsync(remaining, time, CancellationToken.None).ConfigureAwait(false);
+                using var timedWait = wait.BeginWait(remaining, time, CancellationToken.None);
+                await timedWait.Ended.ConfigureAwait(false);
             }
             return null;
         }
