@@ -68,7 +68,8 @@ public sealed partial class Log : IDisposable
         _evictor = new PageCacheEvictor(folder, Segments);
         _reader = new LogReader(folder, Segments, _offsets, LeaderEpochs, DamageDetector, _evictor);
         _timestamps = new TimestampSearch(folder, Segments, _offsets, LeaderEpochs, DamageDetector);
-        _appender = new LogAppender(folder, Segments, _offsets, LeaderEpochs, _producers, _reader);
+        var padder = new LogPadder(folder, _flusher);
+        _appender = new LogAppender(folder, Segments, _offsets, LeaderEpochs, _producers, _reader, padder);
         _truncator = new LogTruncator(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, Compaction);
         _retention = new LogRetention(
             folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, _appender, recovery.IsReplica);

@@ -11,7 +11,8 @@ internal sealed class LogAppender(
     LogOffsets offsets,
     LeaderEpochs epochs,
     LogProducers producers,
-    LogReader reader)
+    LogReader reader,
+    LogPadder padder)
 {
     /// <summary>
     /// The disk space for a roll: one or two blocks for each index and each small file that it writes.
@@ -375,6 +376,7 @@ internal sealed class LogAppender(
     {
         try
         {
+            padder.PadBeforeAppend(active, batches.Length);
             RecentChecks.WriteBatches(active, batches);
         }
         catch (Exception error) when (error.IsShortage())

@@ -17,6 +17,7 @@ internal sealed class LogFlusher(
     private long _flushedOffset;
     private long _lastFlushMs = folder.Environment.MonotonicMs;
     private int _syncedTruncations;
+    private long _recordSyncCount;
 
     /// <summary>
     /// The segment that was active at the last full flush: its name is durable, and so is everything before it.
@@ -27,6 +28,9 @@ internal sealed class LogFlusher(
     public long FlushedOffset => Math.Max(Volatile.Read(ref _flushedOffset), RecoveryPoint);
     public bool MustFlush => offsets.End - FlushedOffset >= folder.Settings.FlushMessages;
     public bool IsDue => offsets.End > RecoveryPoint && HasReasonToFlush;
+
+    /// <summary>How often <see cref="FlushRecords"/> has synced only the records.</summary>
+    public long RecordSyncCount => Volatile.Read(ref _recordSyncCount);
 
     private bool HasReasonToFlush => MustFlush || HasUnsyncedSealedSegment || HasIntervalPassed;
 
@@ -72,6 +76,12 @@ internal sealed class LogFlusher(
                 // A log that has not changed since it was opened needs no sync. On a large node that is true of most
                 // partitions.
                 var hasSyncedFolder = SyncAllFiles(long.MaxValue);
+                var mayHaveCutPadding = RecordSyncCount >= LogPadder.MinSyncs;
+                if (mayHaveCutPadding && !hasSyncedFolder)
+                {
+                    SyncSegments(offsets.End, offsets.End);
+                }
+
                 if (hasNewSnapshot && !hasSyncedFolder)
                 {
                     folder.Disk.SyncFolder(folder.FullPath);
@@ -147,6 +157,7 @@ internal sealed class LogFlusher(
         try
         {
             active.File.Sync();
+            Interlocked.Increment(ref _recordSyncCount);
         }
         finally
         {

@@ -99,6 +99,7 @@ internal sealed partial class LogLoader
             new SegmentBounds(segment, segment.Size, nextBaseOffset, mayEndEarly), epochs: null)
         {
             FollowingEpoch = isLast ? null : FindEpochOfNextSegment(segment),
+            PaddingStart = PaddingSearch.FindStart(segment),
         };
         if (replay)
         {
@@ -134,9 +135,13 @@ internal sealed partial class LogLoader
             if (reader.Fault is not { } fault)
             {
                 // A truncation did not reach the disk, but the segment that was started after it did.
-                if (position < segment.Size)
+                if (position < reader.PaddingStart)
                 {
                     TruncateSegment(segment, position, endOffset, "records that the next segment replaces");
+                }
+                else if (position < segment.Size)
+                {
+                    CutPadding(segment, position);
                 }
 
                 return true;
@@ -157,7 +162,7 @@ internal sealed partial class LogLoader
                 continue;
             }
 
-            var cutsIntactBatches = damage.ResumePosition < segment.Size;
+            var cutsIntactBatches = damage.ResumePosition < segment.Size && !IsUnfinishedSync(segment, damage);
             _report = _report with { HasCutLaterBatches = cutsIntactBatches };
             var cutsDurableBytes = endOffset < DurableOffset && position < segment.Size;
             if (cutsIntactBatches || cutsDurableBytes)

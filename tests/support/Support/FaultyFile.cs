@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Support;
 
 /// <summary>One file of a <see cref="FaultyDisk"/>: what is durable, and the changes since.</summary>
@@ -6,6 +8,7 @@ internal sealed class FaultyFile(string path)
     private const double FullLossShare = 0.2;
     private const double TornShare = 0.5;
     private const double HoleShare = 0.05;
+    private const int SectorBytes = 512;
 
     private readonly record struct Change(int Position, byte[]? Bytes, int Length);
 
@@ -78,7 +81,7 @@ internal sealed class FaultyFile(string path)
             // The kernel writes pages back in any order: an earlier change may be missing where a later one is there.
             if (random.NextDouble() >= HoleShare)
             {
-                Apply(changes[i]);
+                ApplySomeSectors(changes[i], random);
             }
         }
         if (kept < changes.Count && changes[kept].Bytes is { Length: > 0 } bytes && random.NextDouble() < TornShare)
@@ -87,6 +90,27 @@ internal sealed class FaultyFile(string path)
         }
         _durable = ToArray();
     }
+
+    /// <summary>No file length hides an unfinished write over padding, so any sector may be missing.</summary>
+    private void ApplySomeSectors(Change change, Random random)
+    {
+        var overwritesPadding = change.Bytes is { Length: > 0 } && HasPaddingAt(change.Position);
+        if (!overwritesPadding || random.NextDouble() >= TornShare)
+        {
+            Apply(change);
+            return;
+        }
+
+        var hole = random.Next(change.Position, change.Position + change.Bytes!.Length) / SectorBytes * SectorBytes;
+        var bytesBefore = Math.Max(0, hole - change.Position);
+        var restStart = Math.Min(change.Bytes.Length, hole + SectorBytes - change.Position);
+        Apply(change with { Bytes = change.Bytes[..bytesBefore] });
+        Apply(change with { Position = change.Position + restStart, Bytes = change.Bytes[restStart..] });
+    }
+
+    private bool HasPaddingAt(int position) =>
+        position + SegmentPadding.Period <= Length
+        && SegmentPadding.Matches(_content.AsSpan(position, SegmentPadding.Period), position);
 
     private void Apply(Change change)
     {

@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Support;
 
 /// <summary>What failing disks do to files.</summary>
@@ -13,7 +15,7 @@ public static class FileDamage
     /// <returns>What was done, for the message of a failure.</returns>
     public static string Apply(FaultyDisk disk, string path, Random random)
     {
-        var bytes = disk.Content(path);
+        var bytes = RemovePadding(disk.Content(path));
         var kind = bytes.Length == 0 ? Delete : random.Next(6);
         if (kind == Delete)
         {
@@ -44,5 +46,12 @@ public static class FileDamage
 
         file.Sync();
         return $"{action} {path} at {at} of {bytes.Length}";
+    }
+
+    /// <summary>Padding can be most of a segment's file, and damage to it tests little.</summary>
+    private static byte[] RemovePadding(byte[] content)
+    {
+        var paddingBytes = SegmentPadding.CountAtEnd(content, position: 0);
+        return paddingBytes < SegmentPadding.Period ? content : content[..^paddingBytes];
     }
 }

@@ -79,7 +79,10 @@ internal sealed class BatchReader(
     /// <summary>Of the batches in this range, only the headers are read and checked.</summary>
     public IntactRange Trusted { get; set; }
 
-    public bool IsLast => NextPosition == bounds.Size || NextOffset == bounds.EndOffset;
+    /// <summary>No batch begins at or after this position. Only recovery meets padding.</summary>
+    public int PaddingStart { get; init; } = bounds.Size;
+
+    public bool IsLast => NextPosition >= PaddingStart || NextOffset == bounds.EndOffset;
 
     /// <summary>Describes the damage at <see cref="NextPosition"/>; null if none has been found.</summary>
     public string? Fault { get; private set; }
@@ -137,7 +140,7 @@ internal sealed class BatchReader(
             return false;
         }
 
-        if (NextPosition >= bounds.Size)
+        if (NextPosition >= PaddingStart)
         {
             var isGapAllowed = bounds.MayEndEarly || bounds.EndOffset - NextOffset >= MinGapBetweenSegments;
             if (!isGapAllowed)
@@ -261,7 +264,7 @@ internal sealed class BatchReader(
         }
 
         var end = position + header.SizeInBytes;
-        if (end >= bounds.Size || TryReadHeader(end, out _))
+        if (end >= PaddingStart || TryReadHeader(end, out _))
         {
             return false;
         }
@@ -330,7 +333,7 @@ internal sealed class BatchReader(
             return null;
         }
 
-        if (end == bounds.Size)
+        if (end >= PaddingStart)
         {
             return beginsEpoch ? CheckForRaisedEpoch(header, FollowingEpoch) : null;
         }

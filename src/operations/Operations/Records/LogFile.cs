@@ -50,6 +50,11 @@ public static class LogFile
                 yield break;
             }
 
+            if (SegmentPadding.Matches(head.AsSpan(0, read), position))
+            {
+                yield break;
+            }
+
             if (read < head.Length)
             {
                 yield return new LogBatch(position, default, "The file ends within the head of a batch.");

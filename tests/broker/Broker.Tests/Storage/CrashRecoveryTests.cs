@@ -14,11 +14,19 @@ public sealed class CrashRecoveryTests
 
     public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 60, nightly: 6_000));
 
+    public static TheoryData<int> PaddedSeeds() => new(TestProfile.Seeds(usual: 15, nightly: 1_500));
+
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Set", "Full")]
     public void The_log_is_a_prefix_of_what_was_appended_and_what_was_synced_survives(int seed) =>
-        new Run(seed).Execute();
+        new Run(seed, syncsOften: false).Execute();
+
+    [Theory]
+    [MemberData(nameof(PaddedSeeds))]
+    [Trait("Set", "Full")]
+    public void A_padded_log_is_a_prefix_of_what_was_appended_and_what_was_synced_survives(int seed) =>
+        new Run(seed, syncsOften: true).Execute();
 
     [Fact]
     public void Recovery_rebuilds_leader_epochs_from_batches_if_the_checkpoint_disagrees()
@@ -97,13 +105,15 @@ public sealed class CrashRecoveryTests
         // Batches removed by an unsynced truncation, which may reappear after a crash. See the Log class.
         private readonly HashSet<string> _truncatedBatches = [];
         private readonly Dictionary<long, int> _sequences = [];
+        private readonly bool _syncsOften;
         private int _firstProducer;
         private long _checkpoint;
         private long _logStart;
         private int _epoch;
 
-        public Run(int seed)
+        public Run(int seed, bool syncsOften)
         {
+            _syncsOften = syncsOften;
             _random = new Random(seed);
             var settings = new LogSettings
             {
@@ -134,6 +144,9 @@ public sealed class CrashRecoveryTests
         {
             switch (_random.Next(20))
             {
+                case < 2 when _syncsOften:
+                    SyncUntilPadded();
+                    break;
                 case < 11:
                     Append();
                     break;
@@ -182,6 +195,16 @@ public sealed class CrashRecoveryTests
             var result = _fixture.Append(batch, _epoch);
             Assert.True(result.Error == ErrorCode.None, result.Message);
             _model.Add(batch);
+        }
+
+        private void SyncUntilPadded()
+        {
+            for (var left = 2 * LogPadder.MinSyncs; left > 0 && Log.Segments.Active.PaddedLength == 0; left--)
+            {
+                Append();
+                Log.FlushRecords();
+                _truncatedBatches.Clear();
+            }
         }
 
         private void Flush()
@@ -243,7 +266,7 @@ public sealed class CrashRecoveryTests
 
         private void Crash()
         {
-            var synced = Math.Min(Log.RecoveryPoint, Log.LogEndOffset);
+            var synced = Math.Min(Log.FlushedOffset, Log.LogEndOffset);
             Log.Dispose();
             _fixture.Disk.Crash(_random);
             var log = _fixture.Open(cleanShutdown: false, _checkpoint, _logStart);

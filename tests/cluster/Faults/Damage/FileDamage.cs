@@ -44,9 +44,15 @@ public static class FileDamage
         return description;
     }
 
-    /// <summary>The length without the zeros with which an active index is preallocated.</summary>
+    /// <summary>The length without a segment's padding, or the zeros of a preallocated index.</summary>
     private static long UsedBytesOf(FileStream file)
     {
+        var endOfBatches = file.Name.EndsWith(".log", StringComparison.Ordinal) ? FindBatchStart(file, file.Length) : 0;
+        if (endOfBatches > 0)
+        {
+            return endOfBatches;
+        }
+
         var bytes = new byte[file.Length];
         var read = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         return bytes.AsSpan(0, read).LastIndexOfAnyExcept((byte)0) + 1;

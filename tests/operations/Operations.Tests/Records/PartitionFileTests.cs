@@ -38,6 +38,16 @@ public sealed class PartitionFileTests : IDisposable
             StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_padding_after_the_last_batch_is_no_damage()
+    {
+        var content = SegmentPadding.Create(1000);
+        BuildBatch(0, "a").CopyTo(content, 0);
+        await File.WriteAllBytesAsync(_file, content);
+
+        Assert.Null(Assert.Single(await LogFile.ReadAsync(_file).ToListAsync()).Problem);
+    }
+
     public void Dispose() => File.Delete(_file);
 
     private static byte[] BuildBatch(long offset, params string[] values)

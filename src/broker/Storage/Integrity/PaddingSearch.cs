@@ -1,0 +1,62 @@
+using Milena.Model;
+
+namespace Milena.Storage;
+
+/// <summary>Finds the <see cref="SegmentPadding"/> that a crash has left in a segment.</summary>
+internal static class PaddingSearch
+{
+    /// <summary>The smallest unit that a disk writes whole.</summary>
+    private const int SectorBytes = 512;
+
+    private const int ReadBytes = 4096;
+
+    /// <returns>
+    /// The position from which the file has only padding; its size if there is none. The last batch may end after that
+    /// position, because its last bytes can equal the padding.
+    /// </returns>
+    public static int FindStart(Segment segment)
+    {
+        Span<byte> buffer = stackalloc byte[ReadBytes];
+        var start = segment.Size;
+        while (start > 0)
+        {
+            var position = Math.Max(0, start - ReadBytes);
+            var bytes = buffer[..(start - position)];
+            if (segment.ReadIfPresent(position, bytes) < bytes.Length)
+            {
+                break;
+            }
+
+            start -= SegmentPadding.CountAtEnd(bytes, position);
+            if (start > position)
+            {
+                break;
+            }
+        }
+
+        return start;
+    }
+
+    /// <summary>
+    /// Whether a write to the range has not reached the disk, so that one of its sectors still has padding.
+    /// </summary>
+    public static bool HasUnwrittenSector(Segment segment, DamagedRange range)
+    {
+        Span<byte> buffer = stackalloc byte[SegmentPadding.Period];
+        long position = range.Position;
+        while (position < range.ResumePosition)
+        {
+            var sectorEnd = ((position / SectorBytes) + 1) * SectorBytes;
+            var count = (int)Math.Min(buffer.Length, sectorEnd - position);
+            var bytesRead = segment.ReadIfPresent((int)position, buffer[..count]);
+            if (SegmentPadding.Matches(buffer[..bytesRead], position))
+            {
+                return true;
+            }
+
+            position = sectorEnd;
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,268 @@
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+/// <summary>A log that is synced often overwrites padding, which nothing else may take for records or damage.</summary>
+public sealed class SegmentPaddingTests
+{
+    private const int SectorBytes = 512;
+    private const int ValueBytes = 1000;
+
+    private static readonly string FirstSegment = LogFiles.Path(LogFixture.Folder, 0, LogFiles.LogSuffix);
+
+    private readonly LogFixture _fixture = new(new LogSettings { FlushMessages = 1 });
+
+    private Log Log => _fixture.Log;
+
+    private long FileLength => _fixture.Disk.FileLength(FirstSegment);
+
+    [Fact]
+    public void The_file_of_a_log_that_is_synced_often_stops_growing()
+    {
+        PadLog();
+        var length = FileLength;
+
+        AppendAndSync(times: 100);
+
+        Assert.Equal(length, FileLength);
+        Assert.Equal(LogFixture.ReadAll(Log).Length, Log.SizeInBytes);
+    }
+
+    [Theory]
+    [InlineData(ValueBytes, 1000)]
+    [InlineData(40_000, 0)]
+    public void A_log_with_rare_or_large_syncs_is_not_padded(int valueBytes, int pauseMs)
+    {
+        for (var i = 0; i < 3 * LogPadder.MinSyncs; i++)
+        {
+            _fixture.Time.AdvanceMs(pauseMs);
+            _fixture.Append(Batches.Plain(valueBytes: valueBytes));
+            Log.FlushRecords();
+            Assert.Equal(Log.SizeInBytes, FileLength);
+        }
+    }
+
+    [Fact]
+    public void Padding_ends_when_the_syncs_end()
+    {
+        PadLog();
+
+        for (var i = 0; i < 10; i++)
+        {
+            _fixture.Append(Batches.Plain(valueBytes: 200_000));
+        }
+
+        Assert.Equal(Log.SizeInBytes, FileLength);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_closed_log_has_no_padding_on_the_disk(bool isFlushed, bool isRolled)
+    {
+        PadLog();
+        var size = Log.SizeInBytes;
+        if (isFlushed)
+        {
+            Log.Flush();
+        }
+
+        if (isRolled)
+        {
+            Log.Roll();
+            Assert.Equal(size, FileLength);
+        }
+
+        Log.Close();
+
+        for (var seed = 0; seed < 10; seed++)
+        {
+            Assert.Equal(size, _fixture.Disk.CopyAfterCrash(new Random(seed)).FileLength(FirstSegment));
+        }
+    }
+
+    [Fact]
+    public void Recovery_cuts_padding_without_reporting_a_repair()
+    {
+        PadLog();
+        var records = LogFixture.ReadAll(Log);
+
+        Recover(_fixture.Disk.Content(FirstSegment));
+
+        Assert.True(Log.Recovery.IsClean, Log.Recovery.ToString());
+        Assert.Equal(records, _fixture.Disk.Content(FirstSegment));
+    }
+
+    [Fact]
+    public void Recovery_cuts_the_padding_of_a_sealed_segment_and_keeps_the_next_one()
+    {
+        PadLog();
+        var padded = _fixture.Disk.Content(FirstSegment);
+        Log.Roll();
+        AppendAndSync(times: 1);
+        var records = LogFixture.ReadAll(Log);
+
+        Recover(padded);
+
+        Assert.True(Log.Recovery.IsClean, Log.Recovery.ToString());
+        Assert.Equal(records, LogFixture.ReadAll(Log));
+        Assert.Equal(records.Length, Log.SizeInBytes);
+    }
+
+    [Fact]
+    public void A_last_batch_that_ends_like_padding_is_kept_whole()
+    {
+        PadLog();
+        var padding = _fixture.Disk.Content(FirstSegment);
+        var end = (int)Log.SizeInBytes + BuildBatchEndingWith(new byte[100]).Length;
+        _fixture.Append(BuildBatchEndingWith(padding[(end - 100)..end]));
+        var records = LogFixture.ReadAll(Log);
+
+        Recover(_fixture.Disk.Content(FirstSegment));
+
+        Assert.Equal(records, _fixture.Disk.Content(FirstSegment));
+
+        static byte[] BuildBatchEndingWith(byte[] headerValue)
+        {
+            using var builder = new RecordBatchBuilder();
+            return builder.Add(Batches.DefaultTimestampMs, key: null, value: null, [new("h", headerValue)]).Build();
+        }
+    }
+
+    [Fact]
+    public void No_subset_of_an_unfinished_sync_is_reported_as_damage()
+    {
+        const int Sectors = 7;
+        PadLog();
+        var syncedEnd = Log.LogEndOffset;
+        var firstSector = (int)Log.SizeInBytes / SectorBytes;
+        var before = _fixture.Disk.Content(FirstSegment);
+        AppendAndSync(times: 3);
+        var after = _fixture.Disk.Content(FirstSegment);
+
+        for (var subset = 0; subset < 1 << Sectors; subset++)
+        {
+            var content = after.ToArray();
+            foreach (var sector in Enumerable.Range(0, Sectors).Where(sector => (subset & (1 << sector)) != 0))
+            {
+                var position = (firstSector + sector) * SectorBytes;
+                before.AsSpan(position, SectorBytes).CopyTo(content.AsSpan(position));
+            }
+
+            Recover(content);
+
+            Assert.True(Log.LogEndOffset >= syncedEnd);
+            Assert.False(Log.Recovery.HasCutLaterBatches, $"sectors {subset:b}");
+            Assert.Empty(Log.Damage);
+            Assert.Empty(FindDamagedFiles());
+        }
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(0xFF)]
+    public void A_damaged_sector_before_the_last_batch_is_reported(byte damage)
+    {
+        PadLog();
+        var sector = (int)Log.SizeInBytes / SectorBytes;
+        AppendAndSync(times: 2);
+        var content = _fixture.Disk.Content(FirstSegment);
+        content.AsSpan(sector * SectorBytes, SectorBytes).Fill(damage);
+
+        Recover(content);
+
+        Assert.True(Log.Recovery.HasCutLaterBatches);
+        Assert.Single(FindDamagedFiles());
+    }
+
+    [Fact]
+    public void A_lost_write_below_the_checkpoint_is_damage()
+    {
+        PadLog();
+        var lostOffset = Log.LogEndOffset;
+        var position = (int)Log.SizeInBytes;
+        var before = _fixture.Disk.Content(FirstSegment);
+        AppendAndSync(times: 3);
+        var content = _fixture.Disk.Content(FirstSegment);
+        before.AsSpan(position, SectorBytes).CopyTo(content.AsSpan(position));
+
+        Recover(content, checkpoint: lostOffset + 3);
+
+        Assert.Equal(lostOffset, Assert.Single(Log.Damage).From);
+        Assert.Equal(lostOffset + 3, Log.LogEndOffset);
+    }
+
+    [Fact]
+    public void A_lost_end_below_the_checkpoint_is_reported()
+    {
+        PadLog();
+        var before = _fixture.Disk.Content(FirstSegment);
+        AppendAndSync(times: 3);
+        var end = Log.LogEndOffset;
+
+        Recover(before, checkpoint: end);
+
+        Assert.Equal(end, Log.ExpectedEndOffset);
+    }
+
+    [Fact]
+    public void A_raised_offset_of_the_batch_before_the_padding_is_noticed()
+    {
+        PadLog();
+        var end = Log.LogEndOffset;
+        var position = (int)Log.SizeInBytes;
+        AppendAndSync(times: 1);
+        var content = _fixture.Disk.Content(FirstSegment);
+        RecordBatchHeader.SetBaseOffset(content.AsSpan(position), end + 1024);
+
+        Recover(content);
+
+        Assert.Equal(end, Log.LogEndOffset);
+    }
+
+    [Fact]
+    public void A_disk_without_space_for_padding_still_takes_records()
+    {
+        _fixture.Disk.CapacityBytes = 200_000;
+
+        AppendAndSync(times: 5 * LogPadder.MinSyncs);
+
+        Assert.Equal(5 * LogPadder.MinSyncs, Log.FlushedOffset);
+        Assert.Equal(Log.SizeInBytes, FileLength);
+        Assert.Null(Log.Failure);
+    }
+
+    private void PadLog()
+    {
+        AppendAndSync(times: LogPadder.MinSyncs + 2);
+        Assert.True(FileLength > Log.SizeInBytes);
+    }
+
+    private void AppendAndSync(int times)
+    {
+        for (var i = 0; i < times; i++)
+        {
+            Assert.Equal(ErrorCode.None, _fixture.Append(Batches.Plain(valueBytes: ValueBytes)).Error);
+            Log.FlushRecords();
+        }
+    }
+
+    /// <summary>Recovers the replica as after a crash that has left its first segment with this content.</summary>
+    private void Recover(byte[] content, long checkpoint = 0)
+    {
+        Log.Dispose();
+        _fixture.Disk.SetContent(FirstSegment, content);
+        var recovery = new LogRecovery(CleanShutdown: false, checkpoint, HighWatermark: checkpoint)
+        {
+            IsReplica = true,
+        };
+        _fixture.Replace(Log.Open(LogFixture.Folder, _fixture.Settings, _fixture.Environment, recovery));
+    }
+
+    private List<string> FindDamagedFiles() =>
+        [.. _fixture.Disk.AllFiles.Where(path => path.EndsWith(LogFiles.DamagedSuffix, StringComparison.Ordinal))];
+}
