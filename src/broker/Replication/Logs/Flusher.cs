@@ -47,7 +47,7 @@ internal sealed class Flusher(IThreadFactory threads, TimeProvider time, Shortag
         IDiskThreads threads, Action<Log> flush, TimeProvider time, ShortageWarnings shortages) : IDisposable
     {
         private readonly Lock _gate = new();
-        private readonly Dictionary<Log, Task> _queued = [];
+        private readonly Dictionary<Log, TaskCompletionSource> _queued = [];
 
         public Task Enqueue(Log log)
         {
@@ -55,60 +55,66 @@ internal sealed class Flusher(IThreadFactory threads, TimeProvider time, Shortag
             {
                 if (!_queued.TryGetValue(log, out var flushed))
                 {
-                    flushed = FlushWithRetriesAsync(log);
+                    flushed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                     _queued.Add(log, flushed);
+                    StartFlush(log, flushed);
                 }
 
-                return flushed;
+                return flushed.Task;
             }
         }
 
         public void Dispose() => threads.Stop();
 
-        private async Task FlushWithRetriesAsync(Log log)
-        {
-            while (true)
-            {
-                Task? thisFlush = null;
-                try
-                {
-                    await threads.RunAsync(() => DequeueAndFlush(log, out thisFlush)).ConfigureAwait(false);
-                    return;
-                }
-                catch (LogIOException e) when (e.IsShortage() && log.Failure is null)
-                {
-                    shortages.Report(e);
-                }
-                catch (Exception e) when (e is LogIOException or ObjectDisposedException)
-                {
-                    // A failed log has reported to the error sink, and is never flushed again. A closed log was flushed
-                    // by the close.
-                    return;
-                }
+        // The flushing thread completes the task itself. Awaiting that thread would add a hop through the thread pool.
+        private void StartFlush(Log log, TaskCompletionSource flushed) =>
+            _ = threads.RunAsync(() => DequeueAndFlush(log, flushed));
 
-                var nextFlush = Requeue(log, thisFlush!);
-                if (nextFlush != thisFlush)
-                {
-                    await nextFlush.ConfigureAwait(false);
-                    return;
-                }
-
-                await Task.Delay(RetryDelay, time).ConfigureAwait(false);
-            }
-        }
-
-        private void DequeueAndFlush(Log log, out Task? dequeued)
+        private void DequeueAndFlush(Log log, TaskCompletionSource flushed)
         {
             lock (_gate)
             {
-                _queued.Remove(log, out dequeued);
+                _queued.Remove(log);
             }
 
-            flush(log);
+            try
+            {
+                flush(log);
+                flushed.SetResult();
+            }
+            catch (LogIOException e) when (e.IsShortage() && log.Failure is null)
+            {
+                shortages.Report(e);
+                _ = RetryFlushAsync(log, flushed);
+            }
+            catch (Exception e) when (e is LogIOException or ObjectDisposedException)
+            {
+                // A failed log has reported to the error sink, and is never flushed again. A closed log was flushed by
+                // the close.
+                flushed.SetResult();
+            }
+            catch (Exception e)
+            {
+                flushed.SetException(e);
+            }
+        }
+
+        private async Task RetryFlushAsync(Log log, TaskCompletionSource failed)
+        {
+            var nextFlush = Requeue(log, failed);
+            if (nextFlush != failed)
+            {
+                await nextFlush.Task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                failed.SetFromTask(nextFlush.Task);
+                return;
+            }
+
+            await Task.Delay(RetryDelay, time).ConfigureAwait(false);
+            StartFlush(log, failed);
         }
 
         /// <returns>The log's next flush: the failed one, or one that was queued meanwhile.</returns>
-        private Task Requeue(Log log, Task failed)
+        private TaskCompletionSource Requeue(Log log, TaskCompletionSource failed)
         {
             lock (_gate)
             {

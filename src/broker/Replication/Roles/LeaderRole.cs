@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Threading;
 
 namespace Milena.Replication;
 
@@ -43,6 +44,9 @@ internal sealed class LeaderRole(
     /// </summary>
     private long _acknowledgeableOffset;
     private bool _isFlushing;
+
+    /// <summary>The event loop that has run the actor most recently for a flush; null if none has.</summary>
+    private EventLoop? _loop;
     private long _handedOverMs = LongAgoMs;
 
     /// <summary>Starts to lead. The start of the epoch must be persisted.</summary>
@@ -226,10 +230,34 @@ internal sealed class LeaderRole(
         MoveHighWatermark(leader);
         if (acknowledgeableOffset < log.LogEndOffset && !_isFlushing && log.Failure is null)
         {
-            _isFlushing = true;
-            host.Logs.FlushRecordsAsync(log).PipeTo(replica.Actor, success: () => Flushed.Instance);
+            StartFlush();
         }
     }
+
+    /// <summary>
+    /// The result is sent from an event loop, so that the actor runs there. Otherwise two threads of the pool would
+    /// have to wake between the sync and the responses.
+    /// </summary>
+    private void StartFlush()
+    {
+        _isFlushing = true;
+        _loop = EventLoop.ForCurrentThread ?? _loop;
+        var flush = host.Logs.FlushRecordsAsync(replica.Log);
+        if (_loop is null)
+        {
+            _ = ReportFlushAsync(flush);
+            return;
+        }
+
+        _ = _loop.RunAsync(async () =>
+        {
+            await flush.ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await ReportFlushAsync(flush);
+        });
+    }
+
+    private Task ReportFlushAsync(Task flush) => flush.PipeTo(replica.Actor, success: () => Flushed.Instance);
 
     private void MoveHighWatermark(PartitionLeader leader)
     {
