@@ -67,9 +67,7 @@ public sealed class WaitingBatches(BrokerContext broker)
         {
             if (!_queues.TryGetValue(partition, out var queue))
             {
-                queue = new Queue(
-                    broker.Replicas.Directory.WhenLeadingAsync(
-                        [(partition.TopicId, partition.Partition)], MaxWait, broker.Time));
+                queue = new Queue(WaitForLeadershipAsync(partition));
                 _queues.Add(partition, queue);
                 _hasQueues = true;
             }
@@ -81,14 +79,29 @@ public sealed class WaitingBatches(BrokerContext broker)
         }
     }
 
+    private Task WaitForLeadershipAsync(Key partition)
+    {
+        // The wait sets a timer, and most queues are for the transactions of a running leader.
+        var replicas = broker.Replicas.Directory;
+        if (replicas.IsLeading(partition.TopicId, partition.Partition))
+        {
+            return Task.CompletedTask;
+        }
+
+        return replicas.WhenLeadingAsync([(partition.TopicId, partition.Partition)], MaxWait, broker.Time);
+    }
+
     private async Task<T> RunInTurnAsync<T>(Key partition, Queue queue, Task previous, Func<ValueTask<T>> action)
     {
         // Always yield: the caller holds the lock, so the action must not run yet. The failure of an earlier action
-        // goes to that action's caller.
-        await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        // goes to that action's caller. Stay on the connection's event loop, because every transaction passes here.
+        await previous.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing
+            | ConfigureAwaitOptions.ForceYielding
+            | ConfigureAwaitOptions.ContinueOnCapturedContext);
         try
         {
-            return await action().ConfigureAwait(false);
+            return await action();
         }
         finally
         {

@@ -39,6 +39,9 @@ public sealed class TransactionVerification(
     private readonly ConcurrentDictionary<(Replica Replica, long ProducerId), (short Epoch, long Entry)> _verified =
         new();
 
+    /// <summary>Counted here, because the dictionary's own count takes all its locks.</summary>
+    private int _cacheEntryCount;
+
     /// <summary>
     /// Whether the broker verifies the partitions that clients should have added
     /// (<c>transaction.partition.verification.enable</c>).
@@ -205,9 +208,14 @@ public sealed class TransactionVerification(
 
     private void CacheVerification((Replica Replica, long ProducerId) key, (short Epoch, long Entry) entry)
     {
-        if (_verified.Count >= MaxCacheEntries)
+        if (!_verified.ContainsKey(key))
         {
-            _verified.Clear();
+            var count = Interlocked.Increment(ref _cacheEntryCount);
+            if (count > MaxCacheEntries)
+            {
+                Volatile.Write(ref _cacheEntryCount, 1);
+                _verified.Clear();
+            }
         }
 
         _verified[key] = entry;

@@ -42,10 +42,13 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// The actor sends this message to itself when it opens a shared batch, and appends the batch on receipt. Offset
-    /// commits that were already in the mailbox are handled in between, and so join the batch.
+    /// The actor sends this message to itself when it opens a shared batch, and appends the batch on receipt. Requests
+    /// that were already in the mailbox are handled in between, and so can join the batch.
     /// </summary>
-    private sealed record GatheringEnded : INoSerializationVerificationNeeded;
+    private sealed record GatheringEnded : INoSerializationVerificationNeeded
+    {
+        public static GatheringEnded Instance { get; } = new();
+    }
 
     private sealed record Appended(long FirstStep, long LastStep, AppendOutcome Outcome, int Generation)
         : INoSerializationVerificationNeeded;
@@ -152,6 +155,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     }
 
     private DateTimeOffset WallTime => _kind.Time.GetUtcNow();
+
+    private bool CoordinatesTransactions => _kind.Topic == TopicNames.TransactionState;
 
     /// <param name="leaderEpoch">
     /// The epoch in which this broker leads the partition. The state is valid only in this epoch, because the records
@@ -306,7 +311,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
 
         _pending.RegisterReply(reply);
-        var mayShareBatch = request.Request is OffsetCommitRequest;
+        var mayShareBatch = CoordinatesTransactions || request.Request is OffsetCommitRequest;
         RunStep(_clock.Now, (coordinator, now, effects) => coordinator.Handle(request, now, effects), mayShareBatch);
     }
 
@@ -409,7 +414,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         if (_openBatch is null)
         {
             _openBatch = new GatheredSteps(step, _kind.Codec, _replica.Log.Settings);
-            Self.Tell(new GatheringEnded(), ActorRefs.NoSender);
+            Self.Tell(GatheringEnded.Instance, ActorRefs.NoSender);
         }
 
         _openBatch.Add(step, records, now.ToUnixTimeMilliseconds());
@@ -435,12 +440,15 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             Series = _series,
         };
         _replica.Actor.Tell(append, ActorRefs.NoSender);
-        WhenAppendedAsync(outcome, firstStep, lastStep, _generation).PipeTo(Self);
+        _ = ReportAppendAsync(Self, outcome, firstStep, lastStep, _generation);
     }
 
-    private static async Task<Appended> WhenAppendedAsync(
-        ValueTask<AppendOutcome> outcome, long firstStep, long lastStep, int generation) =>
-        new(firstStep, lastStep, await outcome.ConfigureAwait(false), generation);
+    private static async Task ReportAppendAsync(
+        IActorRef coordinator, ValueTask<AppendOutcome> append, long firstStep, long lastStep, int generation)
+    {
+        var outcome = await append.ConfigureAwait(false);
+        coordinator.Tell(new Appended(firstStep, lastStep, outcome, generation), ActorRefs.NoSender);
+    }
 
     private void OnAppended(Appended appended)
     {
@@ -498,7 +506,10 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
         if (ended.Failure is null)
         {
-            RunStep(_clock.Now, (coordinator, now, effects) => coordinator.Returned(ended.Call, now, effects));
+            RunStep(
+                _clock.Now,
+                (coordinator, now, effects) => coordinator.Returned(ended.Call, now, effects),
+                mayShareBatch: CoordinatesTransactions);
             return;
         }
 

@@ -4,6 +4,7 @@ using Milena.Model;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Storage;
+using Milena.Threading;
 
 namespace Milena.Coordinators.Transactions;
 
@@ -75,7 +76,9 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
 
         var batch = RecordBatchBuilder.BuildMarker(
             marker, replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds(), producer.Id, producer.Epoch);
-        var completion = new AppendCompletion();
+        // On an event loop, a handler resumes through its context, and a coordinator's call ends with one message. So
+        // the replica may run the continuation, and the transaction needs no thread of the pool.
+        var completion = new AppendCompletion(continuesInline: EventLoop.ForCurrentThread is not null);
         var outcome = completion.Task;
         // If the end of a transaction bumps the epoch (KIP-890), the marker may only end a transaction of an earlier
         // epoch.
