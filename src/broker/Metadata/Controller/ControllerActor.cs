@@ -143,6 +143,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
     protected override void PostStop()
     {
+        _context.Settled.MarkUnsettled();
         FailPendingRequests(new NotControllerException("The controller stopped."));
         base.PostStop();
     }
@@ -156,7 +157,13 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
         if (decision.Records.Count == 0)
         {
-            RespondWhenApplied(_log.EndOffset - 1, decision.Response, decide.Reply);
+            var lastOffset = _log.EndOffset - 1;
+            if (lastOffset <= _appliedOffset)
+            {
+                _context.Settled.MarkSettled(Self);
+            }
+
+            RespondWhenApplied(lastOffset, decision.Response, decide.Reply);
             return;
         }
 
@@ -215,6 +222,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
         try
         {
+            _context.Settled.MarkUnsettled();
             var offset = _log.Append(_epoch, records);
             _latestImage = delta.Apply(offset, _epoch);
             if (Invariant.Enabled)

@@ -35,6 +35,12 @@ public sealed class ControllerClient
         set => _local = value is null ? null : new Local(value, value.WatchAsync());
     }
 
+    /// <summary>For the <see cref="ControllerContext"/> of this node's controllers.</summary>
+    public SettledController Settled { get; } = new();
+
+    /// <summary>Whether the controller runs on this node, and all its decisions are known to be applied.</summary>
+    internal bool HasAppliedAllDecisions => _local is { } local && Settled.IsSettled(local.Actor);
+
     /// <summary>This node's <see cref="ControllerLink"/>; null where there are no other nodes.</summary>
     public IActorRef? Link
     {

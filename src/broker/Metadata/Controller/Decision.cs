@@ -68,6 +68,9 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
     /// <summary>For messages to the operator. Errors go to Akka's own log.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
+    /// <summary>Where the controller notes that all its decisions are applied.</summary>
+    public SettledController Settled { get; init; } = new();
+
     /// <param name="mayLead">
     /// Returns false for brokers that this decision disqualifies as leaders, although the image still allows them.
     /// </param>

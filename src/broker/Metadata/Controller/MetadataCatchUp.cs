@@ -25,6 +25,11 @@ public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider ti
     /// </returns>
     public Task<bool> TryAsync()
     {
+        if (controller.HasAppliedAllDecisions)
+        {
+            return Task.FromResult(true);
+        }
+
         lock (_gate)
         {
             return _next ??= QueryAfterAsync(_running);

@@ -91,6 +91,7 @@ internal sealed class MetadataReplica : IMetadataLogListener
             IsVoter = id => Quorum.Status.Voters.Find(id) is not null,
             Time = _process.Clock,
             Logger = _logger,
+            Settled = Controller.Settled,
         };
         var props = ControllerActor.Props(Quorum, Store.Current, context, SimulatedCluster.ClusterId, epoch);
         Controller.Controller = _system.ActorOf(props, $"controller-{epoch}");

@@ -40,6 +40,26 @@ public sealed class ControllerActorTests : TestKit
     }
 
     [Fact]
+    public async Task A_catch_up_skips_the_controller_only_while_all_its_decisions_are_applied()
+    {
+        var client = new ControllerClient { Time = TestClock.Create() };
+        var context = Decisions.Context() with { Settled = client.Settled };
+        var controller = Sys.ActorOf(ControllerActor.Props(_log, OneBroker, context, "cluster", epoch: 3));
+        client.Controller = controller;
+        var catchUp = new MetadataCatchUp(client, client.Time);
+        Assert.True(await catchUp.TryAsync().InTime());
+        Assert.True(catchUp.TryAsync().IsCompletedSuccessfully);
+
+        _ = Ask(CreateTopicRequest("orders"), controller);
+        await _log.WaitForAppendAsync();
+        var waiting = catchUp.TryAsync();
+        Assert.False(waiting.IsCompleted);
+
+        controller.Tell(new ControllerActor.Applied(Commit()));
+        Assert.True(await waiting.InTime());
+    }
+
+    [Fact]
     public async Task Decisions_take_uncommitted_earlier_decisions_into_account()
     {
         var replies = Enumerable.Range(0, 10).Select(_ => Ask(CreateTopicRequest("orders"))).ToList();
