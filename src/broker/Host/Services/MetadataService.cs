@@ -246,6 +246,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
             ServiceTopics = GetServiceTopics(_node.Configuration),
             EndsTokensWithUser = _node.Configuration.IsStrict,
             Logger = _logger,
+            Settled = Controller.Settled,
         };
         var props = ControllerActor.Props(_log, Store.Current, context, _node.Identity.ClusterId, epoch)
             .WithDispatcher("milena.controller-dispatcher");
