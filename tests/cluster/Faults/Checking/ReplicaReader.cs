@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Faults.Checking;
 
@@ -25,7 +26,7 @@ public static class ReplicaReader
         using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (var file in files)
         {
-            digest.AppendData(File.ReadAllBytes(file));
+            digest.AppendData(SegmentFile.ReadWithoutPadding(file));
         }
 
         return Convert.ToHexString(digest.GetHashAndReset())[..16];
@@ -36,7 +37,7 @@ public static class ReplicaReader
         var records = new List<Placed>();
         foreach (var file in files)
         {
-            var rest = ReadBatches(File.ReadAllBytes(file), records);
+            var rest = ReadBatches(SegmentFile.ReadWithoutPadding(file), records);
             if (rest > 0)
             {
                 throw new InvalidDataException($"{file}: its last {rest} bytes are no record batch.");

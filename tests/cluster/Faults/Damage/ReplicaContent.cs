@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Faults.Damage;
 
@@ -49,7 +50,7 @@ public sealed class ReplicaContent
 
     private void AddSegment(string path)
     {
-        var bytes = File.ReadAllBytes(path);
+        var bytes = SegmentFile.ReadWithoutPadding(path);
         for (var position = 0; position < bytes.Length;)
         {
             var rest = bytes.AsSpan(position);
