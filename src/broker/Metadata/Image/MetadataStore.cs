@@ -9,7 +9,14 @@ public sealed record ImageChange(
     MetadataImage Image,
     IReadOnlyCollection<Guid> ChangedTopics,
     IReadOnlyCollection<TopicImage> DeletedTopics,
-    IReadOnlyCollection<ConfigResource> ChangedConfigs);
+    IReadOnlyCollection<ConfigResource> ChangedConfigs)
+{
+    /// <summary>
+    /// The records that lead from the previous image to this one; null for a snapshot. Valid only during the
+    /// notification.
+    /// </summary>
+    public IReadOnlyList<IMessage>? Records { get; init; }
+}
 
 /// <summary>
 /// This node's copy of the committed metadata. Applies the log and notifies observers of each change.
@@ -80,7 +87,10 @@ public sealed class MetadataStore
         var image = delta.Apply(lastOffset, epoch);
         var change = isSnapshot
             ? DescribeSnapshotChange(_current, image, delta)
-            : new ImageChange(image, delta.ChangedTopics, delta.DeletedTopics, delta.ChangedConfigs);
+            : new ImageChange(image, delta.ChangedTopics, delta.DeletedTopics, delta.ChangedConfigs)
+            {
+                Records = records,
+            };
         lock (_notifyLock)
         {
             Volatile.Write(ref _current, image);
