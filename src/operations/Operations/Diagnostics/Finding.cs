@@ -111,6 +111,7 @@ public static class Checks
         new HeldUpMirrors(),
         new IncompleteMirrors(),
         new SilentServices(),
+        new FailedChildProcesses(),
         new ExpiringCertificates(),
         new UnusableCertificates(),
         new LateGroups(),

@@ -79,6 +79,9 @@ public sealed record NodeReport
     /// <summary>Says in a clause which SQL statement the node cannot apply, and why; null if there is none.</summary>
     public string? HeldStatement { get; init; }
 
+    /// <summary>Null unless the node runs its services in a child process that has failed.</summary>
+    public ChildProcessFacts? ChildProcess { get; init; }
+
     /// <summary>For each log that has lately lost entries, such as the audit log, its total of losses.</summary>
     public IReadOnlyDictionary<string, long> LostLogEntries { get; init; } = new Dictionary<string, long>();
 
