@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Reflection;
 using Microsoft.Extensions.Hosting.WindowsServices;
 using Milena.Commands;
+using Milena.Host.Child;
 using Milena.Host.Commands;
 using Milena.Node;
 using Milena.Operations.Modules;
@@ -17,6 +18,12 @@ if (Environment.GetEnvironmentVariable("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT")?
 CultureInfo.DefaultThreadCurrentCulture = CultureInfo.DefaultThreadCurrentUICulture = CultureInfo.InvariantCulture;
 
 var modules = NodeModules.ListWithDisk();
+if (args is [ChildCommand.Word, ..])
+{
+    // A return would wait for the foreground threads of plug-ins, and the parent waits for this process.
+    Environment.Exit(await ChildCommand.RunAsync(modules, args));
+}
+
 if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
 {
     return WindowsService.Run(modules, args);

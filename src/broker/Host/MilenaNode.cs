@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Host.Child;
 using Milena.Host.Configuration;
 using Milena.Host.Health;
 using Milena.Host.Metrics;
@@ -31,20 +32,21 @@ public sealed class MilenaNode : IAsyncDisposable
     {
         Context = context;
         _terminator = terminator;
-        if (context.Configuration.ServiceMemoryBytes is { } maxBytes)
+        if (context.Configuration.ProcessBudgetBytes is { } maxBytes)
         {
             Model.ServiceMemory.OfProcess.MaxBytes = maxBytes;
         }
 
         foreach (var module in context.Configuration.Modules)
         {
-            module.AddTo(context);
+            AddModule(module);
         }
 
         List<INodeService> hostServices = [.. createHostServices(context)];
         if (context.Configuration.HasMetrics)
         {
-            var metricsService = context.Add(new MetricsService(context));
+            var supervisor = hostServices.OfType<ChildSupervisor>().SingleOrDefault();
+            var metricsService = context.Add(new MetricsService(context, supervisor));
             Metrics = metricsService.Page;
         }
 
@@ -126,6 +128,14 @@ public sealed class MilenaNode : IAsyncDisposable
         }
 
         return node;
+    }
+
+    /// <summary>Starts the services of a node whose broker runs in the parent process.</summary>
+    internal static Task<MilenaNode> StartInChildAsync(
+        NodeConfiguration configuration, ParentBroker broker, ILoggerFactory logs, CancellationToken stopping)
+    {
+        var context = new NodeContext(configuration, broker, broker.Http, logs, TimeProvider.System);
+        return new MilenaNode(context, new NodeTerminator(), broker.CreateServices).StartServicesAsync(stopping);
     }
 
     /// <summary>
@@ -212,6 +222,21 @@ public sealed class MilenaNode : IAsyncDisposable
             }
 
             throw;
+        }
+    }
+
+    /// <summary>Of a module that runs in the child process, only the endpoints are added.</summary>
+    private void AddModule(NodeModule module)
+    {
+        if (Context.Child is not { } child || module.Ports.Count == 0)
+        {
+            module.AddTo(Context);
+            return;
+        }
+
+        foreach (var port in module.Ports)
+        {
+            Context.Add(child.CreateEndpoint(port));
         }
     }
 

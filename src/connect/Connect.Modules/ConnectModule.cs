@@ -74,7 +74,7 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
         }
 
         var hasOwnNames = settings.Worker.Keys.Any(key => key.EndsWith(".storage.topic", StringComparison.Ordinal));
-        if (node.Broker is null || hasOwnNames)
+        if (node.OwnBroker is null || hasOwnNames)
         {
             node.Add(new ServiceTopicMonitor(node, service.Name, () => settings.StateTopics));
         }

@@ -15,13 +15,13 @@ public static class GroupCoordination
     /// <returns>Null if no problem is known, or if this node does not have the broker role.</returns>
     public static string? FindCoordinatorProblem(this NodeContext node, string group)
     {
-        if (node.Broker is not { } broker)
+        if (node.OwnBroker is not { } broker)
         {
             return null;
         }
 
-        // IsLost stays false during a quorum election, so a rolling restart does not trigger this.
-        if (broker.Replicas.Contact.IsLost)
+        // This stays false during a quorum election, so a rolling restart reports no problem.
+        if (broker.HasLostQuorum)
         {
             return "The node hears no leader of the metadata quorum.";
         }

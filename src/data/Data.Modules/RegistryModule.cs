@@ -14,7 +14,7 @@ public sealed class RegistryModule : NodeModule
     {
         var registry = node.Add(new RegistryService(node, node.Get<SchemasService>()));
         node.Add(new RegistryMetrics(registry));
-        if (node.Broker is null && node.Configuration.AddressOf(Port) is not null)
+        if (node.OwnBroker is null && node.Configuration.AddressOf(Port) is not null)
         {
             node.Add(new ServiceTopicMonitor(node, registry.Name, () => [registry.WorkTopic!]));
         }

@@ -32,7 +32,7 @@ public sealed class ServiceTopicMonitor(NodeContext node, string service, Func<I
     /// <summary>False if the user has chosen the topics' replication factor.</summary>
     public bool AddsReplicas { get; init; } = true;
 
-    public string? Problem => node.Broker is null ? _problem : null;
+    public string? Problem => node.OwnBroker is null ? _problem : null;
 
     public Task StartAsync(CancellationToken stopping)
     {

@@ -13,6 +13,9 @@ namespace Milena.Sql.Modules;
 /// </summary>
 public sealed class SqlModule : NodeModule
 {
+    /// <summary>The name of the note with <see cref="SqlServer.FindHeldStatement"/>.</summary>
+    public const string HeldStatementNote = "held-statement";
+
     private static readonly SettingSection Server = new("ksql", KeepsPrefix: true);
 
     public static ServicePort Port { get; } = new("sql", "SQL", 8088, "SQL is served over HTTP")
@@ -49,10 +52,10 @@ public sealed class SqlModule : NodeModule
         var settings = node.Configuration.SettingsOf<SqlSettings>();
         var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>(), CreateDisk));
         node.Add(new LossyLog("processing log", service.CountLostLogEntries));
-        node.Add(new SqlStatements(service.FindHeldStatement));
+        node.Add(new ServiceNote(HeldStatementNote, service.FindHeldStatement));
         var usesTopic = node.Configuration.AddressOf(Port) is not null
             && !settings.Values.ContainsKey("ksql.queries.file");
-        if (usesTopic && (node.Broker is null || settings.Values.ContainsKey("ksql.service.id")))
+        if (usesTopic && (node.OwnBroker is null || settings.Values.ContainsKey("ksql.service.id")))
         {
             node.Add(new ServiceTopicMonitor(node, service.Name, () => [settings.CommandTopic])
             {
@@ -61,10 +64,6 @@ public sealed class SqlModule : NodeModule
         }
     }
 }
-
-/// <summary>Lets other modules see whether this node's SQL server keeps up with the statements.</summary>
-/// <param name="FindHeld">See <see cref="SqlServer.FindHeldStatement"/>.</param>
-public sealed record SqlStatements(Func<string?> FindHeld);
 
 /// <param name="Values">The settings, keyed by their names in ksqlDB.</param>
 public sealed record SqlSettings(IReadOnlyDictionary<string, string> Values)

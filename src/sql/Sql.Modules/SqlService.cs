@@ -49,7 +49,7 @@ internal sealed class SqlService(
     /// <summary>A mirror copies statements into the command topic, which only a loaded server creates.</summary>
     protected override bool HasWork => base.HasWork || AreStatementsMirrored;
 
-    private bool AreStatementsMirrored => Node.Broker is { } broker
+    private bool AreStatementsMirrored => Node.OwnBroker is { } broker
         && broker.Metadata.Current.Mirrors.ByName.Values.Any(mirror => mirror.Settings.SqlServiceId is not null);
 
     /// <summary>Does not load the server's assembly on a node that has never started it.</summary>
@@ -127,8 +127,8 @@ internal sealed class SqlService(
         IdentitySlot = () => Node.IdentitySlot,
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
         ObserveTopicSettings = ObserveTopicSettings,
-        ReportsTopicSettings = Node.Broker is not null,
-        RequireRelease = (level, use) => Node.Broker?.Releases.Require(level, use),
+        ReportsTopicSettings = Node.OwnBroker is not null,
+        RequireRelease = (level, use) => Node.OwnBroker?.RequireRelease(level, use),
         FindBrokerBelow = FindBrokerBelow,
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
@@ -136,12 +136,12 @@ internal sealed class SqlService(
     };
 
     private int? FindBrokerBelow(short level) =>
-        Node.Broker is { } broker ? ReleaseFeatures.FindBrokerBelow(broker.Metadata.Current, level)?.Id : null;
+        Node.OwnBroker is { } broker ? ReleaseFeatures.FindBrokerBelow(broker.Metadata.Current, level)?.Id : null;
 
     /// <param name="changed">
     /// Called with the name of the changed topic, or with null if a broker's settings changed.
     /// </param>
-    private void ObserveTopicSettings(Action<string?> changed) => Node.Broker?.Metadata.Observe(change =>
+    private void ObserveTopicSettings(Action<string?> changed) => Node.OwnBroker?.Metadata.Observe(change =>
     {
         foreach (var resource in change.ChangedConfigs.Where(
             resource => resource.Type is ResourceType.Topic or ResourceType.Broker))

@@ -1,5 +1,7 @@
+using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Configuration;
+using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
 using Milena.Remoting;
 using Milena.Settings;
@@ -51,10 +53,14 @@ internal static class AkkaSettings
             .WithFallback(Akka.DistributedData.DistributedData.DefaultConfig());
     }
 
-    /// <summary>The configuration of a node without the broker role, which has only local actors.</summary>
+    /// <summary>The configuration of a process without a broker, which has only local actors.</summary>
     public static Config WithoutCluster(NodeConfiguration configuration) => configuration.Akka
         .WithFallback(ConfigurationFactory.ParseString("akka.actor.provider = local"))
         .WithFallback(LoadBuiltInConfig());
+
+    public static ActorSystem CreateLocalSystem(NodeConfiguration configuration, ILoggerFactory logs) =>
+        ActorSystem.Create(
+            "milena", BootstrapSetup.Create().WithConfig(WithoutCluster(configuration)).And(new NodeLogsSetup(logs)));
 
     /// <summary>The defaults of the node and of each part of Akka that it uses.</summary>
     public static IEnumerable<Config> References() =>

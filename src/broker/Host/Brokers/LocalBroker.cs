@@ -7,6 +7,7 @@ using Milena.Broker.Producing;
 using Milena.Broker.Sharing;
 using Milena.Coordinators.Runtime;
 using Milena.Coordinators.Share;
+using Milena.Host.Child;
 using Milena.Host.Configuration;
 using Milena.Host.Health;
 using Milena.Host.Ldap;
@@ -33,7 +34,7 @@ namespace Milena.Host;
 /// Construction has two steps, because modules need the broker's metadata and replicas, while the request handlers need
 /// parts of the modules. The constructor runs before the modules are created, and <see cref="CreateServices"/> after.
 /// </remarks>
-public sealed class LocalBroker : IClusterAccess
+public sealed class LocalBroker : IClusterAccess, IOwnBroker
 {
     private readonly NodeBootstrap _bootstrap;
     private readonly NodeTerminator _terminator;
@@ -49,6 +50,7 @@ public sealed class LocalBroker : IClusterAccess
     private readonly SecurityReporter _securityReporter;
     private readonly ClientMetrics? _clientMetrics;
     private readonly NodeCredentials _credentials;
+    private readonly ChildSecret? _childSecret;
     private KafkaPortsService? _ports;
     private ProduceDryRun? _dryRun;
 
@@ -99,21 +101,11 @@ public sealed class LocalBroker : IClusterAccess
         _ldap = LdapDirectory.Of(configuration.Kafka, time, log);
         _audit = configuration.Audit is { } audit ? new AuditTrail(audit.Topic, audit.Events, recordTime) : null;
         _clientMetrics = configuration.HasMetrics ? new ClientMetrics(time) : null;
-        Authorizer = NodeAuthorizer.Of(
-            configuration.Kafka,
-            Metadata,
-            configuration.Audit?.Topic,
-            _ldap?.Groups,
-            StrictSecurity.FindProtectedTopics(configuration));
-        var logins = new LoginMechanisms(Metadata, Authorizer, time, log)
-        {
-            Brokers = BrokerSecurity.FindPlainLogin(configuration),
-            Directory = _ldap,
-            Settings = configuration.Kafka,
-            HasStrictTokens = configuration.IsStrict,
-        };
+        Authorizer = NodeAuthorizer.Of(configuration, Metadata, _ldap);
+        var logins = LoginMechanisms.ForServices(configuration, Metadata, Authorizer, _ldap, time, log);
+        _childSecret = configuration.Part == NodePart.Parent ? new ChildSecret() : null;
         _securityReporter = new SecurityReporter(configuration, Metadata, logins, _ldap?.Groups is not null);
-        Http = new NodeHttp(configuration, logins, Authorizer, _audit, time, log);
+        Http = new NodeHttp(configuration, logins, Authorizer, _audit, time, log, _childSecret);
     }
 
     public string ClusterId => _bootstrap.Identity.ClusterId;
@@ -131,6 +123,10 @@ public sealed class LocalBroker : IClusterAccess
     public ControllerClient Controller => _metadata.Controller;
 
     public QuorumStatus Quorum => _metadata.Status;
+
+    public bool HasLeaderContact => Quorum.HasLeaderContact;
+
+    public bool HasLostQuorum => Replicas.Contact.IsLost;
 
     /// <summary>Whether the quorum's leader may make this node a voter.</summary>
     public bool CanBecomeVoter => _metadata.CanBecomeVoter;
@@ -182,36 +178,18 @@ public sealed class LocalBroker : IClusterAccess
 
     public bool MayHaveTopic(string name) => Metadata.Current.FindTopic(name) is not null;
 
+    public void RequireRelease(short level, string use) => Releases.Require(level, use);
+
     public CredentialStatus ReadCredentialStatus() => _credentials.ReadStatus();
 
     /// <summary>Creates a client transport that reaches this broker in process, and other brokers over TCP.</summary>
     public (ITransport Transport, string Address) Reach(Requester requester)
     {
-        var isService = requester.Principal.Type == Principal.ServiceType;
-        // A service needs no host in its login: it connects from this node, whose address other brokers see.
-        var login = isService ? requester.Principal.ToString() : requester.ToString();
-
-        var security = _security?.As(login);
-        var hasAuthorizer = Authorizer != AllowAllAuthorizer.Instance;
-        if (hasAuthorizer && BrokerSecurity.LogsInByCertificate(_bootstrap.Configuration))
-        {
-            // Services must keep working at brokers of 0.4.0, which cannot tell them from their node.
-            security = _security?.AsByCertificate(login, isRequired: !isService);
-        }
-
-        // If this node cannot log in on behalf of the user, other brokers would authorize the user's requests as the
-        // node's own. The client is then restricted to this broker.
-        string? localOnlyReason = null;
-        if (hasAuthorizer && !isService && security is not { SpeaksForOthers: true })
-        {
-            localOnlyReason = "this node cannot act for its users at other brokers, "
-                + "since these do not let it authenticate by certificate, SCRAM or PLAIN";
-        }
-
-        var transport = new InProcessTransport(InProcess, security)
+        var peers = PeerLogin.Of(_bootstrap.Configuration, _security, Authorizer, requester);
+        var transport = new InProcessTransport(InProcess, peers.Security)
         {
             Client = requester,
-            LocalOnlyReason = localOnlyReason,
+            LocalOnlyReason = peers.LocalOnlyReason,
         };
         return (transport, InProcessAddress);
     }
@@ -271,6 +249,8 @@ public sealed class LocalBroker : IClusterAccess
             _audit is null ? null : CreateAudit(_audit, node, ports),
             new GatewayService(System, ports),
             new FullDirectoriesService(directories.Logs, _lifecycle, _terminator, node.Log),
+            // Last, so that the child stops before the broker hands its partitions over.
+            node.Child is { } child ? new ChildSupervisor(node, this, ports, child, _childSecret!) : null,
         ];
         return [.. services.OfType<INodeService>()];
     }

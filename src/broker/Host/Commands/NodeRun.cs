@@ -26,6 +26,7 @@ public static class NodeRun
         Func<Served, CancellationToken, Task<IAsyncDisposable?>> serve,
         CancellationToken stopping = default)
     {
+        configuration.Heap?.LimitBroker();
         FixedThreadPool.Start();
         if (configuration is { Remote: null, Addresses.Count: > 0 })
         {

@@ -29,6 +29,9 @@ public sealed record CommandLine(
         ["--feature"] = NodeKeys.Features,
     };
 
+    /// <summary>The text of <see cref="ConfigFile"/>; null to read the file.</summary>
+    internal string? ConfigText { get; init; }
+
     public static string HelpFor(IReadOnlyList<NodeModule> modules) => $"""
         milena: one program that is a Kafka-compatible cluster node
 

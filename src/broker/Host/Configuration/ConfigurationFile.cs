@@ -30,20 +30,26 @@ internal sealed partial record ConfigurationFile(
     /// <summary>A warning about the file's encoding; null for none.</summary>
     public string? Notice { get; private init; }
 
+    /// <summary>The file as it was read; null if there is no file.</summary>
+    internal string? Text { get; private init; }
+
+    /// <param name="knownText">The file's text; null to read it.</param>
     /// <param name="findVariable">Looks up an environment variable for a HOCON substitution.</param>
     /// <exception cref="StartupException">The file cannot be read or parsed.</exception>
-    public static ConfigurationFile Read(string path, SettingNames names, Func<string, string?> findVariable)
+    public static ConfigurationFile Read(
+        string path, string? knownText, SettingNames names, Func<string, string?> findVariable)
     {
-        var text = ReadText(path, out var notice);
+        string? notice = null;
+        var text = knownText ?? ReadText(path, out notice);
         var hasBlocks = HoconBlock()
             .Matches(text)
             .Any(block => names.Blocks.Append(AkkaBlock).Contains(block.Groups[1].Value));
         if (path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !hasBlocks)
         {
-            return ReadProperties(path, text, names) with { Notice = notice };
+            return ReadProperties(path, text, names) with { Notice = notice, Text = text };
         }
 
-        return ReadHocon(path, text, names, findVariable) with { Notice = notice };
+        return ReadHocon(path, text, names, findVariable) with { Notice = notice, Text = text };
     }
 
     /// <summary>

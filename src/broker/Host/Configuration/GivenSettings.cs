@@ -27,7 +27,7 @@ public sealed class GivenSettings
         _names = new SettingNames(commandLine.Modules);
         _sections = _names.Sections.ToDictionary(section => section.Name, _ => new Dictionary<string, string>());
         File = commandLine.ConfigFile is { } path
-            ? ConfigurationFile.Read(path, _names, FindVariable)
+            ? ConfigurationFile.Read(path, commandLine.ConfigText, _names, FindVariable)
             : ConfigurationFile.None;
         Warnings = [.. File.Warnings];
         AddSettings(File.Settings);

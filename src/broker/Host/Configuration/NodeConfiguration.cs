@@ -1,10 +1,12 @@
 using System.Collections;
 using System.Globalization;
 using Akka.Configuration;
+using Milena.Host.Child;
 using Milena.Host.Modules;
 using Milena.Host.Remote;
 using Milena.Host.Telemetry;
 using Milena.Metadata.Controller;
+using Milena.Model;
 using Milena.Replication;
 using Milena.Settings;
 
@@ -18,13 +20,15 @@ public sealed record NodeConfiguration
     private readonly List<object> _moduleSettings;
     private readonly IReadOnlyList<KeyValuePair<string, string>> _fileSettings;
 
-    private NodeConfiguration(IReadOnlyList<NodeModule> modules, GivenSettings given)
+    private NodeConfiguration(CommandLine commandLine, GivenSettings given)
     {
+        var modules = commandLine.Modules;
         var settings = given.Own;
         var roles = NodeRoles.Parse(settings.GetValueOrDefault(NodeKeys.Roles), modules);
         var hasBroker = roles.Contains(NodeRoles.Broker);
         given.HasBroker = hasBroker;
         Modules = modules;
+        CommandLine = commandLine with { ConfigText = given.File.Text };
         Corrections = KafkaSettings.Check(given);
         NodeId = KafkaSettings.ReadNodeId(given);
         DataDirectory = given.DataDirectory;
@@ -50,7 +54,6 @@ public sealed record NodeConfiguration
         Kafka = KafkaSettings.Complete(given, NodeId, Audit);
         Akka = given.Akka;
         given.Warnings.AddRange(AkkaKeys.Check(Akka));
-        Limits = BrokerLimits.Read(settings);
         UsesPortableSockets = settings.Flag(NodeKeys.PortableSockets, @default: false);
         if (settings.ContainsKey(NodeKeys.ServiceMemory))
         {
@@ -78,6 +81,13 @@ public sealed record NodeConfiguration
                 $"This node would serve nothing: it lacks the role '{NodeRoles.Broker}', and each address is switched off.");
         }
 
+        if (WantsChild(given))
+        {
+            Part = NodePart.Parent;
+            Heap = HeapShares.Divide(ServiceMemory.HeapBytes, ServiceMemoryBytes);
+        }
+
+        Limits = BrokerLimits.Read(settings, Heap?.BrokerBytes ?? ServiceMemory.HeapBytes);
         _moduleSettings = [.. modules.Select(module => module.ReadSettings(given)).OfType<object>()];
         Warnings = given.Warnings;
         StrictSecurity.Check(this);
@@ -124,7 +134,13 @@ public sealed record NodeConfiguration
     /// <inheritdoc cref="NodeKeys.RemotingListener"/>
     internal string? RemotingListener { get; }
 
-    private string? ConfigFile { get; init; }
+    /// <summary>What this configuration was loaded from, beside the environment.</summary>
+    internal CommandLine CommandLine { get; }
+
+    internal NodePart Part { get; private init; }
+
+    /// <summary>Null unless this process has a child.</summary>
+    internal HeapShares? Heap { get; private init; }
 
     /// <summary>Whether a listener that other machines can reach may accept unauthenticated clients.</summary>
     public bool AllowOpenListeners { get; }
@@ -142,8 +158,14 @@ public sealed record NodeConfiguration
     /// <inheritdoc cref="Network.NetworkSettings.UsesPortableSockets"/>
     internal bool UsesPortableSockets { get; }
 
-    /// <summary>The memory budget of the services in this process; null for the default.</summary>
+    /// <summary>The memory budget of the services; null for the default.</summary>
     public long? ServiceMemoryBytes { get; }
+
+    /// <summary>
+    /// The budget in this process; null for the default. In a parent, it serves only the clients of mirrors, schedules
+    /// and metrics.
+    /// </summary>
+    internal long? ProcessBudgetBytes => Heap is null ? ServiceMemoryBytes : Heap.BrokerBytes / 3;
 
     public NewClusterSettings NewCluster { get; }
 
@@ -200,9 +222,8 @@ public sealed record NodeConfiguration
         var provided = ProvidedSettings.Substitute(given.Kafka, given.Own, environment);
         try
         {
-            return new NodeConfiguration(commandLine.Modules, given)
+            return new NodeConfiguration(commandLine, given)
             {
-                ConfigFile = commandLine.ConfigFile,
                 Telemetry = TelemetryVariables.Of(environment),
                 EncodingNotices = [.. provided.Notices.Prepend(given.File.Notice).OfType<string>()],
             };
@@ -229,7 +250,7 @@ public sealed record NodeConfiguration
     internal string? FindFileOf(string setting)
     {
         var valueInFile = _fileSettings.LastOrDefault(entry => entry.Key == setting).Value;
-        return valueInFile == Kafka.FindSet(setting) ? ConfigFile : null;
+        return valueInFile == Kafka.FindSet(setting) ? CommandLine.ConfigFile : null;
     }
 
     /// <summary>Returns the configuration with the node id that was determined during startup.</summary>
@@ -248,5 +269,36 @@ public sealed record NodeConfiguration
         }
 
         return this with { NodeId = id, Kafka = new StaticSettings(kafka) };
+    }
+
+    /// <summary>Returns the configuration for the node's child process.</summary>
+    /// <param name="earlierPorts">See <see cref="ChildLaunch.EarlierPorts"/>.</param>
+    internal NodeConfiguration ForChild(int nodeId, IReadOnlyDictionary<string, int> earlierPorts)
+    {
+        var addresses = Addresses.ToDictionary();
+        foreach (var (key, port) in earlierPorts)
+        {
+            addresses[key] = Addresses[key] with { Address = Addresses[key].Address with { Port = port } };
+        }
+
+        return WithNodeId(nodeId) with { Part = NodePart.Child, Heap = null, Addresses = addresses };
+    }
+
+    /// <summary>
+    /// Nodes with different roles may share the setting, so one without a broker or services ignores it.
+    /// </summary>
+    private static bool WantsChild(GivenSettings given)
+    {
+        if (!given.Own.Flag(NodeKeys.ChildProcess, @default: false) || !given.HasBroker || given.Addresses.Count == 0)
+        {
+            return false;
+        }
+
+        if (!ChildProgram.CanStart)
+        {
+            given.Warnings.Add($"{NodeKeys.ChildProcess} has no effect on a node within another program.");
+        }
+
+        return ChildProgram.CanStart;
     }
 }

@@ -46,6 +46,9 @@ public static class NodeKeys
     public const string CachedBytes = "milena.replication.cached-bytes";
     public const string ServiceMemory = Model.ServiceMemory.Setting;
 
+    /// <summary>Whether a broker runs its services in a child process.</summary>
+    public const string ChildProcess = "milena.services.child-process";
+
     /// <summary>Can be changed at run time, and is therefore stored with the Kafka broker settings.</summary>
     public const string DiskReserve = Model.DiskReserve.Setting;
 
@@ -79,7 +82,7 @@ public static class NodeKeys
 
     public static IReadOnlyList<string> All { get; } =
     [
-        AddScram, ReleaseVersion, Features, ClusterId, ServiceMemory,
+        AddScram, ReleaseVersion, Features, ClusterId, ServiceMemory, ChildProcess,
         NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, Roles, BootstrapServers, ClientConfig,
         PortableSockets,
         MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve,

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
@@ -188,6 +189,20 @@ internal sealed class ClientListeners : IAsyncDisposable
             _changes.Writer.TryWrite(true);
             NodeLog.ListenersNotChanged(_log, pause, error.Message);
         }
+    }
+
+    /// <summary>
+    /// Opens a port on 127.0.0.1 that stands in for <see cref="InProcess"/>, for the node's child process. The caller
+    /// closes it.
+    /// </summary>
+    /// <remarks>As in the same process, the limits on the number of connections do not apply.</remarks>
+    public async Task<KafkaListener> OpenPrivateListenerAsync(LoginSettings login)
+    {
+        var listener = await KafkaListener.BindAsync(
+            _desired.Fixed.Name, new IPEndPoint(IPAddress.Loopback, port: 0), _dispatcher,
+            _settings with { Login = login }, new ConnectionQuota(_time), _budget, _disk.RunAsync, _time, _logs);
+        listener.Open();
+        return listener;
     }
 
     /// <summary>

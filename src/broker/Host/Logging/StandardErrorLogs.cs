@@ -22,6 +22,15 @@ public sealed class StandardErrorLogs(
     private static readonly LogLevels.Logger Disabled = new LogLevels(LogLevel.None).Root;
     private static readonly LogLevels.Logger WarningsOnly = new LogLevels(LogLevel.Warning).Root;
 
+    /// <summary>
+    /// How long a write waits if standard error is not being read. After one lost line, writes fail without waiting
+    /// until the reader resumes.
+    /// </summary>
+    private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(2);
+
+    private static readonly Lock WriteGate = new();
+    private static long _lostLines;
+
     /// <summary>The level that the process was started with.</summary>
     public LogLevel Level => level;
 
@@ -40,6 +49,26 @@ public sealed class StandardErrorLogs(
     public void Dispose()
     {
     }
+
+    /// <summary>Writes a line that the child process has formatted.</summary>
+    internal static void RelayLine(string line)
+    {
+        try
+        {
+            lock (WriteGate)
+            {
+                StandardErrorWriter.WriteLine(line, Volatile.Read(ref _lostLines) > 0 ? TimeSpan.Zero : ReaderTimeout);
+            }
+        }
+        catch (Exception error) when (IsFailedWrite(error))
+        {
+            Interlocked.Increment(ref _lostLines);
+        }
+    }
+
+    /// <summary>.NET throws <see cref="ArgumentOutOfRangeException"/> when a file reaches its size limit.</summary>
+    private static bool IsFailedWrite(Exception error) =>
+        error is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException or OutOfMemoryException;
 
     /// <summary>
     /// The lowest level logged for a category. The web server logs only warnings, because its messages about sockets
@@ -77,15 +106,6 @@ public sealed class StandardErrorLogs(
     private sealed class LineLogger(
         string category, LogLevels.Logger minimum, TimeProvider time, LogFormat format, ILogger? secondLogger) : ILogger
     {
-        /// <summary>
-        /// How long a write waits if standard error is not being read. After one lost line, writes fail without waiting
-        /// until the reader resumes.
-        /// </summary>
-        private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(2);
-
-        private static readonly Lock WriteGate = new();
-        private static long _lostLines;
-
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
@@ -115,10 +135,6 @@ public sealed class StandardErrorLogs(
 
             secondLogger?.Log(logLevel, eventId, state, exception, formatter);
         }
-
-        /// <summary>.NET throws <see cref="ArgumentOutOfRangeException"/> when a file reaches its size limit.</summary>
-        private static bool IsFailedWrite(Exception error) =>
-            error is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException or OutOfMemoryException;
 
         private void WriteLine(string line)
         {

@@ -14,15 +14,29 @@ public sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
     /// <summary>Shorter than Prometheus' default scrape timeout of ten seconds.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>Reads the page of the node's child process; null if it has none.</summary>
+    internal Func<CancellationToken, Task<ReadOnlyMemory<byte>>>? ReadChildPageAsync { get; init; }
+
     /// <returns>The metrics in Prometheus' text format, without those that were not collected in time.</returns>
     public async Task<ReadOnlyMemory<byte>> WriteAsync(CancellationToken cancellation)
     {
         var text = new MetricsText();
+        var childPage = ReadChildPageAsync?.Invoke(cancellation);
         await CollectMetricsAsync(sources, text, cancellation);
-        return text.Written;
+        if (childPage is null)
+        {
+            return text.Written;
+        }
+
+        var childMetrics = await childPage;
+        byte[] page = [.. text.Written.Span, .. childMetrics.Span];
+        return page;
     }
 
-    /// <returns>The same metrics as a list of values, without the meters that OpenTelemetry reads directly.</returns>
+    /// <returns>
+    /// The same metrics as a list of values, without the meters that OpenTelemetry reads directly, and
+    /// without the child's page, which the child exports.
+    /// </returns>
     public async Task<MetricsList> ListAsync(CancellationToken cancellation)
     {
         var list = new MetricsList();

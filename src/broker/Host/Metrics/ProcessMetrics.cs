@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Milena.Metrics;
-using Milena.Model;
 
 namespace Milena.Host.Metrics;
 
@@ -26,9 +25,5 @@ internal sealed class ProcessMetrics : IMetricsSource
 
         text.Counter("dotnet_gc_pause_seconds_total", "Time for which the process stood still for garbage collections.")
             .Add(GC.GetTotalPauseDuration().TotalSeconds);
-        text.Gauge("milena_services_memory_reserved_bytes", "Memory that the services above the broker have reserved.")
-            .Add(ServiceMemory.OfProcess.ReservedBytes);
-        text.Gauge("milena_services_memory_limit_bytes", "The memory budget of the services above the broker.")
-            .Add(ServiceMemory.OfProcess.MaxBytes);
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Host.Child;
 using Milena.Host.Configuration;
 using Milena.Host.Services;
 using Milena.Metadata.Controller;
@@ -33,19 +34,29 @@ public sealed class NodeContext
         Time = time;
         _ports = configuration.Modules.SelectMany(module => module.Ports)
             .ToDictionary(port => port.Key, port => new HttpPort(port, configuration.AddressOf(port), Log));
+        if (configuration.Part == NodePart.Parent)
+        {
+            Child = Add(new ChildServices(time));
+        }
     }
 
     public NodeConfiguration Configuration { get; }
 
     public IClusterAccess Cluster { get; }
 
-    /// <summary>Null on a node without the broker role.</summary>
+    /// <summary>Null on a node without the broker role, and in a child process.</summary>
     public LocalBroker? Broker => Cluster as LocalBroker;
+
+    /// <summary>Null on a node without the broker role.</summary>
+    public IOwnBroker? OwnBroker => Cluster as IOwnBroker;
+
+    /// <summary>Null unless this process has a child that runs the node's services.</summary>
+    public ChildServices? Child { get; }
 
     /// <summary>The cluster's <see cref="MirrorIdentities.SlotOf">slot</see>; null if it has none.</summary>
     public int? IdentitySlot => Cluster switch
     {
-        LocalBroker broker => MirrorIdentities.SlotOf(broker.Metadata.Current),
+        IOwnBroker broker => MirrorIdentities.SlotOf(broker.Metadata.Current),
         Remote.RemoteCluster remote => remote.IdentitySlot,
         _ => null,
     };
@@ -81,6 +92,11 @@ public sealed class NodeContext
         Find<T>()
         ?? throw new InvalidOperationException(
             $"The node has no {typeof(T).Name}: its module is missing, or comes too late in the list.");
+
+    /// <returns>The text of a <see cref="ServiceNote"/> in this process or its child; null if there is none.</returns>
+    public string? ReadNote(string name) =>
+        All<ServiceNote>().FirstOrDefault(note => note.Name == name)?.Read()
+        ?? Child?.Status?.Notes.GetValueOrDefault(name);
 
     internal HttpPort PortOf(ServicePort port) => _ports[port.Key];
 

@@ -42,6 +42,7 @@ public abstract class NodeModule
 
     /// <summary>
     /// Registers the module's components before the node starts. Called even if the module's ports are disabled.
+    /// On a node with a child process, it is called there, and for a module without ports also in the parent.
     /// </summary>
     public virtual void AddTo(NodeContext node)
     {

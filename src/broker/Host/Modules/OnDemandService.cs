@@ -55,6 +55,9 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     public virtual TimeSpan StopTimeout => TimeSpan.FromSeconds(30);
 
+    /// <summary>Null unless the server has failed to load.</summary>
+    internal string? Warning => _failure is { } failure ? $"The {port.Noun} failed to load: {failure}" : null;
+
     protected NodeContext Node => node;
 
     /// <summary>
@@ -80,7 +83,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
         Address = new Uri($"{Scheme}://{_sockets.EndPoint}");
         // A node without a broker loads at once: it exists only for its services, and is not notified of new topics.
-        if (node.Broker is not { } broker || LoadsAtStart || HasWork)
+        if (node.OwnBroker is not { } broker || LoadsAtStart || HasWork)
         {
             var loading = LoadAtStartAsync();
             _loading = loading;
@@ -117,7 +120,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     public Task<IReadOnlyList<string>> FindWarningsAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        IReadOnlyList<string> warnings = _failure is null ? [] : [$"The {port.Noun} failed to load: {_failure}"];
+        IReadOnlyList<string> warnings = Warning is { } warning ? [warning] : [];
         return Task.FromResult(warnings);
     }
 
@@ -172,7 +175,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     }
 
     private bool IsRestoring(string topic) =>
-        node.Broker is { } broker && RestoringTopics.IsRestoring(broker.Metadata.Current, topic);
+        node.OwnBroker is { } broker && RestoringTopics.IsRestoring(broker.Metadata.Current, topic);
 
     private void LoadIfServerHasWork()
     {

@@ -53,11 +53,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
         _client = MilenaClient.Connect(
             _transport, settings.Servers, new ClientOptions { ClientId = "milena-node", CallTimeout = CheckTimeout });
         _directory = new(() => ServiceDirectory.Open(configuration.FirstDirectory));
-        _system = new(() => ActorSystem.Create(
-            "milena",
-            BootstrapSetup.Create()
-                .WithConfig(AkkaSettings.WithoutCluster(configuration))
-                .And(new NodeLogsSetup(logs))));
+        _system = new(() => AkkaSettings.CreateLocalSystem(configuration, logs));
     }
 
     public string Name => "cluster";

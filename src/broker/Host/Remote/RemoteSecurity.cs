@@ -66,16 +66,7 @@ internal sealed partial class RemoteSecurity
 
         if (_audit is not null)
         {
-            yield return new AuditService(
-                _audit,
-                () => node.Cluster.ClusterId,
-                () => node.CreateClient(AuditTrail.Writer.Name),
-                closeClientConnections: () => Task.CompletedTask,
-                node.Time,
-                node.Log)
-            {
-                After = [cluster],
-            };
+            yield return AuditService.CreateWithoutListeners(_audit, node, cluster);
         }
     }
 

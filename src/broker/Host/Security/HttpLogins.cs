@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Milena.Host.Child;
 using Milena.Http;
 using Milena.Security;
 using Milena.Security.Auditing;
@@ -58,6 +59,9 @@ internal sealed class HttpLogins(
     /// <summary>Records failed logins; null if nothing is audited.</summary>
     public AuditTrail? Audit { get; init; }
 
+    /// <summary>Verifies the tokens of the parent process; null unless this process is a child.</summary>
+    public ChildSecret? ParentTokens { get; init; }
+
     /// <summary>How the log and the audit name the protocol of failed logins.</summary>
     public (string Name, string AuditName) Protocol { get; init; } = ("HTTP", "http");
 
@@ -83,7 +87,7 @@ internal sealed class HttpLogins(
         string? authorization, X509Certificate2? certificate, string host, CancellationToken cancellation)
     {
         var (scheme, value) = SplitAuthorization(authorization);
-        if (scheme == InProcessScheme && _inProcessTokens.TryGetValue(value, out var requester))
+        if (FindOwnRequester(scheme, value) is { } requester)
         {
             // Services are not authorized again: they send only requests that their own clients are allowed to make.
             var isService = requester.Principal.Type == Principal.ServiceType;
@@ -165,6 +169,14 @@ internal sealed class HttpLogins(
 
     private static string GetMechanismName(string scheme) =>
         Array.Find([Basic, Bearer], known => known.Equals(scheme, StringComparison.OrdinalIgnoreCase)) ?? "unknown";
+
+    /// <returns>Null unless this node has issued the token.</returns>
+    private Requester? FindOwnRequester(string scheme, string token) => scheme switch
+    {
+        InProcessScheme => _inProcessTokens.GetValueOrDefault(token),
+        ChildSecret.Scheme => ParentTokens?.FindRequester(token),
+        _ => null,
+    };
 
     private (Principal? Principal, string? Error) AuthenticateCertificate(X509Certificate2 certificate)
     {

@@ -84,6 +84,21 @@ internal sealed class LoginMechanisms(
 
     private HashSet<string> ConfiguredUsers => field ??= ListConfiguredUsers();
 
+    /// <summary>Creates the logins of the HTTP services on a node with a broker.</summary>
+    public static LoginMechanisms ForServices(
+        NodeConfiguration configuration,
+        MetadataStore metadata,
+        IAuthorizer authorizer,
+        LdapDirectory? ldap,
+        TimeProvider time,
+        ILogger log) => new(metadata, authorizer, time, log)
+        {
+            Brokers = BrokerSecurity.FindPlainLogin(configuration),
+            Directory = ldap,
+            Settings = configuration.Kafka,
+            HasStrictTokens = configuration.IsStrict,
+        };
+
     public static bool IsLdap(string? handler) => handler?.Split('.') is [.., "LdapAuthenticateCallbackHandler"];
 
     /// <summary>Whether the cluster keeps the password of this user, or reserves the name.</summary>

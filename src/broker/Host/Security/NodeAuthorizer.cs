@@ -1,5 +1,6 @@
 using Milena.Metadata.Image;
 using Milena.Host.Configuration;
+using Milena.Host.Ldap;
 using Milena.Security;
 using Milena.Security.Rules;
 using Milena.Settings;
@@ -33,6 +34,14 @@ internal static class NodeAuthorizer
                 $"'{name}' is no value for authorizer.class.name: the one that is built in is {KnownClassNames[0]}.");
         }
     }
+
+    /// <summary>Creates the authorizer of a broker and its services.</summary>
+    public static IAuthorizer Of(NodeConfiguration configuration, MetadataStore metadata, LdapDirectory? ldap) => Of(
+        configuration.Kafka,
+        metadata,
+        configuration.Audit?.Topic,
+        ldap?.Groups,
+        StrictSecurity.FindProtectedTopics(configuration));
 
     /// <exception cref="StartupException">
     /// The settings name another authorizer, or a super user without a type.

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Security;
 using Microsoft.Extensions.Logging;
+using Milena.Host.Child;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Http;
@@ -33,7 +34,11 @@ public sealed class NodeHttp
     private readonly ServerTls? _tls;
     private readonly Func<string, string, ProtocolLogins>? _loginsFor;
 
+    /// <summary>Signs the requests to the child process; null unless this process has one.</summary>
+    private readonly ChildSecret? _childTokens;
+
     /// <param name="audit">Null where nothing is audited.</param>
+    /// <param name="childSecret">Null on a node with one process.</param>
     /// <exception cref="StartupException">A setting or a certificate cannot be used.</exception>
     internal NodeHttp(
         NodeConfiguration configuration,
@@ -41,8 +46,10 @@ public sealed class NodeHttp
         IAuthorizer authorizer,
         AuditTrail? audit,
         TimeProvider time,
-        ILogger log)
+        ILogger log,
+        ChildSecret? childSecret = null)
     {
+        _childTokens = configuration.Part == NodePart.Parent ? childSecret : null;
         _authorizer = authorizer;
         _audit = audit;
         string? Find(string name, string? mechanism = null) => FindListenerSetting(configuration, name, mechanism);
@@ -84,6 +91,7 @@ public sealed class NodeHttp
                     {
                         Certificates = clientCertificates == ClientCertificates.None ? null : _tls!.PrincipalOf,
                         Audit = audit,
+                        ParentTokens = configuration.Part == NodePart.Child ? childSecret : null,
                         Protocol = (protocol, auditName),
                     };
 
@@ -182,7 +190,7 @@ public sealed class NodeHttp
     /// </summary>
     /// <returns>The handler, which the caller disposes; null if neither authentication nor TLS is enabled.</returns>
     public HttpMessageHandler? HandlerFor(Requester user) =>
-        _logins is null && _tls is null ? null : new OwnHandler(_logins, user, _tls);
+        _logins is null && _tls is null ? null : new OwnHandler(_logins, _childTokens, user, _tls);
 
     /// <summary>Like the other overload, for a service of this node.</summary>
     public HttpMessageHandler? HandlerFor(string service) => HandlerFor(NodeContext.RequesterOf(service));
@@ -275,15 +283,19 @@ public sealed class NodeHttp
         }
     }
 
-    /// <summary>Sends requests to this node's own services, with an in-process token for the user.</summary>
+    /// <summary>Sends requests to this node's own services, with a token for the user.</summary>
     private sealed class OwnHandler : DelegatingHandler
     {
         private readonly HttpLogins? _logins;
+        private readonly ChildSecret? _childTokens;
+        private readonly Requester _user;
         private readonly string? _authorization;
 
-        public OwnHandler(HttpLogins? logins, Requester user, ServerTls? tls)
+        public OwnHandler(HttpLogins? logins, ChildSecret? childTokens, Requester user, ServerTls? tls)
         {
             _logins = logins;
+            _childTokens = childTokens;
+            _user = user;
             _authorization = logins?.IssueToken(user);
             InnerHandler = HttpClientFactory.CreateHandler(new HttpHandlerOptions
             {
@@ -297,7 +309,9 @@ public sealed class NodeHttp
         {
             if (_authorization is not null)
             {
-                request.Headers.TryAddWithoutValidation("Authorization", _authorization);
+                // Each child has another secret, and the handler outlives the child.
+                var authorization = _childTokens?.IssueToken(_user) ?? _authorization;
+                request.Headers.TryAddWithoutValidation("Authorization", authorization);
             }
 
             return base.SendAsync(request, cancellationToken);

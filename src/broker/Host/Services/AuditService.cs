@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Host.Modules;
 using Milena.Model;
 using Milena.Platform;
 using Milena.Security.Auditing;
@@ -63,6 +64,20 @@ internal sealed class AuditService(
     public string Name => AuditTrail.Writer.Name;
 
     public IReadOnlyList<string> After { get; init; } = [KafkaListenersService.ServiceName];
+
+    /// <summary>Creates the service of a process without a broker, which has no Kafka clients to close.</summary>
+    /// <param name="after">The name of the service that connects the process to its cluster.</param>
+    public static AuditService CreateWithoutListeners(AuditTrail trail, NodeContext node, string after) =>
+        new(
+            trail,
+            () => node.Cluster.ClusterId,
+            () => node.CreateClient(AuditTrail.Writer.Name),
+            closeClientConnections: () => Task.CompletedTask,
+            node.Time,
+            node.Log)
+        {
+            After = [after],
+        };
 
     public Task StartAsync(CancellationToken stopping)
     {

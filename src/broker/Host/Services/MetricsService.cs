@@ -1,3 +1,5 @@
+using Milena.Host.Child;
+using Milena.Host.Configuration;
 using Milena.Host.Metrics;
 using Milena.Host.Modules;
 using Milena.Http;
@@ -10,14 +12,30 @@ namespace Milena.Host.Services;
 /// </summary>
 internal sealed class MetricsService : INodeService
 {
-    private readonly MeterMetrics _meters;
+    private readonly MeterMetrics? _meters;
 
-    public MetricsService(NodeContext node)
+    /// <param name="supervisor">Null unless the node has a child process.</param>
+    public MetricsService(NodeContext node, ChildSupervisor? supervisor)
     {
-        var moduleMeters = node.Configuration.Modules.SelectMany(module => module.Meters);
-        _meters = new MeterMetrics([HttpHost.Meter, .. moduleMeters]);
-        var brokerMetrics = node.Broker?.CreateMetrics(node.Time) ?? [];
-        Page = new MetricsPage([.. brokerMetrics, .. node.All<IMetricsSource>(), _meters, new ProcessMetrics()]);
+        List<IMetricsSource> sources = [.. node.Broker?.CreateMetrics(node.Time) ?? [], .. node.All<IMetricsSource>()];
+
+        // A metric may stand on a page only once. So the meters are the child's, and the process is the parent.
+        if (supervisor is null)
+        {
+            var moduleMeters = node.Configuration.Modules.SelectMany(module => module.Meters);
+            _meters = new MeterMetrics([HttpHost.Meter, .. moduleMeters]);
+            sources.Add(_meters);
+        }
+
+        if (node.Configuration.Part != NodePart.Child)
+        {
+            sources.AddRange(new ProcessMetrics(), new ServiceMetrics(node.Child));
+        }
+
+        Page = new MetricsPage(sources)
+        {
+            ReadChildPageAsync = supervisor is null ? null : supervisor.ReadMetricsAsync,
+        };
     }
 
     public string Name => "metrics";
@@ -28,7 +46,7 @@ internal sealed class MetricsService : INodeService
 
     public Task StopAsync()
     {
-        _meters.Dispose();
+        _meters?.Dispose();
         return Task.CompletedTask;
     }
 }

@@ -33,6 +33,7 @@ internal sealed class TelemetryExport : IDisposable
         var instance = configuration switch
         {
             { Remote: not null } => $"{Environment.MachineName}:{configuration.OpenPorts.First().Address.Port}",
+            { Part: NodePart.Child } => $"{configuration.NodeId}-services",
             { NodeId: < 0 } => $"{configuration.ClusterListen}",
             _ => configuration.NodeId.ToString(CultureInfo.InvariantCulture),
         };

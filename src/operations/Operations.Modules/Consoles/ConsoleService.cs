@@ -47,7 +47,7 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         }
 
         _server = await ConsoleServer.BindAsync(listen, Node.Logs, Node.Http.Security, otherClusters, sso);
-        if (Node.Broker is not null)
+        if (Node.OwnBroker is not null)
         {
             _lagRecorder = new LagRecorder(Node.CreateClient(MetricsClient.Service), Node.Log);
         }
@@ -97,7 +97,7 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         };
 
         // A node without a broker raises no cluster alerts, so its console runs the health checks itself.
-        if (Node.Broker is null || Node.Find<AlertsService>() is not { } alerts)
+        if (Node.OwnBroker is null || Node.Find<AlertsService>() is not { } alerts)
         {
             return clients;
         }

@@ -16,13 +16,16 @@ public sealed class MirrorsModule : NodeModule
 {
     public override void AddTo(NodeContext node)
     {
-        if (node.Broker is not { } broker)
+        if (node.Broker is { } broker)
         {
-            return;
+            node.Add(new MirrorsService(node, broker));
         }
 
-        node.Add(new MirrorsService(node, broker));
-        node.Add(new Lazy<IRegistryMirrors>(() => new SourceRegistries(broker.Metadata, node.Get<SchemasService>())));
+        // The registry in a child process needs these too.
+        if (node.OwnBroker?.Metadata is { } metadata)
+        {
+            node.Add(new Lazy<IRegistryMirrors>(() => new SourceRegistries(metadata, node.Get<SchemasService>())));
+        }
     }
 
     /// <summary>

@@ -3,7 +3,6 @@ using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Host.Modules;
 using Milena.Host.Services;
-using Milena.Metadata.Quorum;
 using Milena.Operations.Diagnostics;
 using Milena.Platform;
 
@@ -16,10 +15,9 @@ namespace Milena.Operations.Modules.Monitoring;
 /// <remarks>
 /// Every node runs the checks, so that all consoles show the same alerts and another node can take over. Only the
 /// quorum's leader sends the cluster's alerts. Each node sends its own alert when the quorum has no leader.
+/// A node without a broker checks only connectors and queries.
 /// </remarks>
-/// <param name="quorum">Null on a node without a broker, which checks only connectors and queries.</param>
-public sealed class AlertsService(
-    AlertSettings settings, NodeContext node, Func<QuorumStatus>? quorum, TimeProvider time, ILogger log)
+public sealed class AlertsService(AlertSettings settings, NodeContext node, TimeProvider time, ILogger log)
     : INodeService, IHealthCheck
 {
     private const int MaxWarnings = 20;
@@ -48,7 +46,7 @@ public sealed class AlertsService(
     {
         get
         {
-            var lacksLeader = quorum is not null && !quorum().HasLeaderContact;
+            var lacksLeader = node.OwnBroker is { HasLeaderContact: false };
             _nodeAlerts.Enter(new Facts { QuorumLeader = lacksLeader ? -1 : null });
             return _nodeAlerts.Present;
         }
@@ -175,7 +173,7 @@ public sealed class AlertsService(
     /// </remarks>
     private async Task<Facts> ReadFactsAsync(CancellationToken cancellation)
     {
-        if (quorum is null)
+        if (node.OwnBroker is null)
         {
             return await ReadWorkFactsAsync(cancellation);
         }

@@ -15,12 +15,18 @@ public sealed class MonitoringModule : NodeModule
 
     public override void AddTo(NodeContext node)
     {
+        var settings = node.Configuration.SettingsOf<AlertSettings>();
+        if (node is { Broker: null, OwnBroker: not null })
+        {
+            AddToChild(node, settings);
+            return;
+        }
+
         var work = node.Add(new WorkService(node));
         node.Add(new WorkMetrics(node.Cluster, work));
-        var settings = node.Configuration.SettingsOf<AlertSettings>();
         if (node.Broker is not { } broker)
         {
-            var workAlerts = node.Add(new AlertsService(settings, node, quorum: null, node.Time, node.Log));
+            var workAlerts = node.Add(new AlertsService(settings, node, node.Time, node.Log));
             node.Add(new AlertMetrics(node.Cluster, workAlerts));
             return;
         }
@@ -35,15 +41,27 @@ public sealed class MonitoringModule : NodeModule
         node.Add(new NodeReporter(
             broker.ReadCredentialStatus, broker.Replicas, () => broker.Quorum, membership, work,
             new NodeEndpoints(node), settings.Limits, usage, broker.DeadLetterFailures, node.Find<SchedulerService>(),
-            new RecentLosses(node.All<LossyLog>, node.Time))
+            new RecentLosses(() => node.All<LossyLog>().Concat(node.Child?.ListLossyLogs() ?? []), node.Time))
         {
             FindSecurityGaps = broker.FindSecurityGaps,
+            Child = node.Child,
         });
-        var alerts = node.Add(new AlertsService(settings, node, () => broker.Quorum, node.Time, node.Log));
+        var alerts = node.Add(new AlertsService(settings, node, node.Time, node.Log));
         if (node.Configuration.HasMetrics)
         {
             AddMetrics(node, broker, alerts);
         }
+    }
+
+    /// <summary>The parent reports and sends the alerts. The child needs them only for its console.</summary>
+    private static void AddToChild(NodeContext node, AlertSettings settings)
+    {
+        if (node.Http.Security?.Audit is { } audit)
+        {
+            node.Add(new LossyLog("services' audit log", () => audit.Dropped));
+        }
+
+        node.Add(new AlertsService(settings with { Webhook = null }, node, node.Time, node.Log));
     }
 
     private static void AddMetrics(NodeContext node, LocalBroker broker, AlertsService alerts)

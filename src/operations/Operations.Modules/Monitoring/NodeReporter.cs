@@ -1,6 +1,7 @@
 using Milena.Broker.Sharing;
 using Milena.Data.Modules;
 using Milena.Host;
+using Milena.Host.Child;
 using Milena.Host.Modules;
 using Milena.Metadata.Quorum;
 using Milena.Model;
@@ -31,6 +32,9 @@ internal sealed class NodeReporter(
     private const int MaxDamageReported = 100;
 
     public required Func<Security.SecurityGaps> FindSecurityGaps { get; init; }
+
+    /// <inheritdoc cref="NodeContext.Child"/>
+    public required ChildServices? Child { get; init; }
 
     public async Task<string> WriteAsync(string name) => name switch
     {
@@ -109,8 +113,12 @@ internal sealed class NodeReporter(
             SecurityGaps = FindSecurityGaps(),
             LostLogEntries = losses.Find(),
             HeldStatement = work.FindHeldStatement(),
+            ChildProcess = Child?.SummarizeFailures() is { } failures ? ToChildProcessFacts(failures) : null,
         };
     }
+
+    private static ChildProcessFacts ToChildProcessFacts(ChildFailureSummary failures) =>
+        new(failures.IsDown, failures.RecentCount, failures.LastReason);
 
     private static ScheduleFacts ToScheduleFacts(ScheduleStatus status) =>
         new(status.Partition.Topic, status.Partition.Partition, status.Pending, status.Overdue, status.Lateness, status.Problem)

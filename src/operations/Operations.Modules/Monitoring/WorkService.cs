@@ -29,7 +29,7 @@ internal sealed class WorkService : INodeService
     public WorkReader Reader => _reader.Value;
 
     /// <inheritdoc cref="NodeReport.HeldStatement"/>
-    public string? FindHeldStatement() => _node.Find<SqlStatements>()?.FindHeld();
+    public string? FindHeldStatement() => _node.ReadNote(SqlModule.HeldStatementNote);
 
     public Task StartAsync(CancellationToken stopping) => Task.CompletedTask;
 
