@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Milena.Client;
 using Milena.Support;
 
@@ -16,7 +17,8 @@ internal static class Isolation
     private const double MaxRatio = 3;
 
     /// <param name="arguments">
-    /// <c>--seconds</c> for all phases together, and <c>--only</c> with the names of loads.
+    /// <c>--seconds</c> for all phases together, <c>--only</c> with the names of loads, and <c>--child true</c> to run
+    /// the services in a child process. That gets a heap of its own of the same size, and is killed in a last phase.
     /// </param>
     /// <returns>Whether each load did work. If the node ends, the run fails.</returns>
     public static async Task<bool> RunAsync(string[] arguments)
@@ -27,8 +29,14 @@ internal static class Isolation
         var postgres = FreePorts.One();
         var connect = FreePorts.One();
         var metrics = FreePorts.One();
+        var hasChild = bool.Parse(options.GetValueOrDefault("--child", "false"));
         using var node = new NodeProcess();
-        node.Variables["DOTNET_GCHeapHardLimit"] = "0x20000000";
+        node.Variables["DOTNET_GCHeapHardLimit"] = hasChild ? "0x40000000" : "0x20000000";
+        if (hasChild)
+        {
+            node.Variables["MILENA_SERVICES_CHILD_PROCESS"] = "true";
+        }
+
         node.Start(
             "--sql-listen", $"127.0.0.1:{sql}", "--postgres-listen", $"127.0.0.1:{postgres}", "--connect-listen",
             $"127.0.0.1:{connect}",
@@ -69,8 +77,15 @@ internal static class Isolation
                 var work = await working;
                 idle ??= p99;
                 hasWorked &= work.All(done => done.Count + done.Refused > 0);
-                Console.WriteLine(
-                    $"{name,-12}{p99[0],9:F1}{p99[0] / idle[0],7:F1}x{p99[1],9:F1}{p99[1] / idle[1],7:F1}x{paused,11:P1}  {string.Join("; ", work)}");
+                Console.WriteLine($"{FormatLatencies(name, p99, idle)}{paused,11:P1}  {string.Join("; ", work)}");
+            }
+
+            if (hasChild)
+            {
+                var measuring = MeasureAsync();
+                KillChild(node);
+                Console.WriteLine(FormatLatencies("kill -9", await measuring, idle!));
+                node.AwaitOutput("The services run again");
             }
         }
         catch
@@ -82,10 +97,22 @@ internal static class Isolation
         }
 
         await client.Producer.SendAsync(PacedProducer.Topic, null, new byte[1]);
-        Console.WriteLine($"The node survived, and takes {node.MemoryBytes >> 20} MiB.");
+        Console.WriteLine($"The node survived, and its broker's process takes {node.MemoryBytes >> 20} MiB.");
         return hasWorked;
     }
 
+    private static string FormatLatencies(string phase, double[] p99, double[] idle) =>
+        $"{phase,-12}{p99[0],9:F1}{p99[0] / idle[0],7:F1}x{p99[1],9:F1}{p99[1] / idle[1],7:F1}x";
+
+    /// <exception cref="InvalidOperationException">A load has ended a child before.</exception>
+    private static void KillChild(NodeProcess node)
+    {
+        var start = Regex.Matches(node.Output, @"start in the child process (\d+)").Single();
+        using var child = Process.GetProcessById(int.Parse(start.Groups[1].Value, CultureInfo.InvariantCulture));
+        child.Kill();
+    }
+
+    /// <summary>Reads the pauses of the broker's process.</summary>
     private static async Task<double> ReadPauseSecondsAsync(HttpClient http, int port)
     {
         var lines = (await http.GetStringAsync($"http://127.0.0.1:{port}/metrics")).Split('\n');
