@@ -135,6 +135,11 @@ internal sealed class ViewBuilder(DefinitionScope scope)
         {
             await scope.Node.CatchUpAsync(scope.Cancellation);
         }
+
+        if (scope.Node.Engine.Catalog.Sources.GetValueOrDefault(create.Name) is { HasAdoptedTopic: true } view)
+        {
+            scope.SendNotice($"The topic {view.Topic} exists already. After a rollback it stays, with these rows.");
+        }
     }
 
     private static void CheckKeepsColumns(PlainView replaced, PlainView view)

@@ -20,7 +20,7 @@ internal sealed class ViewReplacement(DefinitionScope scope, ViewBuilder builder
     public async Task ReplaceAsync(string name, ViewQuery query, Func<string, Task> stage)
     {
         var catalog = scope.Catalog;
-        var removals = Removals.Of([name], catalog);
+        var removals = Removals.Of([name], catalog).ConvertAll(removal => Removals.KeepAdoptedTopic(removal, catalog));
         if (query.Bindings!.Any(binding => removals.Exists(removal => removal.Name == binding.Target)))
         {
             throw SqlError.Of(SqlError.InvalidObjectDefinition, "a view cannot read itself, also not through others");
@@ -46,7 +46,9 @@ internal sealed class ViewReplacement(DefinitionScope scope, ViewBuilder builder
         scope.Draft.Add([.. removals, .. renames]);
         foreach (var rename in renames.Where(rename => catalog.Sources.ContainsKey(rename.NewName)))
         {
-            scope.SendNotice($"The rows of {rename.NewName} move to the topic {rename.Identity}.");
+            var replaced = catalog.Sources[rename.NewName];
+            var kept = replaced.HasAdoptedTopic ? $" The topic {replaced.Topic} stays, with the old rows." : "";
+            scope.SendNotice($"The rows of {rename.NewName} move to the topic {rename.Identity}.{kept}");
         }
     }
 

@@ -17,11 +17,12 @@ internal sealed class DefinitionDialect(ClientSession session)
     private const string PostgresNotice =
         "The table is not a copy: it stays current, also when rows of its source tables change or are deleted. "
             + $"For a copy, {UnsupportedFeatures.CopyAdvice}. This table takes no writes or ALTER, and DROP TABLE "
-            + $"deletes its topic. Its query is in PostgreSQL's dialect. {DialectNotices.HowToGetKsql}";
+            + "deletes its topic, if that is new. Its query is in PostgreSQL's dialect. "
+            + DialectNotices.HowToGetKsql;
 
     private const string ReplacementNotice =
         "The table is in PostgreSQL's dialect, so it was computed again from what its sources hold now. "
-            + "Its earlier topic is deleted after a minute.";
+            + "Its earlier topic is deleted after a minute, if SQL has created it.";
 
     private readonly Engine _engine = session.Node.Engine;
     private readonly SessionNames _names = new(session);

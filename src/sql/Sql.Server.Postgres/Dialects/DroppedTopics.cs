@@ -20,7 +20,7 @@ internal sealed class DroppedTopics(DefinitionScope scope, Catalog catalog)
 
         var isShared = catalog.Sources.Values.Any(other => other.Topic == table.Topic && other.Name != table.Name);
         var isDenied = scope.Session.Rights.Caller?.WouldAllow(Operation.Delete, Resource.Topic(table.Topic)) == false;
-        return removal with { DeletesTopic = !isShared && !isDenied };
+        return removal with { DeletesTopic = removal.DeletesTopic && !isShared && !isDenied };
     }
 
     public void AnnounceDeletion(RemoveRelation removal)

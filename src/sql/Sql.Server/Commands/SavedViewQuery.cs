@@ -32,7 +32,8 @@ internal sealed record SavedViewQuery(
     Guid? TopicId = null,
     bool IsParallel = false,
     long? IdleTimeoutMs = null,
-    bool IsPostgresTable = false)
+    bool IsPostgresTable = false,
+    bool HasAdoptedTopic = false)
 {
     private const string Postgres = "postgres";
 
@@ -52,7 +53,8 @@ internal sealed record SavedViewQuery(
         view.TopicId,
         view.IsParallel,
         (long?)view.IdleTimeout?.TotalMilliseconds,
-        sink.IsPostgresTable);
+        sink.IsPostgresTable,
+        sink.HasAdoptedTopic);
 
     /// <param name="query">The change built from the plan members that all kinds of query share.</param>
     /// <exception cref="LaterVersionException">A newer version of the view planner created the view.</exception>
@@ -85,6 +87,7 @@ internal sealed record SavedViewQuery(
             {
                 IsMaintained = true,
                 IsPostgresTable = IsPostgresTable,
+                HasAdoptedTopic = HasAdoptedTopic,
                 View = IsMaterializedView ? new ViewDefinition(Query) : null,
                 Exact = exactColumns,
             },

@@ -47,7 +47,13 @@ internal static class Removals
         }
     }
 
-    /// <summary>Drops a staged relation. Its transaction has created its topic, so that goes too.</summary>
+    /// <summary>Drops a staged relation, and its topic if the transaction has created that.</summary>
     public static RemoveRelation OfStaged(string name, Catalog catalog) =>
-        RemoveRelation.Of(name, catalog) with { DeletesTopic = catalog.Sources.ContainsKey(name), IsCascaded = true };
+        KeepAdoptedTopic(RemoveRelation.Of(name, catalog), catalog) with { IsCascaded = true };
+
+    /// <summary>Adapts a removal that no DROP has asked for, which may delete only a topic that SQL created.</summary>
+    public static RemoveRelation KeepAdoptedTopic(RemoveRelation removal, Catalog catalog) => removal with
+    {
+        DeletesTopic = removal.DeletesTopic && !catalog.Sources[removal.Name].HasAdoptedTopic,
+    };
 }

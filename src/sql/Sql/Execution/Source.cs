@@ -84,10 +84,14 @@ internal sealed record Source(
     /// </summary>
     public TableDefinition? Definition { get; init; }
 
+    /// <summary>Whether the view planner's query writes to a topic that existed before its statement.</summary>
+    public bool HasAdoptedTopic { get; init; }
+
     /// <summary>Whether DROP on PostgreSQL's port also deletes the topic.</summary>
+    /// <remarks>A materialized view takes even an adopted topic along, or it could not be created again.</remarks>
     public bool IsDroppedWithTopic
     {
-        get => field || View is not null || IsPostgresTable;
+        get => View is not null || (!HasAdoptedTopic && (field || IsPostgresTable));
         init;
     }
 

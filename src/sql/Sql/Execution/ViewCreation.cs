@@ -61,6 +61,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
                 topicSettings);
         }
 
+        sink = sink with { HasAdoptedTopic = !isNewTopic };
         sink.RegisterSchemas(onlyFirst: false);
         return new AddQuery(null, QueryPlanner.SelectStar, sink, CreatesSink: true, OrReplace: false, settings)
         {

@@ -62,6 +62,36 @@ public sealed class DefinitionTests(BrokerFixture broker) : IClassFixture<Broker
 
     [Fact]
     [Trait("Set", "Full")]
+    public async Task A_topic_that_existed_before_its_relation_outlasts_a_rollback_a_replacement_and_drop_table()
+    {
+        string[] existing = ["adopted_by_rollback", "adopted_by_table", "adopted_by_view"];
+        var compacted = new Dictionary<string, string> { ["cleanup.policy"] = "compact" };
+        await Task.WhenAll(existing.Select(topic => broker.Client.Admin.CreateTopicAsync(topic, 1, null, compacted)));
+        await using var sql = await SqlInTest.StartAsync(broker, "adopted_");
+        await using var session = await PostgresSession.OpenAsync(sql.ListenForPostgres());
+        const string Query = "SELECT n, count(*) AS times FROM adopter GROUP BY n";
+
+        await session.RunAsync($"""
+            CREATE TABLE adopter (n int)
+            BEGIN
+            CREATE MATERIALIZED VIEW undone WITH (kafka_topic = 'adopted_by_rollback') AS {Query}
+            CREATE MATERIALIZED VIEW fresh WITH (kafka_topic = 'adopted_by_none') AS {Query}
+            ROLLBACK
+            CREATE TABLE dropped WITH (kafka_topic = 'adopted_by_table', dialect = 'postgres') AS {Query}
+            DROP TABLE dropped
+            CREATE MATERIALIZED VIEW replaced WITH (kafka_topic = 'adopted_by_view') AS {Query}
+            CREATE OR REPLACE MATERIALIZED VIEW replaced AS {Query}
+            """);
+
+        var topics = (await broker.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name);
+        Assert.Equal(existing, topics.Where(name => name.StartsWith("adopted_by_", StringComparison.Ordinal)).Order());
+
+        // The catalog notes a deletion at once, but a replaced view's topic would go only a minute later.
+        Assert.DoesNotContain("adopted_by_view", (await sql.NodeAsync()).Engine.Catalog.MovedTopics.ToList());
+    }
+
+    [Fact]
+    [Trait("Set", "Full")]
     public async Task Renamed_relations_survive_a_restart_a_rebuild_and_a_mirror()
     {
         await using (var first = await SqlInTest.StartAsync(broker, "renamed_"))
