@@ -79,6 +79,36 @@ public sealed class CapturedValueTests
         Assert.Equal(expected, Encodings.Format(guess.GetEncodings()));
     }
 
+    [Theory]
+    [InlineData("milliseconds", 1772359200000, 1772359200000L)]
+    [InlineData("milliseconds", 1772359200000000, null)]
+    [InlineData("milliseconds", 20513, null)]
+    [InlineData("milliseconds", 253402300800000, 253402300800000)]
+    [InlineData("microseconds", 1772359200000000, 1772359200000L)]
+    [InlineData("microseconds", 1772359200000, null)]
+    [InlineData("microseconds", -631152000000, null)]
+    [InlineData("microseconds", 1772359200000000000, null)]
+    [InlineData("microseconds", 20513, null)]
+    [InlineData("microseconds", 2678400000000, 2678400000L)]
+    [InlineData("microseconds", 1000000, 1000L)]
+    [InlineData("nanoseconds", 1772359200000000, null)]
+    public void A_timestamp_in_another_unit_is_rejected(string encoding, long stored, long? expectedMs)
+    {
+        Column[] columns = [new("AFTER", new StructType([("STOPS", new ArrayType(SqlType.Timestamp))]))];
+        var encodings = Encodings.Parse($"after->stops {encoding}", columns);
+        var format = CreateFormat(columns, new SchemaSettings { Encodings = encodings });
+        var record = Encoding.UTF8.GetBytes($$$"""{"after":{"stops":[null,{{{stored}}}]}}""");
+
+        if (expectedMs is null)
+        {
+            Assert.Equal("AFTER->STOPS", Assert.Throws<ChangeException>(() => format.Read(record)).Column);
+            return;
+        }
+
+        var after = (object?[])format.Read(record)[0]!;
+        Assert.Equal([null, expectedMs], (IEnumerable<object?>)after[0]!);
+    }
+
     [Fact]
     public void Encoded_columns_are_written_as_they_are_read()
     {

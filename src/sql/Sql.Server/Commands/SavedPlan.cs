@@ -299,7 +299,8 @@ internal sealed record SavedSchema(
     string? Nulls,
     int? Version = null,
     IReadOnlyDictionary<string, string>? Encodings = null,
-    string? ConnectSchema = null);
+    string? ConnectSchema = null,
+    IReadOnlyList<string>? UncheckedPaths = null);
 
 /// <param name="AdvanceMs">The advance of hopping windows; for other windows, their size.</param>
 internal sealed record SavedWindow(string Kind, long SizeMs, long AdvanceMs, long? RetentionMs, long? GraceMs);
@@ -391,8 +392,14 @@ internal sealed record SavedSource(
 
     private static SavedColumn Of(Column column) => new(column.Name, column.Type.ToString());
 
-    private static SavedSchema Of(SchemaSettings schema) =>
-        new(schema.Id, schema.Name, schema.Nulls, schema.Version, schema.Encodings, schema.ConnectSchema);
+    private static SavedSchema Of(SchemaSettings schema) => new(
+        schema.Id,
+        schema.Name,
+        schema.Nulls,
+        schema.Version,
+        schema.Encodings,
+        schema.ConnectSchema,
+        schema.UncheckedPaths);
 
     private static SchemaSettings ToSchemaSettings(SavedSchema? schema) =>
         new(schema?.Id, schema?.Name, schema?.Nulls)
@@ -400,6 +407,7 @@ internal sealed record SavedSource(
             Version = schema?.Version,
             Encodings = schema?.Encodings,
             ConnectSchema = schema?.ConnectSchema,
+            UncheckedPaths = schema?.UncheckedPaths,
         };
 
     private static Column ToColumn(SavedColumn column) => new(column.Name, ParseType(column.Type));

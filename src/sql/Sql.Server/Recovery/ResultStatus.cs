@@ -59,7 +59,8 @@ internal sealed partial class ResultStatus(
             health.MarkCaughtUp(query);
         }
 
-        var warnings = await FindWarningsAsync(new(rights, writer.Sink.Topic), waitsSince: null, cancellation);
+        var access = new ReadAccess(rights, writer.Sink.Topic) { Sources = [writer.Sink] };
+        var warnings = await FindWarningsAsync(access, waitsSince: null, cancellation);
         return warnings.Text;
     }
 
@@ -75,7 +76,10 @@ internal sealed partial class ResultStatus(
     }
 
     private bool ReadsResults(ReadAccess access) =>
-        FindWriters(access).Count > 0 || FindAbandoned(access.Topics).Any() || FindMisplacedKeys(access).Any();
+        FindWriters(access).Count > 0
+        || FindAbandoned(access.Topics).Any()
+        || FindMisplacedKeys(access).Any()
+        || GuessedEncodings.Find(access.Sources, catalog).Any();
 
     private IEnumerable<(Source Read, string Problem)> FindMisplacedKeys(ReadAccess access) =>
         from writer in catalog.Queries
@@ -112,6 +116,11 @@ internal sealed partial class ResultStatus(
         foreach (var (read, problem) in FindMisplacedKeys(access))
         {
             warnings.AddMisplacedKeys(read, problem);
+        }
+
+        foreach (var (read, guessing) in GuessedEncodings.Find(access.Sources, catalog))
+        {
+            warnings.AddGuessedEncodings(read, guessing);
         }
 
         return warnings;

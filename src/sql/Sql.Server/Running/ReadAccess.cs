@@ -18,6 +18,9 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
 
     public ImmutableArray<string> Topics => _topics;
 
+    /// <summary>The streams, tables and views through which the statement reads <see cref="Topics"/>.</summary>
+    public ImmutableArray<Source> Sources { get; set; } = [];
+
     public UserPermissions Rights => rights;
 
     /// <summary>
@@ -42,6 +45,8 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
             rights.Require(Operation.Read, source);
             _topics = _topics.Add(source.Topic);
         }
+
+        Sources = Sources.Add(source);
     }
 
     /// <exception cref="RejectedException">The user may no longer read one of the topics.</exception>

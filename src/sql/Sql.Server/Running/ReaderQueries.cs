@@ -118,7 +118,10 @@ internal sealed class ReaderQueries(
 
             var columns = push.Columns.Select(column => new ResultColumn(column.Name, column.Type));
             var rows = StreamRowsAsync(plan, rights, drops, () => run.Context, follow);
-            var access = new ReadAccess(rights, plan.Sources.Select(source => source.Topic));
+            var access = new ReadAccess(rights, plan.Sources.Select(source => source.Topic))
+            {
+                Sources = [.. plan.Sources],
+            };
             return new RowStream(id, [.. columns], IsPushQuery: true, select.Query.Limit, rows, drops.Counter, access);
         }
         catch (StreamsException e)

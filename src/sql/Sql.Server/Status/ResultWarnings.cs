@@ -13,11 +13,20 @@ internal sealed class ResultWarnings(UserPermissions rights)
     private const string Hint = "In psql, SELECT * FROM milena_queries says more.";
 
     private readonly List<string> _sentences = [];
+
+    /// <summary>The sentences about streams and tables, of which milena_queries says nothing.</summary>
+    private readonly List<string> _sourceSentences = [];
     private readonly HashSet<string> _kinds = [];
 
     /// <summary>Null if there is nothing to warn of.</summary>
-    public string? Text =>
-        _sentences.Count == 0 ? null : string.Join(' ', _sentences.Append(Hint));
+    public string? Text
+    {
+        get
+        {
+            var hints = _sentences.Count == 0 ? [] : new[] { Hint };
+            return _kinds.Count == 0 ? null : string.Join(' ', [.. _sentences, .. hints, .. _sourceSentences]);
+        }
+    }
 
     /// <summary>Whether both warn of the same problems, though perhaps with other counts.</summary>
     public bool HasSameKinds(ResultWarnings other) => _kinds.SetEquals(other._kinds);
@@ -37,6 +46,17 @@ internal sealed class ResultWarnings(UserPermissions rights)
         $"{read.Name} cut",
         $"The rows of {read.Name} may show half of an update: {NameQuery(query.Sink.Topic != read.Topic)} reads too "
             + "few partitions to commit the offsets of so many others.");
+
+    public void AddGuessedEncodings(Source read, Source guessing)
+    {
+        var guess = rights.MaySee(guessing.Topic)
+            ? $"{guessing.Name} guesses the scale or unit of {string.Join(", ", GuessedEncodings.ListPaths(guessing))}"
+            : "one of its sources guesses a scale or unit";
+        AddOnceForSource(
+            $"{read.Name} guessed",
+            $"The values of {read.Name} may be wrong: {guess}, and would not notice a change in the database. "
+                + "Use FORMAT='CDC', or confirm the guess with VALUE_ENCODINGS or KEY_ENCODINGS.");
+    }
 
     public void AddCondition(Source read, QueryCondition condition)
     {
@@ -86,6 +106,14 @@ internal sealed class ResultWarnings(UserPermissions rights)
         if (_kinds.Add(kind))
         {
             _sentences.Add(sentence);
+        }
+    }
+
+    private void AddOnceForSource(string kind, string sentence)
+    {
+        if (_kinds.Add(kind))
+        {
+            _sourceSentences.Add(sentence);
         }
     }
 }

@@ -11,6 +11,7 @@ namespace Milena.Sql.Execution;
 /// <param name="replaced">The source that it replaces; null for none. Its columns keep their encodings.</param>
 internal sealed class SourceEncodings(Source source, Source? replaced, SourceProperties properties, IStreamHost host)
 {
+    private const string ValueProperty = "VALUE_ENCODINGS";
     private const string CapturedTableHint = "FORMAT='CDC' reads a captured table without guesses.";
 
     private readonly Lazy<TopicSample> _sample = new(() => host.SampleTopic(source.Topic));
@@ -20,9 +21,14 @@ internal sealed class SourceEncodings(Source source, Source? replaced, SourcePro
     public string? Warning => _warnings.Count == 0 ? null : string.Join('\n', _warnings);
 
     /// <summary>Whether the topic is named PREFIX.SCHEMA.TABLE, or the columns are those of a change.</summary>
-    private bool LooksCaptured =>
-        source.Topic.Count(letter => letter == '.') >= 2
-        || source.Values.Any(column => column is { Name: "AFTER" or "after", Type: StructType });
+    private bool LooksCaptured => source.Topic.Count(letter => letter == '.') >= 2 || HasChangeColumns;
+
+    private bool HasChangeColumns =>
+        source.Values.Any(column => column is { Name: "AFTER" or "after", Type: StructType });
+
+    /// <summary>Whether more than the topic's name points to a CDC source, whose keys are objects.</summary>
+    private bool HasCapturedRecords =>
+        HasChangeColumns || _sample.Value.Records.Any(record => record.Key is [(byte)'{', ..]);
 
     /// <exception cref="SqlException">The statement names an encoding that its column cannot have.</exception>
     public Source Apply()
@@ -31,14 +37,35 @@ internal sealed class SourceEncodings(Source source, Source? replaced, SourcePro
             "KEY_ENCODINGS", source.KeyFormat, source.Keys, record => record.Key,
             columns => (source with { Keys = columns }).CreateKeyFormat());
         var value = new RecordPart(
-            "VALUE_ENCODINGS", source.ValueFormat, source.Values, record => record.Value,
+            ValueProperty, source.ValueFormat, source.Values, record => record.Value,
             columns => (source with { Values = columns }).CreateValueFormat());
-        var keyEncodings = ChooseEncodings(key, replaced?.KeySchema.Encodings);
-        var valueEncodings = ChooseEncodings(value, replaced?.ValueSchema.Encodings);
         return source with
         {
-            KeySchema = source.KeySchema with { Encodings = keyEncodings.Count > 0 ? keyEncodings : null },
-            ValueSchema = source.ValueSchema with { Encodings = valueEncodings.Count > 0 ? valueEncodings : null },
+            KeySchema = AddEncodings(source.KeySchema, key, replaced?.KeySchema),
+            ValueSchema = AddEncodings(source.ValueSchema, value, replaced?.ValueSchema),
+        };
+    }
+
+    private SchemaSettings AddEncodings(SchemaSettings settings, RecordPart part, SchemaSettings? earlier)
+    {
+        var encodings = ChooseEncodings(part, earlier?.Encodings);
+        if (encodings.Count == 0)
+        {
+            return settings;
+        }
+
+        var named = properties.Given.ContainsKey(part.Property)
+            ? encodings.Keys
+            : earlier?.Encodings?.Keys.Except(earlier.UncheckedPaths ?? []);
+        var uncheckedPaths = Encodings.ListLeaves(part.Columns)
+            .Where(leaf => leaf.Type != SqlType.Timestamp && encodings.ContainsKey(leaf.Name))
+            .Select(leaf => leaf.Name)
+            .Except(named ?? [])
+            .ToList();
+        return settings with
+        {
+            Encodings = encodings,
+            UncheckedPaths = uncheckedPaths.Count > 0 ? uncheckedPaths : null,
         };
     }
 
@@ -76,7 +103,10 @@ internal sealed class SourceEncodings(Source source, Source? replaced, SourcePro
         var failure = LearnFromSample(guess, part);
         WarnOfUndecidedTimes([.. guess.UndecidedTimes.Except(kept.Keys)], part, failure);
         WarnOfMixedColumns([.. guess.MixedPaths]);
-        var guessed = guess.GetEncodings().ExceptBy(kept.Keys, entry => entry.Key).ToDictionary();
+        var guessed = guess.GetEncodings()
+            .UnionBy(ListMilliseconds(guess, part), entry => entry.Key)
+            .ExceptBy(kept.Keys, entry => entry.Key)
+            .ToDictionary();
         if (guessed.Count == 0)
         {
             return kept;
@@ -94,9 +124,23 @@ internal sealed class SourceEncodings(Source source, Source? replaced, SourcePro
 
         _warnings.Add(
             $"The records of {source.Topic} do not state units and scales, so {source.Name} assumes {property}. "
-                + "Values are wrong if the database has another scale, or changes a scale or precision later. "
                 + CapturedTableHint);
         return encodings;
+    }
+
+    /// <summary>Names the default unit of captured timestamps too, so that a later change of it is not missed.</summary>
+    /// <remarks>Keys are left out: with encodings, joins and aggregates would repartition them.</remarks>
+    private IEnumerable<KeyValuePair<string, string>> ListMilliseconds(EncodingGuess guess, RecordPart part)
+    {
+        if (part.Property != ValueProperty || guess.HasSeenSchema || host.HasNodesWithoutEncodings)
+        {
+            return [];
+        }
+
+        var times = guess.Candidates.Where(leaf => leaf.Type == SqlType.Timestamp).Select(leaf => leaf.Name);
+        return HasCapturedRecords
+            ? times.Except(guess.UndecidedTimes).Select(path => KeyValuePair.Create(path, Encodings.Milliseconds))
+            : [];
     }
 
     /// <returns>Why records could not be read; null if nothing failed.</returns>

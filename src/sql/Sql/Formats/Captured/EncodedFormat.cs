@@ -8,6 +8,7 @@ internal sealed class EncodedFormat : RowFormat
     private static readonly ReadRules Rules = new(IsKey: false);
 
     private readonly RowFormat _stored;
+    private readonly Action<object>? _checkUnits;
     private readonly Func<object, object?> _decode;
     private readonly Func<object, object?> _encode;
 
@@ -20,6 +21,7 @@ internal sealed class EncodedFormat : RowFormat
     {
         var logicalColumns = Encodings.ReplaceLeafTypes(columns, FindLogicalType);
         _stored = createFormat(Encodings.ReplaceLeafTypes(logicalColumns, leaf => GetStoredType(leaf.Type)));
+        _checkUnits = TimestampCheck.Create(logicalColumns);
         _decode = Conversion.Find(ToStruct(logicalColumns), ToStruct(columns), Rules);
         _encode = Conversion.Find(ToStruct(columns), ToStruct(logicalColumns), Rules);
 
@@ -34,7 +36,12 @@ internal sealed class EncodedFormat : RowFormat
     public override void Write(object?[] value, IBufferWriter<byte> destination) =>
         _stored.Write((object?[])_encode(value)!, destination);
 
-    public override object?[] Read(ReadOnlySpan<byte> bytes) => (object?[])_decode(_stored.Read(bytes))!;
+    public override object?[] Read(ReadOnlySpan<byte> bytes)
+    {
+        var stored = _stored.Read(bytes);
+        _checkUnits?.Invoke(stored);
+        return (object?[])_decode(stored)!;
+    }
 
     private static SqlType GetStoredType(SqlType type) => type switch
     {

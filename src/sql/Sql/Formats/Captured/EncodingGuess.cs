@@ -15,11 +15,6 @@ internal sealed class EncodingGuess
     /// <summary>The vote for reading a column as its format does by itself.</summary>
     private const string Plain = "";
 
-    // The distances from 1970, in microseconds, at which a timestamp votes: about 10 to 230 years. In any other of the
-    // three units, such a number is within three months of 1970, or beyond the year 11,000.
-    private const double MinMicros = 3e14;
-    private const double MaxMicros = 7.3e15;
-
     private readonly bool _isJson;
     private readonly IReadOnlyList<Column> _columns;
     private readonly Dictionary<string, Dictionary<string, int>> _votesByPath = [];
@@ -36,6 +31,9 @@ internal sealed class EncodingGuess
 
     /// <summary>The columns and fields whose types have encodings in this format.</summary>
     public IReadOnlyList<Column> Candidates { get; } = [];
+
+    /// <summary>Whether a record of the sample has a schema that states its encodings.</summary>
+    public bool HasSeenSchema { get; private set; }
 
     /// <summary>The paths of the times for which no value has voted.</summary>
     public IEnumerable<string> UndecidedTimes => Candidates
@@ -62,7 +60,7 @@ internal sealed class EncodingGuess
         {
             if (format is JsonFormat { ReadsPayloads: true } && JsonWithSchema.MayMatch(bytes))
             {
-                // The record's own schema has the encodings.
+                HasSeenSchema = true;
                 foreach (var leaf in Candidates)
                 {
                     AddVote(leaf.Name, Plain);
@@ -105,7 +103,7 @@ internal sealed class EncodingGuess
             return IsoTimes.IsUnambiguous(text) ? Plain : null;
         }
 
-        return type == SqlType.Time ? FindTimeVote(number) : FindTimestampVote(Math.Abs(number));
+        return type == SqlType.Time ? FindTimeVote(number) : FindTimestampVote(number);
     }
 
     /// <summary>A number such as 1234 is Base64 too.</summary>
@@ -129,11 +127,11 @@ internal sealed class EncodingGuess
         _ => null,
     };
 
-    private static string? FindTimestampVote(double distance) => distance switch
+    private static string? FindTimestampVote(double number) => TimestampCheck.FindUnit(number) switch
     {
-        >= MinMicros / 1000 and <= MaxMicros / 1000 => Plain,
-        >= MinMicros and <= MaxMicros => Encodings.Microseconds,
-        >= MinMicros * 1000 and <= MaxMicros * 1000 => Encodings.Nanoseconds,
+        TimeCount.Millisecond => Plain,
+        TimeCount.Microsecond => Encodings.Microseconds,
+        TimeCount.Nanosecond => Encodings.Nanoseconds,
         _ => null,
     };
 

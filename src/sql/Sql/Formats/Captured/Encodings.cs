@@ -10,6 +10,7 @@ namespace Milena.Sql.Formats;
 /// <remarks>Encodings are kept by path, such as <c>AFTER->FARE</c>. A path passes through arrays and maps.</remarks>
 internal static partial class Encodings
 {
+    public const string Milliseconds = "milliseconds";
     public const string Microseconds = "microseconds";
     public const string Nanoseconds = "nanoseconds";
 
@@ -35,8 +36,9 @@ internal static partial class Encodings
             if (leaf is null || FindLogicalType(encoding, leaf.Type) is null)
             {
                 throw new SqlException(
-                    $"'{entry}' is no encoding of a column. Name a TIME or TIMESTAMP followed by {Microseconds} or "
-                        + $"{Nanoseconds}, or a number followed by base64 and its scale, as in 'fare base64(2)'.");
+                    $"'{entry}' is no encoding of a column. Name a TIME or TIMESTAMP followed by {Milliseconds}, "
+                        + $"{Microseconds} or {Nanoseconds}, or a number followed by base64 and its scale, as in "
+                        + "'fare base64(2)'.");
             }
 
             encodings[leaf.Name] = encoding;
@@ -49,6 +51,11 @@ internal static partial class Encodings
     public static SqlType? FindLogicalType(string encoding, SqlType type)
     {
         var isTime = type == SqlType.Timestamp || type == SqlType.Time;
+        if (isTime && encoding == Milliseconds)
+        {
+            return type;
+        }
+
         if (isTime && encoding is Microseconds or Nanoseconds)
         {
             var unit = encoding == Microseconds ? TimeCount.Microsecond : TimeCount.Nanosecond;

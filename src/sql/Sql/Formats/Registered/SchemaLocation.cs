@@ -20,6 +20,11 @@ internal sealed record SchemaSettings(int? Id = null, string? Name = null, strin
     public IReadOnlyDictionary<string, string>? Encodings { get; init; }
 
     /// <summary>
+    /// The paths of the encodings that were guessed, and whose change no record would show; null for none.
+    /// </summary>
+    public IReadOnlyList<string>? UncheckedPaths { get; init; }
+
+    /// <summary>
     /// For the keys of a captured table: their schema when it was created, as a <see cref="ConnectJsonSchema"/>.
     /// </summary>
     public string? ConnectSchema { get; init; }
