@@ -45,6 +45,9 @@ internal sealed partial class ClusterLink(
     /// a refresh does not recreate it after a deletion. <see cref="GetTopicAsync"/> sets the flag again.
     /// </summary>
     private readonly ConcurrentDictionary<string, bool> _autoCreateByTopic = new();
+
+    /// <summary>The ids of the topics whose deletion is no reason for a warning.</summary>
+    private readonly ConcurrentDictionary<string, Guid> _expectedDeletions = new();
     private readonly Dictionary<(int Broker, ConnectionUse Use, int Lane), Task<IBrokerConnection>> _connections = [];
 
     /// <summary>
@@ -153,6 +156,16 @@ internal sealed partial class ClusterLink(
         foreach (var topic in topics)
         {
             _autoCreateByTopic.TryAdd(topic, true);
+        }
+    }
+
+    /// <summary>Notes that the application is done with a topic, which is about to be deleted.</summary>
+    /// <remarks>The topic stays tracked: a consumer that is still closing must not create it again.</remarks>
+    public void ExpectDeletion(string topic)
+    {
+        if (View.Topics.TryGetValue(topic, out var known))
+        {
+            _expectedDeletions[topic] = known.Id;
         }
     }
 
@@ -451,7 +464,7 @@ internal sealed partial class ClusterLink(
 
         foreach (var (topic, problem) in view.Problems)
         {
-            if (View.Topics.ContainsKey(topic))
+            if (View.Topics.TryGetValue(topic, out var known) && !_expectedDeletions.TryRemove(new(topic, known.Id)))
             {
                 Missing(_logger, topic, problem);
             }

@@ -35,6 +35,12 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     {
         if (_hasCaughtUp)
         {
+            // Another node may delete them before this one does.
+            foreach (var topic in topics)
+            {
+                client.Cluster.ExpectDeletion(topic);
+            }
+
             TrackDeletion(DeleteGroupAndTopicsAsync(group, topics));
         }
         else
@@ -49,6 +55,7 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     /// </summary>
     public void RememberDroppedTopic(string topic, Guid id)
     {
+        client.Cluster.ExpectDeletion(topic);
         if (!_hasCaughtUp)
         {
             _droppedTopics[topic] = id;
@@ -85,6 +92,8 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         {
             return;
         }
+
+        client.Cluster.ExpectDeletion(topic);
 
         // Delete the schemas first: as long as the topic exists, the next start knows that the deletion is unfinished.
         foreach (var subject in new[] { $"{topic}-key", $"{topic}-value" })
@@ -168,6 +177,8 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
 
             foreach (var topic in topics)
             {
+                client.Cluster.ExpectDeletion(topic);
+
                 // Deleting by name is safe: the name contains the group's name, which no other query has.
                 await DeleteIgnoringUnknownTopicAsync(() => client.Admin.DeleteTopicAsync(topic, _stopping.Token));
             }

@@ -5,6 +5,7 @@ using Milena.Schemas;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Running;
+using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
@@ -34,6 +35,34 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
             async () => [.. await ListQueryGroupsAsync(sql, Service), .. await ListInternalTopicsAsync(sql, Service)]);
         // The results stay.
         await sql.WhenRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");
+    }
+
+    [Fact]
+    public async Task Only_a_topic_that_sql_has_not_deleted_is_logged_as_missing()
+    {
+        const string Service = "logged_";
+        using var logs = new CapturedLogs();
+        await using var sql = await SqlInTest.StartAsync(
+            broker, Service, transport: new WatchedTransport(), clientOptions: new ClientOptions { Logs = logs });
+        await sql.RunAsync(CreateCountingScript(Service) + "INSERT INTO parts VALUES ('RED');");
+        await sql.WhenCommittedAsync();
+        var input = (await sql.NodeAsync()).Engine.Find("PARTS").Topic;
+
+        await sql.RunAsync("DROP TABLE counts DELETE TOPIC;");
+        await WhenGoneAsync(sql, () => ListInternalTopicsAsync(sql, Service));
+        await broker.Client.Admin.DeleteTopicAsync(input);
+        await sql.WhenAsync(RefreshTopicsAsync, topics => !topics.Contains(input));
+
+        var missing = logs.Messages.Where(message => message.Contains("no longer known", StringComparison.Ordinal));
+        Assert.Contains(input, Assert.Single(missing), StringComparison.Ordinal);
+
+        async Task<List<string>> RefreshTopicsAsync()
+        {
+            // The first call may join a refresh that began before the deletion.
+            await sql.Client.Cluster.RefreshAsync(Wait.Token());
+            await sql.Client.Cluster.RefreshAsync(Wait.Token());
+            return [.. sql.Client.Cluster.View.Topics.Keys];
+        }
     }
 
     [Fact]

@@ -50,19 +50,21 @@ internal sealed partial class SqlInTest : IAsyncDisposable
     /// <param name="service">The service ID. Servers with the same ID share their statements.</param>
     /// <param name="transport">The transport to the broker, or null for an in-process connection.</param>
     /// <param name="onLookUp">Called before the server reads a schema.</param>
+    /// <param name="clientOptions">The options of the client that uses <paramref name="transport"/>.</param>
     public static async Task<SqlInTest> StartAsync(
         BrokerFixture broker,
         string service,
         SqlOptions? options = null,
         ITransport? transport = null,
         Action? onLookUp = null,
-        ILoggerFactory? logs = null)
+        ILoggerFactory? logs = null,
+        ClientOptions? clientOptions = null)
     {
         var server = await SqlServer.BindAsync(
             new IPEndPoint(IPAddress.Loopback, 0), (options ?? Defaults) with { ServiceId = service }, logs);
         var client = transport is null
             ? broker.CreateClient()
-            : MilenaClient.Connect(transport, broker.BootstrapServers);
+            : MilenaClient.Connect(transport, broker.BootstrapServers, clientOptions);
         var sql = new SqlInTest(broker, client, server);
         sql._schemas.Open(sql.Client);
         server.AcceptPostgresOverHttp();
