@@ -27,7 +27,8 @@ internal sealed class Grouping
         IEnumerable<Expression> outputs,
         Query query,
         FunctionCatalog functions,
-        Run run)
+        Run run,
+        EqualValues equalValues)
     {
         _input = input;
         _functions = functions;
@@ -37,13 +38,19 @@ internal sealed class Grouping
             TimeWindows.CheckSize(Window);
         }
 
-        Groups = groups;
-        CompiledGroups = new(input, rows => [.. groups.Select(functions.CreateCompiler(rows).Compile)]);
+        CompiledGroups = CompileGroups(groups);
+        Groups = [.. groups.Zip(CompiledGroups.Value, (group, compiled) => equalValues.Unify(group, compiled.Type))];
+        if (!Groups.SequenceEqual(groups, ReferenceEqualityComparer.Instance))
+        {
+            CompiledGroups = CompileGroups(Groups);
+        }
+
         _groupTexts = [.. groups.Select(input.GetCanonicalText)];
         Sets = query.GroupingSets?.Select(ToMembershipFlags).ToArray();
         var aggregates = outputs.SelectMany(expression => expression.All).Where(functions.IsAggregate);
-        Calls = [.. aggregates.Cast<Call>().DistinctBy(input.GetCanonicalText)];
-        _callTexts = [.. Calls.Select(input.GetCanonicalText)];
+        var calls = aggregates.Cast<Call>().DistinctBy(input.GetCanonicalText).ToList();
+        _callTexts = [.. calls.Select(input.GetCanonicalText)];
+        Calls = calls.ConvertAll(call => call.IsDistinct ? UnifyArguments(call, equalValues) : call);
         CompiledCalls = new(input, rows => [.. Calls.Select(call => Aggregation.Of(call, rows, functions, run))]);
         var setOrWindowColumn = functions.Dialect.Rules.HasStandardGroups ? SetColumn : "WINDOWSTART";
         Scope = new Scope(
@@ -118,6 +125,16 @@ internal sealed class Grouping
         var callIndex = _callTexts.IndexOf(text);
         return callIndex < 0 ? null : Scope.Columns[Groups.Count + callIndex].ToReference();
     }
+
+    private Compilation<Compiled[]> CompileGroups(IReadOnlyList<Expression> groups) =>
+        new(_input, rows => [.. groups.Select(_functions.CreateCompiler(rows).Compile)]);
+
+    /// <remarks>With DISTINCT, ORDER BY must repeat arguments, so it changes with them.</remarks>
+    private Call UnifyArguments(Call call, EqualValues equalValues) => call with
+    {
+        Arguments = [.. call.Arguments.Select(argument => equalValues.Unify(argument, _input))],
+        OrderBy = [.. call.OrderBy.Select(order => order with { Value = equalValues.Unify(order.Value, _input) })],
+    };
 
     /// <summary>Compares by text, because an expression can occur several times in GROUP BY.</summary>
     private bool[] ToMembershipFlags(IReadOnlyList<int> set) =>

@@ -26,7 +26,8 @@ internal static class SetOperation
     public static Relation PlanOperand(SetOperand operand, IReadOnlyList<ScopeColumn> columns, RelationPlanner planner)
     {
         var rows = planner.Plan(operand.Rows);
-        if (operand.Rows.Selectable.Select(column => column.Type).SequenceEqual(columns.Select(column => column.Type)))
+        var types = operand.Rows.Selectable.Select(column => column.Type);
+        if (!operand.UnifiesValues && types.SequenceEqual(columns.Select(column => column.Type)))
         {
             return rows;
         }
