@@ -14,6 +14,7 @@ internal sealed partial class ResultStatus(
     SharedCatalog catalog,
     IReadOnlyDictionary<string, PersistentQuery> running,
     QueryHealth health,
+    ExpiredRows expiredRows,
     TimeSpan checkTimeout,
     ILogger logger)
 {
@@ -144,6 +145,11 @@ internal sealed partial class ResultStatus(
             if (LacksNeededOffsets(condition, chain))
             {
                 warnings.AddIncompleteCut(writer.Sink, query);
+            }
+
+            if (query.View is not null && await expiredRows.FindTableAsync(query, cancellation) is { } table)
+            {
+                warnings.AddExpiredRows(writer.Sink, table);
             }
         }
 

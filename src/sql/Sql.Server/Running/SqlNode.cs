@@ -133,7 +133,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Notices = new FailureNotices(_catalog, _host.Queries, Peers, Lags, _logger);
         var trackers = new QueryTrackers(client, options, _catalog, _logger, _stopping.Token);
         _health = new QueryHealth(_host.Queries, trackers, Notices, options);
-        _results = new ResultStatus(_catalog, _host.Queries, _health, options.ResponseTimeout, _logger);
+        var expiredRows = new ExpiredRows(client.Admin, _stopping.Token);
+        _results = new ResultStatus(_catalog, _host.Queries, _health, expiredRows, options.ResponseTimeout, _logger);
         _statusLoops = Task.WhenAll(trackers.Start(), Notices.Start(_stopping.Token));
         _queries = new QueryView(
             address, _host, Readers, () => Engine.Catalog, Peers, client.Admin, options.FindCoordinatorProblem);

@@ -17,9 +17,8 @@ internal static class TableRetention
     public static async Task<string?> AddWarningsAsync(
         string? warnings, AdminClient admin, Change change, CancellationToken cancellation)
     {
-        // Windows are meant to expire, and so are the rows of a view with retention_ms.
         var tables = ListSources(change)
-            .Where(source => source is { IsTable: true, Window: null, IsMaintained: false })
+            .Where(AppliesTo)
             .DistinctBy(table => table.Topic)
             .ToDictionary(table => ConfigResource.Topic(table.Topic));
         if (tables.Count == 0)
@@ -32,16 +31,11 @@ internal static class TableRetention
         return lines.Count == 0 ? null : string.Join('\n', lines);
     }
 
-    private static IEnumerable<Source> ListSources(Change change) => change switch
-    {
-        // A captured table has a warning of its own, because its statement tries to compact the topic.
-        AddSource { Source.IsCaptured: false } add => [add.Source],
-        AddQuery { PlannedView: { } planned } => planned.View.Sources,
-        AddQuery { Planned: { } planned } => planned.From.Sources,
-        _ => [],
-    };
+    /// <summary>Windows are meant to expire, and so are the rows of a view with retention_ms.</summary>
+    public static bool AppliesTo(Source source) => source is { IsTable: true, Window: null, IsMaintained: false };
 
-    private static async Task<IEnumerable<ConfigResource>> FindExpiringTopicsAsync(
+    /// <returns>Those of the topics that are known to delete records by their age or size.</returns>
+    public static async Task<IEnumerable<ConfigResource>> FindExpiringTopicsAsync(
         AdminClient admin, List<ConfigResource> topics, CancellationToken cancellation)
     {
         try
@@ -52,10 +46,19 @@ internal static class TableRetention
         }
         catch (ClientException)
         {
-            // The statement is applied already, so it must not be reported as failed.
+            // A warning is not worth failing its statement, which may be applied already.
             return [];
         }
     }
+
+    private static IEnumerable<Source> ListSources(Change change) => change switch
+    {
+        // A captured table has a warning of its own, because its statement tries to compact the topic.
+        AddSource { Source.IsCaptured: false } add => [add.Source],
+        AddQuery { PlannedView: { } planned } => planned.View.Sources,
+        AddQuery { Planned: { } planned } => planned.From.Sources,
+        _ => [],
+    };
 
     private static bool DeletesRecords(Func<string, string?> getSetting) =>
         getSetting(Policy)?.Contains("delete", StringComparison.OrdinalIgnoreCase) == true

@@ -58,6 +58,15 @@ internal sealed class ResultWarnings(UserPermissions rights)
                 + "Use FORMAT='CDC', or confirm the guess with VALUE_ENCODINGS or KEY_ENCODINGS.");
     }
 
+    public void AddExpiredRows(Source read, Source table)
+    {
+        var name = rights.MaySee(table.Topic) ? $"the table {table.Name}" : "a table that feeds it";
+        AddOnceForSource(
+            $"{read.Name} expired",
+            $"The rows of {read.Name} may differ from its query's result: retention has deleted records of {name}, "
+                + "and a view keeps the rows that it has read. A table's topic needs cleanup.policy=compact.");
+    }
+
     public void AddCondition(Source read, QueryCondition condition)
     {
         var (query, staleness, drops, hasLeftoverRows) = condition;

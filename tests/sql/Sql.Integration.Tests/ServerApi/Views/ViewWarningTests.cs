@@ -230,6 +230,18 @@ public sealed class ViewWarningTests(BrokerFixture broker) : IClassFixture<Broke
         Assert.Contains("may show half of an update", await RefreshAsync(sql, "rejoined"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_view_warns_if_its_table_has_lost_records_to_retention()
+    {
+        await broker.Client.Admin.CreateTopicAsync("expired", partitions: 2);
+        await SendAsync("expired", partition: 0, """{"n":1}""");
+        await broker.Client.Admin.DeleteRecordsAsync(new TopicPartition("expired", 0), before: 1);
+        await using var sql = await SqlInTest.StartAsync(broker, "expired_");
+        await CreateTotalAsync(sql, "TABLE", "expired");
+
+        await WhenWarnedAsync(sql, "total", "retention has deleted records of the table NUMBERS");
+    }
+
     [SkippableFact]
     public async Task Other_nodes_hear_of_a_failure_at_once()
     {
