@@ -12,7 +12,7 @@ internal sealed record ExistingTopic(
     private static readonly string[] SettingNames =
     [
         RestoreSettings.MaxMessageBytes, KeyIndexes.Setting, Standby.Setting, LogHistory.IdSetting, TopicForks.Setting,
-        KeyPartitioner.Setting,
+        KeyPartitioner.Setting, ExpiredRecords.Policy, ExpiredRecords.Retention,
     ];
 
     public SiteRole Role => Standby.Parse(FindSetting(Standby.Setting)).Role;
