@@ -98,13 +98,15 @@ public sealed class ViewWarningTests(BrokerFixture broker) : IClassFixture<Broke
         await using var psql = await PsqlSession.OpenAsync(sql);
         using var client = new SqlClient(sql.Address.AbsoluteUri);
         await using var running = await client.OpenQueryAsync("SELECT * FROM total EMIT CHANGES;");
+        var warnings = new Recorded<string>();
+        running.Warned += warnings.Add;
         using var ending = new CancellationTokenSource();
         var following = running.ToListAsync(ending.Token).AsTask();
 
         await SendAsync("faces", partition: 1, Unreadable);
         await RefreshAsync(sql, "total");
 
-        await Wait.UntilAsync(() => running.Warning?.Contains(Dropped, StringComparison.Ordinal) == true);
+        await warnings.FirstAsync(warning => warning.Contains(Dropped, StringComparison.Ordinal));
         await ending.CancelAsync();
         await ((Task)following).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);

@@ -77,7 +77,8 @@ public sealed class AtomicCommitTests(WritesInTest servers)
         await using var restarted = await SqlInTest.StartAsync(servers.Broker, "killed", options);
 
         // Fencing leaves the state Empty, and a timeout would leave CompleteAbort.
-        await Wait.UntilAsync(
+        await Wait.WhenAsync(
+            servers.Broker.NextChange,
             () => servers.Client.Admin.DescribeTransactionsAsync([open.TransactionalId]),
             found => found[open.TransactionalId].State == "Empty");
         await using var session = await TestSession.OpenAsync(restarted.ListenForPostgres());
@@ -134,6 +135,8 @@ public sealed class AtomicCommitTests(WritesInTest servers)
         await SendOldRowAsync();
         await servers.Client.Admin.AlterConfigsAsync(
             ConfigResource.Topic("aged"), [ConfigChange.Set("message.timestamp.before.max.ms", "3600000")]);
+
+        // Nothing announces when a log has taken its new settings.
         await Wait.UntilAsync(async () => await Record.ExceptionAsync(SendOldRowAsync) is ClientException);
         await using var session = await TestSession.OpenAsync(servers.FirstPort);
 

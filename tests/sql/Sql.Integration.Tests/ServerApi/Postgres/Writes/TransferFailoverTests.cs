@@ -55,7 +55,8 @@ public sealed class TransferFailoverTests(ITestOutputHelper output)
         await stopping.CancelAsync();
         await clients.InTime();
         await using var client = cluster[1].CreateClient();
-        await Wait.UntilAsync(
+        await Wait.WhenAsync(
+            cluster.NextChange,
             () => client.Admin.ListTransactionsAsync(["Ongoing", "PrepareCommit", "PrepareAbort"]),
             open => open.Count == 0);
         await Task.WhenAll(_ports.Values.Select(CheckBooksAsync));
