@@ -64,7 +64,7 @@ public sealed class StatementMirror(
     private const int MaxSubjectLength = 100;
 
     private readonly SqlOptions _sourceOptions = new() { ServiceId = sourceServiceId };
-    private readonly Lazy<FunctionCatalog> _functions = new(() => SqlNode.LoadFunctions(options, NullLogger.Instance));
+    private readonly Lazy<FunctionCatalog> _functions = new(() => UserFunctions.Load(options, NullLogger.Instance));
 
     /// <summary>The source statements that have not been copied to the local command topic yet.</summary>
     private readonly List<(string Origin, Replayed Statement, Effect Effect)> _pending = [];
