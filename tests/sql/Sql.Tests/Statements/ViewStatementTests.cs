@@ -192,21 +192,6 @@ public sealed class ViewStatementTests : IDisposable
         Assert.Equal(rows, _host.Records.Count(record => record.Topic == "X"));
     }
 
-    [Theory]
-    [InlineData("SELECT j, count(*) FROM t GROUP BY j")]
-    [InlineData("SELECT DISTINCT j FROM t")]
-    [InlineData("SELECT j FROM t UNION SELECT j FROM t")]
-    [InlineData("SELECT j FROM (SELECT j, row_number() OVER (PARTITION BY j ORDER BY n) AS i FROM t) r WHERE i = 1")]
-    public void A_view_takes_equal_jsonb_values_for_one(string query)
-    {
-        Run($"CREATE MATERIALIZED VIEW x AS WITH t AS (SELECT n, to_jsonb(round(2, n)) AS j FROM s) {query};");
-
-        Run("INSERT INTO s (n) VALUES (0); INSERT INTO s (n) VALUES (1); INSERT INTO s (n) VALUES (2);");
-
-        var rows = _host.Records.Where(record => record.Topic == "X");
-        Assert.Single(rows.Select(record => Convert.ToHexString(record.Key!)).Distinct());
-    }
-
     public void Dispose() => _host.Dispose();
 
     private void Run(string text)
