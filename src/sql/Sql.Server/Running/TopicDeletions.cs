@@ -55,8 +55,10 @@ internal sealed partial class TopicDeletions(
     private async Task DeleteTopicAfterDropAsync(long number, string topic, Guid id)
     {
         await commands.WhenAppliedAsync(number, stopping);
+        var isDropped = commands.GetOutcome(number).Status == Outcome.Success;
+
         // Another statement may have created a stream on the topic since the DROP was checked.
-        if (commands.GetOutcome(number).Status == Outcome.Success && !engine.Sources.Any(source => source.Topic == topic))
+        if (isDropped && !engine.Sources.Any(source => source.Topic == topic))
         {
             await ServiceThreads.Run(() => host.DeleteTopic(topic, id), stopping);
         }

@@ -23,7 +23,7 @@ internal sealed class ResultWarnings(UserPermissions rights)
     {
         get
         {
-            var hints = _sentences.Count == 0 ? [] : new[] { Hint };
+            string[] hints = _sentences.Count == 0 ? [] : [Hint];
             return _kinds.Count == 0 ? null : string.Join(' ', [.. _sentences, .. hints, .. _sourceSentences]);
         }
     }

@@ -128,7 +128,7 @@ internal sealed class SourceEncodings(Source source, Source? replaced, SourcePro
         return encodings;
     }
 
-    /// <summary>Names the default unit of captured timestamps too, so that a later change of it is not missed.</summary>
+    /// <summary>Names the default unit of captured timestamps too, so that a later change is noticed.</summary>
     /// <remarks>Keys are left out: with encodings, joins and aggregates would repartition them.</remarks>
     private IEnumerable<KeyValuePair<string, string>> ListMilliseconds(EncodingGuess guess, RecordPart part)
     {

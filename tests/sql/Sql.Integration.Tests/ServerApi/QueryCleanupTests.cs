@@ -44,25 +44,24 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
         using var logs = new CapturedLogs();
         await using var sql = await SqlInTest.StartAsync(
             broker, Service, transport: new WatchedTransport(), clientOptions: new ClientOptions { Logs = logs });
-        await sql.RunAsync(CreateCountingScript(Service) + "INSERT INTO parts VALUES ('RED');");
+        const string Lost = $"{Service}lost";
+        await sql.RunAsync(
+            CreateCountingScript(Service)
+                + $"CREATE STREAM lost (n INT) WITH (KAFKA_TOPIC='{Lost}', VALUE_FORMAT='JSON', PARTITIONS=1);"
+                + "INSERT INTO lost VALUES (1); INSERT INTO parts VALUES ('RED');");
         await sql.WhenCommittedAsync();
-        var input = (await sql.NodeAsync()).Engine.Find("PARTS").Topic;
 
         await sql.RunAsync("DROP TABLE counts DELETE TOPIC;");
         await WhenGoneAsync(sql, () => ListInternalTopicsAsync(sql, Service));
-        await broker.Client.Admin.DeleteTopicAsync(input);
-        await sql.WhenAsync(RefreshTopicsAsync, topics => !topics.Contains(input));
+        await broker.Client.Admin.DeleteTopicAsync(Lost);
+        await sql.WhenAsync(() => sql.Client.Admin.ListTopicsAsync(), all => all.All(topic => topic.Name != Lost));
+
+        // A statement on a topic that the node knows refreshes its metadata.
+        var known = (await sql.NodeAsync()).Engine.Find("PARTS").Topic;
+        await sql.RunAsync($"CREATE STREAM again (n INT) WITH (KAFKA_TOPIC='{known}', VALUE_FORMAT='JSON');");
 
         var missing = logs.Messages.Where(message => message.Contains("no longer known", StringComparison.Ordinal));
-        Assert.Contains(input, Assert.Single(missing), StringComparison.Ordinal);
-
-        async Task<List<string>> RefreshTopicsAsync()
-        {
-            // The first call may join a refresh that began before the deletion.
-            await sql.Client.Cluster.RefreshAsync(Wait.Token());
-            await sql.Client.Cluster.RefreshAsync(Wait.Token());
-            return [.. sql.Client.Cluster.View.Topics.Keys];
-        }
+        Assert.Contains(Lost, Assert.Single(missing), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Client.Sql;
 using Milena.Http;
+using Milena.Model;
 using Milena.Security;
 using Milena.Sql.Limits;
 using Milena.Sql.Parsing;
