@@ -18,23 +18,11 @@ public static partial class ReleaseCache
         .ToDictionary(row => row.Groups["version"].Value, row => row.Groups["commit"].Value);
 
     /// <returns>The folder of the release's program, or null in a clone without its commit.</returns>
-    public static string? FindOrBuild(string version)
-    {
-        var commit = Commits[version];
-        var cached = Path.Combine(Cache, $"milena-{commit}");
-        if (Directory.Exists(cached))
-        {
-            return cached;
-        }
+    public static string? FindOrBuild(string version) => FindOrBuild(version, isPrecompiled: false);
 
-        if (ExternalProgram.Run("git", "-C", Checkout.Root, "cat-file", "-e", commit).ExitCode != 0)
-        {
-            return null;
-        }
-
-        Build(commit, cached);
-        return cached;
-    }
+    /// <summary>For benchmarks: compiled ahead of time, and kept as <c>milena-COMMIT-precompiled</c>.</summary>
+    /// <returns>The folder of the release's program, or null in a clone without its commit.</returns>
+    public static string? FindOrBuildPrecompiled(string version) => FindOrBuild(version, isPrecompiled: true);
 
     /// <summary>
     /// A Release build without analyzers. It leaves no build server behind, which would keep the output open.
@@ -49,7 +37,25 @@ public static partial class ReleaseCache
             .EnsureSuccess();
     }
 
-    private static void Build(string commit, string target)
+    private static string? FindOrBuild(string version, bool isPrecompiled)
+    {
+        var commit = Commits[version];
+        var cached = Path.Combine(Cache, isPrecompiled ? $"milena-{commit}-precompiled" : $"milena-{commit}");
+        if (Directory.Exists(cached))
+        {
+            return cached;
+        }
+
+        if (ExternalProgram.Run("git", "-C", Checkout.Root, "cat-file", "-e", commit).ExitCode != 0)
+        {
+            return null;
+        }
+
+        Build(commit, cached, isPrecompiled);
+        return cached;
+    }
+
+    private static void Build(string commit, string target, bool isPrecompiled)
     {
         var sources = Directory.CreateTempSubdirectory("milena-sources-").FullName;
         try
@@ -60,7 +66,7 @@ public static partial class ReleaseCache
             // An advisory that is published after a release must not fail its build.
             BuildProject(
                 Path.Combine(sources, "src", "Node"),
-                "-p:MilenaReadyToRun=false",
+                $"-p:MilenaReadyToRun={(isPrecompiled ? "true" : "false")}",
                 "-p:NuGetAudit=false",
                 $"-p:SourceRevisionId={commit}");
 
