@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
+using Milena.Bench.Compare;
 
 namespace Milena.Bench.Streams;
 
@@ -81,13 +82,10 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
                 FillAsync(_brokers[0], warmUpRow, warmUpName),
                 .. _brokers.Select(broker => FillAsync(broker, row, row.Name)),
             ]);
+        var warmUps = new Dictionary<Library, WarmUp>();
         foreach (var library in libraries)
         {
-            for (var begun = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begun).TotalSeconds
-                < GetNumberOption("warm-up", 7);)
-            {
-                await RunAsync(library, _brokers[0], warmUpRow, warmUpName, isChecked: false);
-            }
+            warmUps[library] = await WarmUpAsync(library, warmUpRow, warmUpName);
         }
 
         var measured = new List<Measured>();
@@ -103,19 +101,36 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         Print(row, measured);
         if (!_resultsDiffer && options.TryGetValue("json", out var file))
         {
-            await File.AppendAllLinesAsync(file, measured.Select(sample => FormatJson(row, sample)));
+            var lines = measured.Select(sample => FormatJson(row, sample, warmUps[sample.Library]));
+            await File.AppendAllLinesAsync(file, lines);
         }
 
         await Task.WhenAll(_brokers.Select(broker => Topics.DeleteAsync(broker.Client, row.Name)));
     }
 
-    private static string FormatJson(Row row, Measured sample) => JsonSerializer.Serialize(new
+    private async Task<WarmUp> WarmUpAsync(Library library, Row row, string name)
+    {
+        var warmUp = new WarmUp(TimeSpan.FromSeconds(GetNumberOption("warm-up", 7)));
+        while (warmUp.NeedsPass)
+        {
+            var start = Stopwatch.GetTimestamp();
+            var measured = await RunAsync(library, _brokers[0], row, name, isChecked: false);
+            var speed = row.Records / measured[0].Pass.Time.TotalSeconds;
+            warmUp.AddPass(speed, Stopwatch.GetElapsedTime(start), compilerShare: 0);
+        }
+
+        return warmUp;
+    }
+
+    private static string FormatJson(Row row, Measured sample, WarmUp warmUp) => JsonSerializer.Serialize(new
     {
         sample.Row,
         Broker = sample.Broker.Name.ToLowerInvariant(),
         Library = sample.Library.Name == Library.Milena ? "milena" : "kafka",
         RecordsPerSecond = (row.Records + row.Others) / sample.Pass.Time.TotalSeconds,
         PeakMebibytes = sample.Library.PeakMegabytes,
+        WarmUp = warmUp.Elapsed,
+        WarmUpChange = warmUp.Change,
     });
 
     private static Task FillAsync(Broker broker, Row row, string name) =>

@@ -9,7 +9,7 @@ var help = $"""
              --brokers=milena|kafka      one broker alone
              --libraries=milena|kafka    one library alone
              --turns=N                   the median of N measurements (default: 1)
-             --warm-up=SECONDS           for each library and row (default: 7)
+             --warm-up=SECONDS           the least for each library and row; it goes on until the speed has settled (default: 7)
              --scale=FACTOR              of the numbers of records and keys (default: 1)
              --json=FILE                 appends a line for each measurement
              --exactly-once              both libraries use transactions

@@ -25,6 +25,8 @@ public sealed class LatencyHistogram(TimeProvider clock)
     public void Record(TimeSpan elapsed) =>
         _microseconds.RecordValue(Math.Clamp(elapsed.Ticks / TimeSpan.TicksPerMicrosecond, 0, MaxMicroseconds));
 
+    public void Clear() => _microseconds.Reset();
+
     /// <returns>Null when nothing was recorded.</returns>
     public Percentiles? Summary() =>
         Count == 0

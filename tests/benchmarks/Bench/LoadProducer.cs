@@ -40,8 +40,9 @@ internal sealed class LoadProducer : IDisposable
         _values = Payloads.Make(workload.RecordBytes);
         _timeout = options.Timeout;
         _delivered = OnDeliveryReport;
-        _inFlight = new InFlight(Math.Clamp(MaxInFlightBytes / workload.RecordBytes, 2, MaxInFlightRecords));
-        _producer = ClientSettings.Build(() => new ProducerBuilder<byte[]?, Outgoing>(Settings(options, workload, rate))
+        _inFlight = new InFlight(FindMaxInFlight(workload));
+        var settings = CreateSettings(options, workload, rate);
+        _producer = ClientSettings.Build(() => new ProducerBuilder<byte[]?, Outgoing>(settings)
             .SetValueSerializer(new OutgoingSerializer())
             .SetLogHandler((_, _) => { })
             .Build());
@@ -102,7 +103,11 @@ internal sealed class LoadProducer : IDisposable
         _inFlight.Dispose();
     }
 
-    private static ProducerConfig Settings(BenchOptions options, Workload workload, double? rate) =>
+    /// <returns>How many records may wait for their acknowledgement.</returns>
+    public static int FindMaxInFlight(Workload workload) =>
+        Math.Clamp(MaxInFlightBytes / workload.RecordBytes, 2, MaxInFlightRecords);
+
+    public static ProducerConfig CreateSettings(BenchOptions options, Workload workload, double? rate) =>
         ClientSettings.ApplyCommonSettings(
             new ProducerConfig
             {

@@ -1,8 +1,6 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Milena.Client;
-using Milena.Model;
 using Milena.Testing;
 
 namespace Milena.Bench;
@@ -18,7 +16,6 @@ internal sealed class ClientComparison(
     CancellationToken stop)
 {
     private const int Turns = 5;
-    private const long DefaultBytes = 300L << 20;
     private const string Layout = "{0,-20}{1,-9}{2,8}{3,7}{4,8}{5,11}{6,8}{7,12}{8,11}";
 
     public static async Task RunAsync(BenchOptions options, TextWriter output, CancellationToken stop)
@@ -72,13 +69,12 @@ internal sealed class ClientComparison(
             {
                 var inTurn = new List<ClientRun>();
                 await broker.WithTopicAsync(
-                    workload.Partitions, async topic => inTurn.AddRange(await RunConfluentAsync(workload, topic)));
-                foreach (var transport in transports)
+                    workload.Partitions, async topic => inTurn.AddRange(await CreateLoad(topic).RunConfluentAsync()));
+                foreach (var (name, connect) in transports)
                 {
                     await broker.WithTopicAsync(
                         workload.Partitions,
-                        async topic =>
-                            inTurn.AddRange(await RunMilenaAsync(transport.Name, transport.Connect, workload, topic)));
+                        async topic => inTurn.AddRange(await CreateLoad(topic).RunMilenaAsync(name, connect)));
                 }
 
                 runs.AddRange(turn > 0 ? inTurn : []);
@@ -94,6 +90,8 @@ internal sealed class ClientComparison(
                     Write(output, median);
                 }
             }
+
+            ClientLoad CreateLoad(string topic) => new(options, workload, topic, stop);
         }
 
         if (options.Json)
@@ -135,67 +133,5 @@ internal sealed class ClientComparison(
             Cpu = Middle(run => run.Cpu),
             Allocated = Middle(run => run.Allocated),
         };
-    }
-
-    private long RecordsOf(Workload workload) => options.Records ?? (DefaultBytes / workload.RecordBytes);
-
-    private async Task<ClientRun[]> RunConfluentAsync(Workload workload, string topic)
-    {
-        const string name = "Confluent.Kafka";
-        var records = RecordsOf(workload);
-        using var producer = new LoadProducer(options, workload, topic, rate: null);
-        producer.Send(new Limit(1, TimeSpan.Zero), stamped: false, stop);
-        var produced = await ClientRun.MeasureAsync(
-            name,
-            "produce",
-            workload,
-            records,
-            () => Task.FromResult(producer.Send(new Limit(records, TimeSpan.MaxValue), stamped: false, stop).Elapsed));
-        using var reader = new TopicReader(options, workload, topic);
-        var consumed = await ClientRun.MeasureAsync(
-            name, "consume", workload, records, () => Task.FromResult(reader.ReadAll(TimeSpan.MaxValue, stop).Elapsed));
-        return [produced, consumed];
-    }
-
-    private async Task<ClientRun[]> RunMilenaAsync(
-        string name, Func<ClientOptions, MilenaClient> connect, Workload workload, string topic)
-    {
-        var values = Payloads.Make(workload.RecordBytes);
-        var records = RecordsOf(workload);
-        await using var client = connect(new ClientOptions
-        {
-            Producer = new ProducerOptions
-            {
-                Acks = (short)options.Acks,
-                // As Confluent.Kafka does by default.
-                Idempotent = false,
-                Compression = (CompressionCodec)(int)workload.Codec,
-                MaxRequestBytes = Math.Max(1 << 20, workload.RecordBytes + 4096),
-            },
-        });
-        await client.Producer.SendAsync(topic, null, values[0], cancellation: stop);
-        var produced = await ClientRun.MeasureAsync(name, "produce", workload, records, async () =>
-        {
-            var start = Stopwatch.GetTimestamp();
-            for (long record = 0; record < records; record++)
-            {
-                await client.Producer.PostAsync(topic, null, values[record % values.Length], cancellation: stop);
-            }
-
-            await client.Producer.FlushAsync(stop);
-            return Stopwatch.GetElapsedTime(start);
-        });
-        await using var consumer = client.CreateConsumer<byte[], byte[]>([topic], group: null);
-        var consumed = await ClientRun.MeasureAsync(name, "consume", workload, records, async () =>
-        {
-            var start = Stopwatch.GetTimestamp();
-            for (long record = 0; record <= records; record++)
-            {
-                await consumer.NextAsync(stop);
-            }
-
-            return Stopwatch.GetElapsedTime(start);
-        });
-        return [produced, consumed];
     }
 }

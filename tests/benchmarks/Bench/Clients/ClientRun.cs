@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Milena.Bench;
 
 /// <summary>The time and memory that a client used to produce or consume a whole topic once.</summary>
@@ -16,6 +14,8 @@ internal sealed record ClientRun(
 
     public double CpuMsPerMegabyte => Cpu.TotalMilliseconds / Megabytes;
 
+    public double RecordsPerCpuSecond => Records / Cpu.TotalSeconds;
+
     public double AllocatedPerRecord => Allocated / (double)Records;
 
     /// <summary>Measures one run.</summary>
@@ -24,11 +24,11 @@ internal sealed record ClientRun(
         string client, string name, Workload workload, long records, Func<Task<TimeSpan>> run)
     {
         GC.Collect();
-        var cpu = Process.GetCurrentProcess().TotalProcessorTime;
+        var cpu = Environment.CpuUsage.TotalTime;
         var allocated = GC.GetTotalAllocatedBytes();
         var elapsed = await run();
         return new ClientRun(
-            client, name, workload, records, elapsed, Process.GetCurrentProcess().TotalProcessorTime - cpu,
+            client, name, workload, records, elapsed, Environment.CpuUsage.TotalTime - cpu,
             GC.GetTotalAllocatedBytes() - allocated);
     }
 }

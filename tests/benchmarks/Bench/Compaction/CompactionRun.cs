@@ -27,6 +27,9 @@ internal sealed class CompactionRun(BenchOptions options, Broker broker, Workloa
             ["cleanup.policy"] = "delete",
             ["segment.bytes"] = (128 << 20).ToString(CultureInfo.InvariantCulture),
             ["min.cleanable.dirty.ratio"] = "0.01",
+
+            // The default. With a broker's shorter delay, deleting the old segments would be measured too.
+            ["file.delete.delay.ms"] = "60000",
         };
         return broker.WithTopicAsync(
             partitions: 1,

@@ -19,6 +19,11 @@ internal static class CompareCommand
 
         var options = CompareOptions.Parse(arguments);
         CheckPrerequisites(options);
+        if (options.BaselineRelease is { } release)
+        {
+            options = options with { BaselineProgram = ProvideRelease(release) };
+        }
+
         var measurements = new Measurements();
         var table = new ComparisonTable(options, measurements, Console.Out);
         table.PrintHeader();
@@ -32,10 +37,35 @@ internal static class CompareCommand
 
         if (options.WritesPages)
         {
+            PublishWarmRows(options, measurements);
+        }
+    }
+
+    private static string ProvideRelease(string version)
+    {
+        Console.Error.WriteLine($"The baseline is release {version}. Its first use builds it, which takes minutes.");
+        var folder = ReleaseCache.FindOrBuildPrecompiled(version);
+        Require(folder is not null, $"This clone does not reach back to release {version}.");
+        return Path.Combine(folder!, "milena");
+    }
+
+    private static void PublishWarmRows(CompareOptions options, Measurements measurements)
+    {
+        var coldRows = measurements.FindColdRows();
+        var warmRows = options.ListRows().Except(coldRows).ToList();
+        if (warmRows.Count > 0)
+        {
             var machine = new BenchMachine(
                 Environment.ProcessorCount, ReadProcessorName(), KafkaCluster.FindVersion(options.KafkaLibraries)!);
-            var pages = new PublishedFigures(options, machine, measurements.FindMedian).WritePages(Checkout.Root);
-            Console.WriteLine($"Updated {string.Join(" and ", pages)}.");
+            var figures = new PublishedFigures(options with { RowNames = warmRows }, machine, measurements.FindMedian);
+            Console.WriteLine($"Updated {string.Join(" and ", figures.WritePages(Checkout.Root))}.");
+        }
+
+        if (coldRows.Count > 0)
+        {
+            throw new BenchException(
+                $"Cold rows are not written. Repeat --rows {string.Join(',', coldRows)} with a longer --warm-up.",
+                BenchException.Failed);
         }
     }
 

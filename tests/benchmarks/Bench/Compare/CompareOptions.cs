@@ -7,29 +7,31 @@ namespace Milena.Bench.Compare;
 public sealed record CompareOptions
 {
     private const int MaxRounds = 100;
+    private const string LastRelease = "last";
 
     public static string Help { get; } = $"""
         bench compare: starts Milena and Kafka on this machine, and measures them in turns; Linux only
 
         usage: bench compare [options]
 
-          --rows NAME,...      some of the rows below                                  (default: all)
+          --rows NAME,...      some of the parts and rows below                        (default: all)
           --systems NAME,...   floor, kafka, milena; kafka needs KAFKA_LIBS and Java   (default: all)
           --milena PROGRAM     the build to measure                                    (default: this working copy's)
-          --baseline PROGRAM   another build of Milena, as one more system
+          --baseline BUILD     one more system: "last" or 0.4.0 for a release, or a program
           --nodes 1|3          nodes, and replicas of each partition                   (default: 1)
           --rounds N           a figure is the median of so many rounds                (default: 3)
           --seconds S          of each round of requests                               (default: 3)
-          --warm-up S          of each cluster; half of it for each Streams library    (default: 30; three nodes: 75)
+          --warm-up S          the least for each row; it goes on until the system is  (default: 5; three nodes: 10)
+                               warm, for at most {Compare.WarmUp.MaxDurationFactor} times as long
           --scale FACTOR       of data, partitions, consumers, groups and pauses       (default: 1)
           --json FILE          writes the figures of every round
-          --write              updates README.md and docs/performance.md; only for a full run
+          --write              puts the rows' figures into README.md and docs/performance.md
 
-        rows:
-          {string.Join("\n  ", Row.All.Select(row => row.Name).Chunk(8).Select(names => string.Join(' ', names)))}
+        parts, and their rows:
+          {string.Join("\n  ", Row.Parts.Select(part => $"{part.Name,-14}{JoinNames(part.Rows)}"))}
         """;
 
-    /// <summary>Null for all rows that the systems and the number of nodes allow.</summary>
+    /// <summary>Names of rows and parts. Null for all rows that the systems and the number of nodes allow.</summary>
     public IReadOnlyList<string>? RowNames { get; init; }
 
     public IReadOnlyList<string> Systems { get; init; } = [SystemNames.Floor, SystemNames.Kafka, SystemNames.Milena];
@@ -37,6 +39,9 @@ public sealed record CompareOptions
     public string MilenaProgram { get; init; } = NodeProcess.Program;
 
     public string? BaselineProgram { get; init; }
+
+    /// <summary>The version of the baseline, if it is a release whose program has yet to be found.</summary>
+    public string? BaselineRelease { get; init; }
 
     public string KafkaLibraries { get; init; } = Environment.GetEnvironmentVariable("KAFKA_LIBS") ?? "";
 
@@ -46,7 +51,8 @@ public sealed record CompareOptions
 
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(3);
 
-    public TimeSpan WarmUp => ChosenWarmUp ?? TimeSpan.FromSeconds(Nodes == 1 ? 30 : 75);
+    /// <summary>The least warm-up of each system for each row.</summary>
+    public TimeSpan WarmUp => ChosenWarmUp ?? TimeSpan.FromSeconds(Nodes == 1 ? 5 : 10);
 
     public double Scale { get; init; } = 1;
 
@@ -64,7 +70,8 @@ public sealed record CompareOptions
         }
     }
 
-    internal IEnumerable<Row> Rows => Row.All.Where(row => RowNames?.Contains(row.Name) ?? FindSystems(row).Any());
+    internal IEnumerable<Row> Rows =>
+        Row.Parts.SelectMany(part => part.Rows.Where(row => IsSelected(part.Name, row)));
 
     private TimeSpan? ChosenWarmUp { get; init; }
 
@@ -84,7 +91,7 @@ public sealed record CompareOptions
             options = options.ApplyOption(name, value);
         }
 
-        if (options.BaselineProgram is not null)
+        if (options.BaselineProgram is not null || options.BaselineRelease is not null)
         {
             options = options with { Systems = [.. options.Systems, SystemNames.Baseline] };
         }
@@ -93,11 +100,19 @@ public sealed record CompareOptions
         return options;
     }
 
+    /// <returns>The names of the rows that run.</returns>
+    public IEnumerable<string> ListRows() => Rows.Select(row => row.Name);
+
     /// <summary>The chosen systems that the row can measure, in the order of their turns.</summary>
     internal IEnumerable<string> FindSystems(Row row) =>
         SystemNames.All.Intersect(Systems).Where(system => row.Supports(system, Nodes));
 
     internal int ScaleCount(long count) => (int)Math.Ceiling(count * Scale);
+
+    private static string JoinNames(IEnumerable<Row> rows) => string.Join(' ', rows.Select(row => row.Name));
+
+    private static IEnumerable<string> ListPartsAndRows() =>
+        Row.Parts.Select(part => part.Name).Concat(Row.All.Select(row => row.Name));
 
     private static string[] ParseNames(string option, string value, IEnumerable<string> known)
     {
@@ -113,9 +128,12 @@ public sealed record CompareOptions
     private CompareOptions ApplyOption(string name, string value) => name switch
     {
         _ when value.Length == 0 => throw CreateUsageError($"The option {name} needs a value."),
-        "--rows" => this with { RowNames = ParseNames(name, value, Row.All.Select(row => row.Name)) },
+        "--rows" => this with { RowNames = ParseNames(name, value, ListPartsAndRows()) },
         "--systems" => this with { Systems = ParseNames(name, value, new CompareOptions().Systems) },
         "--milena" => this with { MilenaProgram = Path.GetFullPath(value) },
+        "--baseline" when value == LastRelease =>
+            this with { BaselineRelease = ReleaseCache.Commits.Keys.MaxBy(Version.Parse) },
+        "--baseline" when ReleaseCache.Commits.ContainsKey(value) => this with { BaselineRelease = value },
         "--baseline" => this with { BaselineProgram = Path.GetFullPath(value) },
         "--nodes" when value is "1" or "3" => this with { Nodes = int.Parse(value, null) },
         "--nodes" => throw CreateUsageError($"--nodes takes 1 or 3, not '{value}'."),
@@ -127,8 +145,20 @@ public sealed record CompareOptions
         _ => throw CreateUsageError($"Unknown option '{name}'."),
     };
 
+    // A part leaves out the rows that cannot run. A row that is named must run.
+    private bool IsSelected(string part, Row row)
+    {
+        var isInSelectedPart = RowNames is null || RowNames.Contains(part);
+        return RowNames?.Contains(row.Name) is true || (isInSelectedPart && FindSystems(row).Any());
+    }
+
     private void CheckCombination()
     {
+        if (!Rows.Any())
+        {
+            throw CreateUsageError($"These parts cannot measure {string.Join(", ", Systems)} with --nodes {Nodes}.");
+        }
+
         if (Rows.FirstOrDefault(row => !FindSystems(row).Any()) is { } impossible)
         {
             throw CreateUsageError(
@@ -136,10 +166,10 @@ public sealed record CompareOptions
         }
 
         var lacksSystem = new CompareOptions().Systems.Except(Systems).Any();
-        if (WritesPages && (IsTrial || lacksSystem || RowNames is not null))
+        if (WritesPages && (IsTrial || lacksSystem))
         {
             throw CreateUsageError(
-                "--write needs all rows and systems, no --scale, and at least the default rounds, seconds and warm-up.");
+                "--write needs all systems, no --scale, and at least the default rounds, seconds and warm-up.");
         }
     }
 }

@@ -1,4 +1,4 @@
-using Milena.Bench.Raw;
+using System.Diagnostics;
 
 namespace Milena.Bench.Compare;
 
@@ -7,82 +7,59 @@ namespace Milena.Bench.Compare;
 /// changes in the machine's speed affect all systems equally.
 /// </summary>
 /// <param name="reportRow">
-/// Called with a row's name when all its rounds have succeeded. The first failure ends the comparison.
+/// Called with a row's name and duration when all its rounds have succeeded. The first failure ends the comparison.
 /// </param>
 internal sealed class Comparison(
-    CompareOptions options, Measurements measurements, Action<string> reportRow, CancellationToken stop)
+    CompareOptions options, Measurements measurements, Action<string, TimeSpan> reportRow, CancellationToken stop)
 {
-    private const long MaxBytesPerWarmUpCycle = 100_000_000;
-
-    // Each round waits until its files are deleted, so shorten the delay. The compaction benchmark keeps the default
-    // delay, because it deletes segments during the measurement.
-    private const string PromptDeletion = "log.segment.delete.delay.ms=1000";
-
-    private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan MaxWarmUpCycle = TimeSpan.FromSeconds(5);
-    private static readonly ProduceShape WarmUpShape = new(Connections: 32, InFlight: 5, Records: 2, ValueBytes: 100);
+    // Each round waits until the files of its topic are deleted, so shorten the delay.
+    private const string PromptDeletion = "log.segment.delete.delay.ms=200";
 
     public void MeasureRows()
     {
         var rows = options.Rows.OfType<ClusterRow>().ToLookup(row => row.Setup);
-        MeasureOnSharedClusters(rows[ClusterSetup.Warm], [PromptDeletion], options.WarmUp);
-        foreach (var row in rows[ClusterSetup.Dedicated])
+        MeasureOnSharedClusters([.. rows[ClusterSetup.Default]], [PromptDeletion]);
+        MeasureOnSharedClusters([.. rows[ClusterSetup.Compacting]], [PromptDeletion, "log.cleaner.backoff.ms=100"]);
+        foreach (var row in options.Rows.OfType<NewClusterRow>())
         {
-            MeasureOnSharedClusters([row], [PromptDeletion], options.WarmUp);
-        }
-
-        MeasureOnSharedClusters(rows[ClusterSetup.Compacting], ["log.cleaner.backoff.ms=100"], warmUp: TimeSpan.Zero);
-        foreach (var row in rows[ClusterSetup.Fresh])
-        {
-            TakeTurns(row, system =>
-            {
-                using var cluster = CreateCluster(system, settings: []);
-                MeasureRound(row, cluster);
-            });
+            MeasureRow(row, () => MeasureOnNewClusters(row));
         }
 
         foreach (var row in options.Rows.OfType<StreamsRow>())
         {
-            RunStep(row.Name, () => row.MeasureAllRounds(options, measurements, stop));
-            reportRow(row.Name);
+            MeasureRow(row, () => RunStep(row.Name, () => row.MeasureAllRounds(options, measurements, stop)));
         }
     }
 
-    // Both .NET and Java need time for JIT compilation. Java needs about half a minute on two cores.
-    private static void WarmUpCluster(MeasuredCluster cluster, TimeSpan duration)
+    private void MeasureRow(Row row, Action measure)
     {
-        var topic = cluster.CreateTopic(partitions: 8);
-        var cycles = (int)Math.Ceiling(duration / MaxWarmUpCycle);
-        for (var cycle = 0; cycle < cycles; cycle++)
-        {
-            topic.Produce(WarmUpShape, load => load.RunFor(0.8 * duration / cycles, MaxBytesPerWarmUpCycle));
-            topic.Fetch(maxBytes: 32 << 10, 0.2 * duration / cycles);
-        }
-
-        cluster.VerifyAndDeleteTopic(topic);
+        var start = Stopwatch.GetTimestamp();
+        measure();
+        reportRow(row.Name, Stopwatch.GetElapsedTime(start));
     }
 
-    private void MeasureOnSharedClusters(IEnumerable<ClusterRow> rows, string[] settings, TimeSpan warmUp)
+    private void MeasureOnSharedClusters(List<ClusterRow> rows, string[] settings)
     {
         var clusters = new Dictionary<string, MeasuredCluster>();
         try
         {
-            foreach (var system in rows.SelectMany(options.FindSystems).Distinct())
+            foreach (var system in rows.SelectMany(row => options.FindSystems(row).Select(row.ChooseBroker)).Distinct())
             {
-                Console.Error.WriteLine($"Starting {system}, with {warmUp.TotalSeconds} s of warm-up");
                 var cluster = CreateCluster(system, settings);
                 clusters.Add(system, cluster);
-                RunStep($"The start of {system}", () =>
+                if (rows.Exists(row => row.NeedsTls))
                 {
-                    cluster.StartNodes();
-                    cluster.LeaveIdle(SettlingTime * options.Scale);
-                    WarmUpCluster(cluster, warmUp);
-                });
+                    cluster.AddTlsListeners();
+                }
+
+                RunStep($"The start of {system}", cluster.StartNodes);
             }
 
             foreach (var row in rows)
             {
-                TakeTurns(row, system => MeasureRound(row, clusters[system]));
+                var runs = options.FindSystems(row)
+                    .Select(system => new RowRun(system, clusters[row.ChooseBroker(system)], options, stop));
+                MeasureRow(row, () => TakeTurns(row, [.. runs]));
             }
         }
         finally
@@ -90,6 +67,50 @@ internal sealed class Comparison(
             foreach (var cluster in clusters.Values)
             {
                 cluster.Dispose();
+            }
+        }
+    }
+
+    private void TakeTurns(ClusterRow row, List<RowRun> runs)
+    {
+        var rounds = runs.ToDictionary(run => run, run => row.MeasureRounds(run).GetEnumerator());
+
+        // The turn after the last round checks and deletes what the row has kept between its rounds.
+        for (var turn = 0; turn <= options.Rounds; turn++)
+        {
+            foreach (var run in runs)
+            {
+                RunStep($"The row {row.Name} on {run.SystemName}", () =>
+                {
+                    if (rounds[run].MoveNext())
+                    {
+                        run.Cluster.EnsureRunning();
+                        AddSamples(row, run.SystemName, rounds[run].Current);
+                    }
+                });
+            }
+        }
+
+        foreach (var run in runs.Where(run => run.SystemName != SystemNames.Floor))
+        {
+            measurements.AddWarmUp(row.Name, run.SystemName, run.WarmUp.Elapsed, run.WarmUp.Change);
+        }
+    }
+
+    private void MeasureOnNewClusters(NewClusterRow row)
+    {
+        var rounds = row.IsRepeated ? options.Rounds : 1;
+        for (var round = 0; round < rounds; round++)
+        {
+            foreach (var system in options.FindSystems(row))
+            {
+                RunStep($"The row {row.Name} on {system}", () =>
+                {
+                    using var cluster = CreateCluster(system, settings: []);
+                    var figures = row.MeasureRound(cluster, options);
+                    cluster.EnsureRunning();
+                    AddSamples(row, system, figures);
+                });
             }
         }
     }
@@ -102,27 +123,11 @@ internal sealed class Comparison(
         _ => new MilenaCluster(system, options.MilenaProgram, options.Nodes, settings, stop),
     };
 
-    private void TakeTurns(ClusterRow row, Action<string> measureSystem)
+    private void AddSamples(Row row, string system, Dictionary<string, double> figures)
     {
-        var rounds = row.IsRepeatable ? options.Rounds : 1;
-        for (var round = 1; round <= rounds; round++)
-        {
-            foreach (var system in options.FindSystems(row))
-            {
-                RunStep($"Round {round} of {row.Name} on {system}", () => measureSystem(system));
-            }
-        }
-
-        reportRow(row.Name);
-    }
-
-    private void MeasureRound(ClusterRow row, MeasuredCluster cluster)
-    {
-        var figures = row.MeasureRound(cluster, options, stop);
-        cluster.EnsureRunning();
         foreach (var (unit, value) in figures)
         {
-            measurements.AddSample(row.Name, unit, cluster.SystemName, value);
+            measurements.AddSample(row.Name, unit, system, value);
         }
     }
 

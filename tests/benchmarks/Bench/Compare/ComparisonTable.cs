@@ -21,16 +21,22 @@ internal sealed class ComparisonTable(CompareOptions options, Measurements measu
         PrintLine("row", "median (spread)", [.. _systems, .. Peers.Select(peer => $"milena/{peer}")]);
     }
 
-    public void PrintRow(string row)
+    public void PrintRow(string row, TimeSpan duration)
     {
-        foreach (var unit in measurements.Samples.Where(sample => sample.Row == row)
-            .Select(sample => sample.Unit)
-            .Distinct())
+        var units = measurements.Samples.Where(sample => sample.Row == row).Select(sample => sample.Unit).ToList();
+        foreach (var unit in units.Except([Units.WarmUp, Units.WarmUpChange]))
         {
             var medians = _systems.Select(system => FormatMedian(row, unit, system));
             var ratios = Peers.Select(peer => FormatRatio(row, unit, peer));
             PrintLine(row, unit, [.. medians, .. ratios]);
         }
+
+        if (units.Contains(Units.WarmUp))
+        {
+            PrintLine(row, "warm-up; change", [.. _systems.Select(system => FormatWarmUp(row, system))]);
+        }
+
+        output.WriteLine($"{row,-15} took {duration.TotalSeconds:0} s");
     }
 
     private string FormatMedian(string row, string unit, string system)
@@ -49,6 +55,17 @@ internal sealed class ComparisonTable(CompareOptions options, Measurements measu
         var quotient = measurements.FindMedian(row, unit, SystemNames.Milena)
             / measurements.FindMedian(row, unit, peer);
         return quotient is { } ratio && double.IsFinite(ratio) ? $"{ratio:0.00}" : Missing;
+    }
+
+    private string FormatWarmUp(string row, string system)
+    {
+        if (measurements.FindMedian(row, Units.WarmUpChange, system) is not { } change)
+        {
+            return Missing;
+        }
+
+        var cell = $"{measurements.FindMedian(row, Units.WarmUp, system):0} s; {change:0%}";
+        return WarmUp.IsWarm(change) ? cell : $"COLD {cell}";
     }
 
     private void PrintLine(string row, string unit, string[] cells) =>

@@ -38,6 +38,24 @@ public sealed class Measurements
         _samples.Add(new FigureSample(row, unit, system, value));
     }
 
+    /// <param name="change">As <see cref="WarmUp.Change"/>. Null if there was no warm-up.</param>
+    public void AddWarmUp(string row, string system, TimeSpan duration, double? change)
+    {
+        if (change is not null)
+        {
+            AddSample(row, Units.WarmUp, system, duration.TotalSeconds);
+            AddSample(row, Units.WarmUpChange, system, change.Value);
+        }
+    }
+
+    /// <returns>The rows for which a system was not warm at the end of its warm-up.</returns>
+    public IReadOnlyList<string> FindColdRows() =>
+        [
+            .. _samples.Where(sample => sample.Unit == Units.WarmUpChange && !WarmUp.IsWarm(sample.Value))
+                .Select(sample => sample.Row)
+                .Distinct(),
+        ];
+
     /// <returns>Null if the figure was not measured.</returns>
     public double? FindMedian(string row, string unit, string system)
     {

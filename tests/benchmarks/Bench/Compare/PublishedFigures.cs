@@ -4,6 +4,7 @@ namespace Milena.Bench.Compare;
 public sealed record BenchMachine(int Cores, string Processor, string KafkaVersion);
 
 /// <summary>Knows which figure belongs in which cell of the README and of the manual.</summary>
+/// <param name="options">Only the cells of its rows change.</param>
 /// <param name="findMedian">Takes a row, a unit and a system, as <see cref="Measurements.FindMedian"/> does.</param>
 public sealed class PublishedFigures(
     CompareOptions options, BenchMachine machine, Func<string, string, string, double?> findMedian)
@@ -11,17 +12,27 @@ public sealed class PublishedFigures(
     public const string Readme = "README.md";
     public const string Manual = "docs/performance.md";
 
-    private static readonly (string Label, string Row, string Unit)[] RequestRows =
+    private const string ReadmeSection = "Performance";
+
+    private static readonly (string Label, string Row, string Unit)[] RequestLines =
     [
         ("produce 100 B", "produce-1", Units.RequestRate),
         ("the same on 64 connections", "produce-64", Units.RequestRate),
         ("produce batches of 16 KB", "produce-16k", Units.Throughput),
+        ("the same over TLS", "produce-tls", Units.Throughput),
+        ("the same with lz4", "produce-lz4", Units.Throughput),
+        ("the same with zstd", "produce-zstd", Units.Throughput),
         ("produce batches of 500 KB", "produce-500k", Units.Throughput),
         ("fetch 32 KiB", "fetch-32k", Units.Throughput),
-        ("fetch 1 MiB", "fetch-1m", Units.Throughput),
+        ("fetch 1 MiB, MB/s", "fetch-1m", Units.Throughput),
+        ("the same, CPU µs", "fetch-1m", Units.CpuPerRequest),
+        ("fetch 1 MiB for the first time", "fetch-1m-first", Units.Throughput),
+        ("fetch 1 MiB over TLS", "fetch-tls", Units.Throughput),
         ("commits of 200 groups", "commits", Units.RequestRate),
+        ("transactions", "transactions", Units.TransactionRate),
         ("2,000 waiting consumers", "waiting", Units.P99),
         ("the same, CPU seconds", "waiting", Units.Cpu),
+        ("waiting consumers beside one", "lagging", Units.P99),
     ];
 
     private bool IsOneNode => options.Nodes == 1;
@@ -34,25 +45,22 @@ public sealed class PublishedFigures(
     public IReadOnlyList<string> WritePages(string root)
     {
         var manual = new MarkdownTables(Path.Combine(root, Manual));
+        var readme = new MarkdownTables(Path.Combine(root, Readme));
         FillConditions(manual);
-        FillRequests(manual);
-        FillDurableWrites(manual);
+        foreach (var row in options.Rows)
+        {
+            FillManual(manual, row);
+            FillReadme(readme, row.Name);
+        }
+
+        manual.SavePage();
         if (!IsOneNode)
         {
-            manual.SavePage();
             return [Manual];
         }
 
-        FillCompaction(manual);
-        FillMemoryAndStart(manual);
-        FillPartitions(manual, "5,000 on one node", SystemNames.Milena);
-        FillPartitions(manual, "the same on Kafka", SystemNames.Kafka);
-        FillStreams(manual, "`disk-count-100`", "streams-count");
-        FillStreams(manual, "`filter-1k`", "streams-filter");
-
-        var readme = new MarkdownTables(Path.Combine(root, Readme));
-        FillReadme(readme);
-        manual.SavePage();
+        readme.SetCells(
+            ReadmeSection, "On ", 0, $"On {machine.Cores} cores", "Milena", $"Kafka {machine.KafkaVersion}");
         readme.SavePage();
         return [Readme, Manual];
     }
@@ -60,92 +68,145 @@ public sealed class PublishedFigures(
     private static string[] JoinCells(string[] first, string[] second) =>
         [.. first.Zip(second, (left, right) => $"{left}; {right}")];
 
-    private void FillReadme(MarkdownTables page)
+    private void FillReadme(MarkdownTables page, string row)
     {
-        const string section = "Performance";
-        var fetches = JoinCells(FormatPair("fetch-32k", Units.Throughput), FormatPair("fetch-1m", Units.Throughput));
-        var streams =
-            $"{FormatRatio("streams-count", Units.RecordRate)}×; {FormatRatio("streams-filter", Units.RecordRate)}×";
-        page.SetCells(section, "On ", 0, $"On {machine.Cores} cores", "Milena", $"Kafka {machine.KafkaVersion}");
-        page.SetCells(section, "requests/s", 1, FormatPair("produce-64", Units.RequestRate));
-        page.SetCells(section, "the same with 1 KB", 1, FormatPair("durable", Units.RequestRate));
-        page.SetCells(section, "fetches", 1, fetches);
-        page.SetCells(section, "compaction", 1, FormatPair("compaction", Units.Throughput));
-        page.SetCells(section, "Streams", 1, streams);
-        page.SetCells(section, "restart", 1, FormatPair("partitions", Units.Start, " s"));
-        page.SetCells(section, "memory", 1, FormatPair("memory", Units.Memory, " MiB"));
+        switch (row)
+        {
+            case "produce-64":
+                page.SetCells(ReadmeSection, "requests/s", 1, FormatPair(row, Units.RequestRate));
+                break;
+            case "durable":
+                page.SetCells(ReadmeSection, "the same with 1 KB", 1, FormatPair(row, Units.RequestRate));
+                break;
+            case "fetch-32k" or "fetch-1m":
+                var fetches = FormatPair(row, Units.Throughput);
+                page.SetHalfCells(ReadmeSection, "fetches", isFirstHalf: row == "fetch-32k", fetches);
+                break;
+            case "compaction":
+                page.SetCells(ReadmeSection, "compaction", 1, FormatPair(row, Units.Throughput));
+                break;
+            case "streams-count" or "streams-filter":
+                var speed = $"{FormatRatio(row, Units.RecordRate)}×";
+                page.SetHalfCells(ReadmeSection, "Streams", isFirstHalf: row == "streams-count", speed);
+                break;
+            case "partitions":
+                page.SetCells(ReadmeSection, "restart", 1, FormatPair(row, Units.Start, " s"));
+                break;
+            case "memory":
+                page.SetCells(ReadmeSection, "memory", 1, FormatPair(row, Units.Memory, " MiB"));
+                break;
+        }
+    }
+
+    private void FillManual(MarkdownTables page, Row row)
+    {
+        const string newNodeSection = "Memory and start time";
+        switch (row)
+        {
+            case ProduceRow { IsDurable: true }:
+                FillDurableWrites(page, row.Name);
+                break;
+            case ClientRow client:
+                FillClient(page, client);
+                break;
+            case CompactionRow:
+                FillCompaction(page, row.Name);
+                break;
+            case IdleMemoryRow:
+                page.SetCells(newNodeSection, "resident memory", 1, FormatPair(row.Name, Units.Memory, " MiB"));
+                break;
+            case StartRow:
+                page.SetCells(newNodeSection, "from the start", 1, FormatPair(row.Name, Units.Start, " s"));
+                break;
+            case ManyPartitionsRow:
+                FillPartitions(page, "5,000 on one node", row.Name, SystemNames.Milena);
+                FillPartitions(page, "the same on Kafka", row.Name, SystemNames.Kafka);
+                break;
+            case StreamsRow streams:
+                FillStreams(page, streams);
+                break;
+            default:
+                FillRequests(page, row);
+                break;
+        }
     }
 
     private void FillConditions(MarkdownTables page)
     {
-        var method = $"medians of {options.Rounds} rounds of {options.Duration.TotalSeconds} s, after {options.WarmUp.TotalSeconds} s of warm-up";
+        var method = $"medians of {options.Rounds} rounds of {options.Duration.TotalSeconds} s, each system warm";
         page.SetCells(
             "Beside Kafka", NodesLabel, 1, $"{machine.Cores} cores, {machine.Processor}", machine.KafkaVersion, method);
     }
 
-    private void FillRequests(MarkdownTables page)
+    private void FillRequests(MarkdownTables page, Row row)
     {
         const string section = "Requests";
         var kafkaColumn = IsOneNode ? 2 : 5;
-        foreach (var (label, row, unit) in RequestRows)
+        foreach (var (label, _, unit) in RequestLines.Where(line => line.Row == row.Name))
         {
-            var kafka = FormatMedian(row, unit, SystemNames.Kafka);
-            var milena = FormatMedian(row, unit, SystemNames.Milena);
-            page.SetCells(section, label, kafkaColumn, kafka, milena, FormatRatio(row, unit));
-            var hasFloor = Row.All.Single(known => known.Name == row).Supports(SystemNames.Floor, options.Nodes);
-            if (IsOneNode && hasFloor)
+            page.SetCells(section, label, kafkaColumn, FormatComparison(row.Name, unit));
+            if (IsOneNode && row.Supports(SystemNames.Floor, options.Nodes))
             {
-                page.SetCells(section, label, 1, FormatMedian(row, unit, SystemNames.Floor));
+                page.SetCells(section, label, 1, FormatMedian(row.Name, unit, SystemNames.Floor));
             }
         }
     }
 
-    private void FillDurableWrites(MarkdownTables page)
+    private void FillDurableWrites(MarkdownTables page, string row)
     {
         const string section = "Durable acknowledgements";
-        page.SetCells(section, NodesLabel, 1, FormatPair("durable", Units.RequestRate));
-        page.SetCells(section, NodesLabel, 4, FormatPair("durable", Units.P99, " ms"));
+        page.SetCells(section, NodesLabel, 1, FormatPair(row, Units.RequestRate));
+        page.SetCells(section, NodesLabel, 4, FormatPair(row, Units.P99, " ms"));
         if (IsOneNode)
         {
-            page.SetCells(section, NodesLabel, 3, FormatMedian("durable", Units.RequestRate, SystemNames.Floor));
+            var floorP99 = $"{FormatMedian(row, Units.P99, SystemNames.Floor)} ms";
+            page.SetCells(section, NodesLabel, 3, FormatMedian(row, Units.RequestRate, SystemNames.Floor));
+            page.SetCells(section, NodesLabel, 6, floorP99, FormatRatio(row, Units.P99, SystemNames.Floor));
         }
     }
 
-    private void FillCompaction(MarkdownTables page)
+    private void FillClient(MarkdownTables page, ClientRow row)
     {
-        var latencies = JoinCells(
-            FormatPair("compaction", Units.P99, " ms"), FormatPair("compaction", Units.UndisturbedP99, " ms"));
-        page.SetCells("Compaction", "MB/s", 1, FormatPair("compaction", Units.Throughput));
+        const string section = "The .NET client";
+        var transport = row.UsesAkka ? "Akka" : "TCP";
+        page.SetCells(section, $"produce over {transport}", 1, FormatComparison(row.Name, Units.ProducedPerCpuSecond));
+        page.SetCells(section, $"consume over {transport}", 1, FormatComparison(row.Name, Units.ConsumedPerCpuSecond));
+    }
+
+    private void FillCompaction(MarkdownTables page, string row)
+    {
+        var latencies = JoinCells(FormatPair(row, Units.P99, " ms"), FormatPair(row, Units.UndisturbedP99, " ms"));
+        page.SetCells("Compaction", "MB/s", 1, FormatPair(row, Units.Throughput));
         page.SetCells("Compaction", "p99", 1, latencies);
     }
 
-    private void FillMemoryAndStart(MarkdownTables page)
+    private void FillPartitions(MarkdownTables page, string label, string row, string system)
     {
-        const string section = "Memory and start time";
-        page.SetCells(section, "resident memory", 1, FormatPair("memory", Units.Memory, " MiB"));
-        page.SetCells(section, "from the start", 1, FormatPair("start", Units.Start, " s"));
-    }
-
-    private void FillPartitions(MarkdownTables page, string label, string system)
-    {
-        var creation = FormatMedian("partitions", Units.Creation, system);
-        var restart = FormatMedian("partitions", Units.Start, system);
-        var memory = FormatMedian("partitions", Units.Memory, system);
+        var creation = FormatMedian(row, Units.Creation, system);
+        var restart = FormatMedian(row, Units.Start, system);
+        var memory = FormatMedian(row, Units.Memory, system);
         page.SetCells("Many partitions and failover", label, 1, $"{creation} s", $"{restart} s", $"{memory} MiB");
     }
 
-    private void FillStreams(MarkdownTables page, string label, string row) =>
-        page.SetCells("Streams", label, 3, FormatRatio(row, Units.RecordRate), FormatRatio(row, Units.Memory));
+    private void FillStreams(MarkdownTables page, StreamsRow row)
+    {
+        var speed = FormatRatio(row.Name, Units.RecordRate);
+        page.SetCells("Streams", $"`{row.Topology}`", 3, speed, FormatRatio(row.Name, Units.Memory));
+    }
 
     /// <returns>Milena's cell, and Kafka's.</returns>
     private string[] FormatPair(string row, string unit, string suffix = "") =>
         [FormatMedian(row, unit, SystemNames.Milena) + suffix, FormatMedian(row, unit, SystemNames.Kafka) + suffix];
 
+    /// <returns>Kafka's cell, Milena's, and their ratio.</returns>
+    private string[] FormatComparison(string row, string unit) =>
+        [.. Enumerable.Reverse(FormatPair(row, unit)), FormatRatio(row, unit)];
+
     private string FormatMedian(string row, string unit, string system) =>
         Measurements.FormatFigure(GetMedian(row, unit, system));
 
-    private string FormatRatio(string row, string unit) =>
-        Measurements.FormatFigure(GetMedian(row, unit, SystemNames.Milena) / GetMedian(row, unit, SystemNames.Kafka));
+    private string FormatRatio(string row, string unit, string peer = SystemNames.Kafka) =>
+        Measurements.FormatFigure(GetMedian(row, unit, SystemNames.Milena) / GetMedian(row, unit, peer));
 
     private double GetMedian(string row, string unit, string system)
     {

@@ -5,6 +5,9 @@ internal static class Units
 {
     public const string RequestRate = "requests/s";
     public const string RecordRate = "records/s";
+    public const string TransactionRate = "transactions/s";
+    public const string ProducedPerCpuSecond = "produced/CPU s";
+    public const string ConsumedPerCpuSecond = "consumed/CPU s";
     public const string Throughput = "MB/s";
     public const string P50 = "p50 ms";
     public const string P99 = "p99 ms";
@@ -16,4 +19,6 @@ internal static class Units
     public const string Files = "open files";
     public const string Creation = "creation s";
     public const string Start = "start s";
+    public const string WarmUp = "warm-up s";
+    public const string WarmUpChange = "warm-up change";
 }

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Milena.Bench.Raw;
 
 /// <summary>Splits a socket's bytes into frames, without waiting. Its buffer grows to the largest frame.</summary>
-internal sealed class FrameReader(int socket, int initialBytes)
+internal sealed class FrameReader(IChannel channel, int initialBytes)
 {
     private const int MaxFrameBytes = 64 << 20;
 
@@ -22,14 +22,9 @@ internal sealed class FrameReader(int socket, int initialBytes)
             _start = 0;
         }
 
-        var received = Libc.Receive(socket, ref _buffer[_end], _buffer.Length - _end, Libc.DontWait);
-        if (received < 0)
-        {
-            return Libc.CanRetry;
-        }
-
-        _end += (int)received;
-        return received > 0;
+        var isOpen = channel.TryReceive(_buffer.AsSpan(_end), out var received);
+        _end += received;
+        return isOpen;
     }
 
     /// <param name="frame">Without the length in front of it.</param>

@@ -9,6 +9,7 @@ internal static class Libc
 {
     public const int DontWait = 0x40;
     public const int MoreFollows = 0x8000;
+    public const int DontNeed = 4;
 
     private const string Library = "libc";
     private const int Interrupted = 4;
@@ -49,6 +50,10 @@ internal static class Libc
 
     [DllImport(Library, EntryPoint = "fdatasync", SetLastError = true)]
     public static extern int SyncData(SafeHandle file);
+
+    /// <returns>The error's number, or 0.</returns>
+    [DllImport(Library, EntryPoint = "posix_fadvise")]
+    public static extern int AdviseFile(SafeHandle file, long position, long length, int advice);
 
     [DllImport(Library, EntryPoint = "close", SetLastError = true)]
     public static extern int Close(int descriptor);

@@ -13,6 +13,7 @@ internal sealed class LoadConnection : IDisposable
     };
     private readonly Queue<long> _dueTimestamps = new();
     private readonly Poller _poller;
+    private readonly IChannel _channel;
     private readonly FrameReader _responses;
     private int _unsentRequests;
     private int _framePosition;
@@ -22,7 +23,8 @@ internal sealed class LoadConnection : IDisposable
         Request = request;
         Descriptor = (int)_socket.Handle;
         _poller = poller;
-        _responses = new FrameReader(Descriptor, initialBytes: 4096);
+        _channel = request.Target.TlsPort is null ? new PlainChannel(Descriptor) : new TlsChannel(_socket);
+        _responses = new FrameReader(_channel, initialBytes: 4096);
     }
 
     public RepeatedRequest Request { get; }
@@ -36,7 +38,8 @@ internal sealed class LoadConnection : IDisposable
 
     public void Connect()
     {
-        _socket.Connect(IPAddress.Loopback, Request.Target.Port);
+        _socket.Connect(IPAddress.Loopback, Request.Target.TlsPort ?? Request.Target.Port);
+        (_channel as TlsChannel)?.CompleteHandshake();
         _poller.WatchReads(Descriptor);
     }
 
@@ -53,8 +56,7 @@ internal sealed class LoadConnection : IDisposable
         var frame = Request.Frame;
         while (_unsentRequests > 0)
         {
-            var result = Libc.Send(Descriptor, in frame[_framePosition], frame.Length - _framePosition, Libc.DontWait);
-            var sent = Libc.CheckResult(result, "send");
+            var sent = _channel.Send(frame.AsSpan(_framePosition));
             if (sent == 0)
             {
                 break;
@@ -79,6 +81,24 @@ internal sealed class LoadConnection : IDisposable
     /// <returns>The bytes that count as throughput.</returns>
     public long ReadResponses(LatencyHistogram latencies)
     {
+        long bytes = 0;
+        do
+        {
+            bytes += ReceiveResponses(latencies);
+        }
+        while (_channel.HasBufferedBytes);
+
+        return bytes;
+    }
+
+    public void Dispose()
+    {
+        (_channel as IDisposable)?.Dispose();
+        _socket.Dispose();
+    }
+
+    private long ReceiveResponses(LatencyHistogram latencies)
+    {
         if (!_responses.TryReceive())
         {
             throw new IOException("The broker closed a connection.");
@@ -93,6 +113,4 @@ internal sealed class LoadConnection : IDisposable
 
         return bytes;
     }
-
-    public void Dispose() => _socket.Dispose();
 }

@@ -8,6 +8,9 @@ public sealed record LoadTarget(int Port, string Topic, int Partition)
 {
     public const string Host = "127.0.0.1";
 
+    /// <summary>If set, a <see cref="RawLoad"/> connects to this port of the same broker, with TLS.</summary>
+    public int? TlsPort { get; init; }
+
     /// <summary>
     /// Reads the partition's error and high watermark with a fetch, which <see cref="FloorServer"/> also supports.
     /// </summary>

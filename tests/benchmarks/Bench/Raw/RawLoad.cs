@@ -64,12 +64,7 @@ public sealed class RawLoad : IDisposable
     public RawLoadResult RunUntil(Func<bool> isDone)
     {
         var start = Stopwatch.GetTimestamp();
-        _lastActivity = start;
-        foreach (var connection in _connections.Values)
-        {
-            FillPipeline(connection);
-        }
-
+        SendRequests();
         while (!isDone())
         {
             ServeConnections(PollTimeoutMs, sendsMore: true);
@@ -79,7 +74,7 @@ public sealed class RawLoad : IDisposable
     }
 
     /// <summary>
-    /// Sends at a fixed rate, round-robin over the connections. Each record's timestamp is its send time.
+    /// Sends at a fixed rate, round-robin over the connections. Each batch carries its send time.
     /// </summary>
     public RawLoadResult RunAtRate(int requests, int requestsPerSecond)
     {
@@ -95,11 +90,36 @@ public sealed class RawLoad : IDisposable
                 ServeConnections(timeoutMs: 1, sendsMore: false);
             }
 
-            connection.Request.RenewTimestamps();
+            connection.Request.StampSendTime();
             connection.SendRequest(due);
         }
 
         return AwaitLastResponses(start);
+    }
+
+    /// <summary>Sends as many requests on each connection as may be in flight.</summary>
+    public void SendRequests()
+    {
+        _lastActivity = Stopwatch.GetTimestamp();
+        foreach (var connection in _connections.Values)
+        {
+            FillPipeline(connection);
+        }
+    }
+
+    public void AwaitResponses()
+    {
+        while (_latencies.Count < _sentRequests)
+        {
+            ServeConnections(PollTimeoutMs, sendsMore: false);
+        }
+    }
+
+    /// <summary>Sends requests, and waits for their responses. Unlike a run, this can be repeated.</summary>
+    public void ExchangeOnce()
+    {
+        SendRequests();
+        AwaitResponses();
     }
 
     public void Dispose()
@@ -114,7 +134,7 @@ public sealed class RawLoad : IDisposable
 
     private void FillPipeline(LoadConnection connection)
     {
-        while (connection.InFlight < _maxInFlight)
+        while (connection.InFlight < _maxInFlight && !connection.Request.IsDone)
         {
             connection.SendRequest(Stopwatch.GetTimestamp());
             _sentRequests++;
@@ -151,11 +171,7 @@ public sealed class RawLoad : IDisposable
     // checked.
     private RawLoadResult AwaitLastResponses(long start)
     {
-        while (_latencies.Count < _sentRequests)
-        {
-            ServeConnections(PollTimeoutMs, sendsMore: false);
-        }
-
+        AwaitResponses();
         var elapsed = Stopwatch.GetElapsedTime(start);
         var latency = _latencies.Summary() ?? throw new InvalidOperationException("The load has sent no request.");
         return new RawLoadResult(_sentRequests, _bytes, elapsed, latency);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics;
 using Milena.Model;
 using Milena.Protocol;
 
@@ -6,8 +7,8 @@ namespace Milena.Bench.Raw;
 
 /// <summary>Reads a partition from offset 0, one request at a time. Only whole batches count as throughput.</summary>
 /// <param name="deliveries">
-/// If given, records the age of each fetched batch, and the consumer waits at the end of the partition. If null, the
-/// consumer restarts at offset 0 when it reaches the end.
+/// If given, records the time since each fetched batch was sent, and the consumer waits at the end of the partition. If
+/// null, the consumer restarts at offset 0 when it reaches the end.
 /// </param>
 public sealed class RepeatedFetch(LoadTarget target, int maxBytes, LatencyHistogram? deliveries = null)
     : RepeatedRequest(target, ApiKey.Fetch, Version, BuildRequest(target, maxBytes, maxWaitMs: 500))
@@ -27,6 +28,12 @@ public sealed class RepeatedFetch(LoadTarget target, int maxBytes, LatencyHistog
 
     /// <summary>The offset of the next request. Any thread may read it.</summary>
     public long Offset => Volatile.Read(ref _offset);
+
+    /// <summary>Whether the consumer stops instead of restarting.</summary>
+    public bool StopsAtEnd { get; init; }
+
+    /// <summary>The offset from which the consumer restarts, if that comes before the partition's end.</summary>
+    public long RestartOffset { get; init; } = long.MaxValue;
 
     internal static FetchRequest BuildRequest(LoadTarget target, int maxBytes, int maxWaitMs) => new()
     {
@@ -54,7 +61,8 @@ public sealed class RepeatedFetch(LoadTarget target, int maxBytes, LatencyHistog
         }
 
         var highWatermark = BinaryPrimitives.ReadInt64BigEndian(fields);
-        if (rereads && _offset >= highWatermark)
+        IsDone = StopsAtEnd && _offset >= highWatermark;
+        if (rereads && !IsDone && _offset >= Math.Min(highWatermark, RestartOffset))
         {
             _offset = 0;
         }
@@ -74,8 +82,8 @@ public sealed class RepeatedFetch(LoadTarget target, int maxBytes, LatencyHistog
                 throw CreateFailure($"returned offset {batch.BaseOffset} instead of {_offset}");
             }
 
-            deliveries?.Record(DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeMilliseconds(batch.MaxTimestamp));
-            _offset = batch.NextOffset;
+            deliveries?.Record(RepeatedProduce.ReadSendTime(rest[..batch.SizeInBytes]), Stopwatch.GetTimestamp());
+            Volatile.Write(ref _offset, batch.NextOffset);
             rest = rest[batch.SizeInBytes..];
         }
 

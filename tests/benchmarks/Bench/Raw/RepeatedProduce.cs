@@ -1,21 +1,33 @@
-using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Diagnostics;
 using Milena.Model;
 using Milena.Protocol;
 
 namespace Milena.Bench.Raw;
 
 /// <summary>
-/// Appends one uncompressed batch without keys, with <c>acks=all</c>. The whole request counts as throughput.
+/// Appends one batch without keys, with <c>acks=all</c>. The whole request counts as throughput, as if it were not
+/// compressed.
 /// </summary>
 public sealed class RepeatedProduce : RepeatedRequest
 {
-    private const short Version = 3;
+    // The first version that allows zstd.
+    private const short Version = 7;
+
+    // The send time takes the end of the last value, which only the record's number of headers follows.
+    private const int SendTimeFromEnd = Payloads.StampBytes + 1;
+
+    // Making them takes longer than a pass of the warm-up may spend on each of its connections.
+    private static readonly ConcurrentDictionary<int, byte[][]> ValuesBySize = [];
 
     private readonly int _batchBytes;
+    private readonly int _uncompressedBytes;
 
-    public RepeatedProduce(LoadTarget target, int records, int valueBytes)
-        : this(target, BuildBatch(records, valueBytes))
+    public RepeatedProduce(
+        LoadTarget target, int records, int valueBytes, CompressionCodec codec = CompressionCodec.None)
+        : this(target, BuildBatch(records, valueBytes, codec))
     {
+        _uncompressedBytes = Frame.Length - _batchBytes + BuildBatch(records, valueBytes, CompressionCodec.None).Length;
     }
 
     private RepeatedProduce(LoadTarget target, byte[] batch)
@@ -24,31 +36,28 @@ public sealed class RepeatedProduce : RepeatedRequest
         _batchBytes = batch.Length;
     }
 
-    internal override void RenewTimestamps()
+    /// <returns>The <see cref="Stopwatch"/> timestamp that <see cref="StampSendTime"/> has written.</returns>
+    internal static long ReadSendTime(ReadOnlySpan<byte> batch) => Payloads.ReadStamp(batch[^SendTimeFromEnd..]);
+
+    internal static byte[] BuildBatch(int records, int valueBytes, CompressionCodec codec)
     {
-        var batch = Frame.AsSpan(^_batchBytes);
-        var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        BinaryPrimitives.WriteInt64BigEndian(batch[RecordBatchHeader.BaseTimestampAt..], nowMs);
-        BinaryPrimitives.WriteInt64BigEndian(batch[RecordBatchHeader.MaxTimestampAt..], nowMs);
-        RecordBatchHeader.SetCrc(batch);
+        using var builder = new RecordBatchBuilder { Codec = codec };
+        return FillBatch(builder, records, valueBytes);
     }
 
-    protected override int ReadPartition(ReadOnlySpan<byte> fields) => Frame.Length;
-
-    private static byte[] BuildBatch(int records, int valueBytes)
+    internal static byte[] FillBatch(RecordBatchBuilder builder, int records, int valueBytes)
     {
-        var random = new Random(1);
+        var values = ValuesBySize.GetOrAdd(valueBytes, bytes => Payloads.Make(bytes));
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        using var builder = new RecordBatchBuilder();
         for (var record = 0; record < records; record++)
         {
-            builder.Add(nowMs, null, random.GetItems("abcdefghijklmnopqrstuvwxyz"u8, valueBytes));
+            builder.Add(nowMs, null, values[record % values.Length]);
         }
 
         return builder.Build();
     }
 
-    private static ProduceRequest BuildRequest(LoadTarget target, byte[] batch) => new()
+    internal static ProduceRequest BuildRequest(LoadTarget target, byte[] batch) => new()
     {
         Acks = -1,
         TimeoutMs = 30_000,
@@ -61,4 +70,14 @@ public sealed class RepeatedProduce : RepeatedRequest
             },
         ],
     };
+
+    /// <remarks>A record's own timestamp has only whole milliseconds. The batch must be uncompressed.</remarks>
+    internal override void StampSendTime()
+    {
+        var batch = Frame.AsSpan(^_batchBytes);
+        Payloads.Stamp(batch[^SendTimeFromEnd..], Stopwatch.GetTimestamp());
+        RecordBatchHeader.SetCrc(batch);
+    }
+
+    protected override int ReadPartition(ReadOnlySpan<byte> fields) => _uncompressedBytes;
 }

@@ -30,6 +30,9 @@ public abstract class RepeatedRequest
 
     public LoadTarget Target { get; }
 
+    /// <summary>Whether the connection has no more requests to send.</summary>
+    public bool IsDone { get; protected set; }
+
     /// <summary>The next request, with its length in front.</summary>
     internal byte[] Frame { get; }
 
@@ -49,8 +52,8 @@ public abstract class RepeatedRequest
         return ReadPartition(response[(_errorAt + sizeof(short))..]);
     }
 
-    /// <summary>Gives the request's records, if it has any, the current time.</summary>
-    internal virtual void RenewTimestamps()
+    /// <summary>Writes the current time into the request's batch, if it has one.</summary>
+    internal virtual void StampSendTime()
     {
     }
 

@@ -19,7 +19,8 @@ public sealed class CompareCommandTests : IDisposable
     [SkippableFact]
     public void The_selected_rows_are_measured_on_each_system_that_supports_them()
     {
-        var output = RunTrial("--systems", "floor,milena", "--rows", "durable,fetch-1m,waiting,commits")
+        var output = RunTrial(
+            "--systems", "floor,milena", "--rows", "durable,fetch-1m,waiting,coordinators", "--warm-up", "0.01")
             .EnsureSuccess();
 
         var samples =
@@ -32,12 +33,14 @@ public sealed class CompareCommandTests : IDisposable
                 "fetch-1m milena",
                 "waiting milena",
                 "commits milena",
+                "transactions milena",
             ],
             samples.Where(sample => sample is { Unit: "p99 ms", Value: > 0 })
                 .Select(sample => $"{sample.Row} {sample.System}"));
         Assert.StartsWith("A trial", output);
         // A table row: name, unit and three numbers.
         Assert.Matches(@"\nfetch-1m +MB/s( +[\d.,]+){3}\n", output);
+        Assert.Matches(@"\ncommits +warm-up; change +- +(COLD )?\d+ s; \d+%\n", output);
     }
 
     [SkippableTheory]

@@ -60,10 +60,35 @@ public sealed class PublishedFiguresTests : IDisposable
         var changed = FindChangedLines(Manual);
         Assert.Contains("| fetch 1 MiB, MB/s | 999 | 111 | 888 | 8.0 | 20 | 60 | 3.0 |", changed);
         Assert.Contains("| commits of 200 groups, requests/s | | 111 | 888 | 8.0 | 20 | 60 | 3.0 |", changed);
-        Assert.Contains("| one | 888 | 111 | 999 | 888 ms | 111 ms |", changed);
-        Assert.Contains("| three | 60 | 20 | | 60 ms | 20 ms |", changed);
-        Assert.Contains(
-            "| three | 48 cores, Abacus | 9.9.9 | medians of 3 rounds of 3 s, after 75 s of warm-up |", changed);
+        Assert.Contains("| one | 888 | 111 | 999 | 888 ms | 111 ms | 999 ms | 0.89 |", changed);
+        Assert.Contains("| three | 60 | 20 | | 60 ms | 20 ms | | |", changed);
+        Assert.Contains("| consume over Akka remoting | 111 | 888 | 8.0 |", changed);
+        Assert.Contains("| three | 48 cores, Abacus | 9.9.9 | medians of 3 rounds of 3 s, each system warm |", changed);
+    }
+
+    [Fact]
+    public void A_part_changes_only_the_cells_of_its_rows()
+    {
+        WritePages(nodes: 1);
+        var part = new CompareOptions { RowNames = ["fetch-1m", "tls"] };
+
+        WritePages(part, (_, _, _) => 777);
+
+        Assert.Contains("| fetches of 32 KiB; of 1 MiB, MB/s | 888; 777 | 111; 777 |", FindChangedLines(Readme));
+        Assert.Equal(
+            ["the same over TLS", "fetch 1 MiB, MB/s", "the same, CPU µs for each", "fetch 1 MiB over TLS, MB/s"],
+            FindChangedLines(Manual).Where(line => line.Contains("777"))
+                .Select(line => line.Split('|', StringSplitOptions.TrimEntries)[1]));
+    }
+
+    [Fact]
+    public void The_figures_of_every_row_are_published()
+    {
+        var published = new HashSet<string>();
+
+        WritePages(nodes: 1, (row, _, _) => published.Add(row) ? 1 : 2);
+
+        Assert.Equal(new CompareOptions().ListRows().Order(), published.Order());
     }
 
     [Theory]
@@ -92,8 +117,10 @@ public sealed class PublishedFiguresTests : IDisposable
     private void WritePages(int nodes) => WritePages(nodes, (_, _, system) => Medians[system]);
 
     private void WritePages(int nodes, Func<string, string, string, double?> findMedian) =>
-        new PublishedFigures(new CompareOptions { Nodes = nodes }, new BenchMachine(48, "Abacus", "9.9.9"), findMedian)
-            .WritePages(_copy.FullName);
+        WritePages(new CompareOptions { Nodes = nodes }, findMedian);
+
+    private void WritePages(CompareOptions options, Func<string, string, string, double?> findMedian) =>
+        new PublishedFigures(options, new BenchMachine(48, "Abacus", "9.9.9"), findMedian).WritePages(_copy.FullName);
 
     private string PathOfCopy(string page) => Path.Combine(_copy.FullName, page);
 

@@ -9,6 +9,8 @@ namespace Milena.Bench.Compare;
 /// <remarks>It keeps no connection and no thread that could disturb a measurement.</remarks>
 internal sealed class ClusterAdmin(MeasuredCluster cluster)
 {
+    private const sbyte TransactionKey = 1;
+
     private static readonly int TimeoutMs = (int)Wait.Timeout.TotalMilliseconds;
 
     public void CreateTopics(IEnumerable<string> names, int partitions, bool isDurable = false)
@@ -59,18 +61,46 @@ internal sealed class ClusterAdmin(MeasuredCluster cluster)
 
         bool TryCommit()
         {
-            var coordinator = SendRequest<FindCoordinatorResponse>(
-                ApiKey.FindCoordinator, 3, new FindCoordinatorRequest { Key = group });
-            if (coordinator.ErrorCode != ErrorCode.None)
+            if (FindCoordinatorPort(new() { Key = group }) is not { } port)
             {
                 return false;
             }
 
-            target = target with { Port = coordinator.Port };
+            target = target with { Port = port };
             var request = RepeatedCommit.BuildRequest(target, group);
             var response = LoadTarget.SendRequest<OffsetCommitResponse>(
                 target.Port, ApiKey.OffsetCommit, RepeatedCommit.Version, request);
             return response.Topics[0].Partitions[0].ErrorCode == ErrorCode.None;
+        }
+    }
+
+    /// <summary>Waits until the transaction coordinator has given the producer its id.</summary>
+    public TransactionalProducer PrepareTransactions(LoadTarget target, string transactionalId)
+    {
+        TransactionalProducer? producer = null;
+        cluster.WaitUntil(TryCreateProducer, $"{transactionalId} has a producer id");
+        return producer!;
+
+        bool TryCreateProducer()
+        {
+            if (FindCoordinatorPort(new() { Key = transactionalId, KeyType = TransactionKey }) is not { } port)
+            {
+                return false;
+            }
+
+            var request = new InitProducerIdRequest
+            {
+                TransactionalId = transactionalId,
+                TransactionTimeoutMs = TimeoutMs,
+            };
+            var identity = LoadTarget.SendRequest<InitProducerIdResponse>(port, ApiKey.InitProducerId, 5, request);
+            if (identity.ErrorCode != ErrorCode.None)
+            {
+                return false;
+            }
+
+            producer = new TransactionalProducer(target, port, transactionalId, identity);
+            return true;
         }
     }
 
@@ -80,6 +110,12 @@ internal sealed class ClusterAdmin(MeasuredCluster cluster)
         {
             throw new BenchException($"{action} failed with {error}.", BenchException.Failed);
         }
+    }
+
+    private int? FindCoordinatorPort(FindCoordinatorRequest request)
+    {
+        var coordinator = SendRequest<FindCoordinatorResponse>(ApiKey.FindCoordinator, 3, request);
+        return coordinator.ErrorCode == ErrorCode.None ? coordinator.Port : null;
     }
 
     private IEnumerable<LoadTarget> FindLeaders(string topic)

@@ -7,6 +7,11 @@ namespace Milena.Bench.Compare;
 internal sealed class FloorCluster(CancellationToken cancellationToken)
     : MeasuredCluster(SystemNames.Floor, nodes: 1, cancellationToken)
 {
+    // It takes part in no row with TLS.
+    public override void AddTlsListeners()
+    {
+    }
+
     protected override ProcessStartInfo BuildCommand(int node) =>
         new("dotnet", [typeof(FloorServer).Assembly.Location, FloorServer.Command, Folder, $"{Ports[node]}"]);
 

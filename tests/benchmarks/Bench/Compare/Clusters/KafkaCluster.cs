@@ -45,9 +45,15 @@ internal sealed class KafkaCluster(string libraries, int nodes, string[] setting
                 $"node.id={node + 1}",
                 $"controller.quorum.voters={string.Join(',', voters)}",
                 "controller.listener.names=CONTROLLER",
-                $"listeners=PLAINTEXT://{FormatAddress(Ports[node])},CONTROLLER://{_controllers[node]}",
+                "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+                .. BuildListenerSettings(node, $"CONTROLLER://{_controllers[node]}"),
                 $"log.dirs={GetDataFolder(node)}",
                 $"offsets.topic.replication.factor={Ports.Count}",
+                $"transaction.state.log.replication.factor={Ports.Count}",
+                $"transaction.state.log.min.isr={Math.Min(Ports.Count, 2)}",
+
+                // By default, a node deletes no files in its first 30 s, and the first round would wait for that.
+                "log.initial.task.delay.ms=1000",
                 .. settings,
             ];
             var file = GetSettingsFile(node);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Milena.Bench.Raw;
+using Milena.Model;
 using Milena.Support;
 
 namespace Milena.Bench.Compare;
@@ -9,12 +10,9 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
 {
     private const int QuotedLogCharacters = 1000;
 
-    private static readonly TimeSpan DefaultDeletionDelay = TimeSpan.FromSeconds(60);
-
     private readonly List<RunningProgram> _programs = [];
+    private int[] _tlsPorts = [];
     private int _createdTopics;
-
-    public string SystemName => system;
 
     /// <summary>The client port of each node.</summary>
     public IReadOnlyList<int> Ports { get; } = ReservePorts(nodes);
@@ -24,14 +22,30 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
     /// <summary>User and system time of all nodes.</summary>
     public double CpuSeconds => SumOverNodes(process => process.TotalProcessorTime.TotalSeconds);
 
+    /// <summary>The part of <see cref="CpuSeconds"/> that the JIT compilers have taken.</summary>
+    public double CompilerCpuSeconds => SumOverNodes(process => ProcessCounters.ReadCompilerSeconds(process.Id));
+
     public double ResidentMebibytes => SumOverNodes(process => process.WorkingSet64) / (1 << 20);
 
     public double OpenFiles => SumOverNodes(process => process.HandleCount);
 
     protected string Folder { get; } = Directory.CreateTempSubdirectory($"bench-{system}-").FullName;
 
+    private string KeyStoreFile => Path.Combine(Folder, "node.pem");
+
+    /// <param name="name">One of <see cref="ProcessCounters"/>.</param>
+    public double SumIoCounter(string name) => SumOverNodes(process => ProcessCounters.ReadIo(process.Id)[name]);
+
     /// <param name="node">Counts from 0.</param>
     public string GetDataFolder(int node) => Path.Combine(Folder, $"node-{node + 1}");
+
+    /// <summary>Gives each node a second listener for clients, before its start. Replication does not use it.</summary>
+    public virtual void AddTlsListeners()
+    {
+        using var authority = new TestCertificates();
+        File.Copy(authority.IssueFile("node.pem", "CN=localhost"), KeyStoreFile);
+        _tlsPorts = ReservePorts(Ports.Count);
+    }
 
     /// <summary>Prepares the data folders before the first start. This step is excluded from the start time.</summary>
     public virtual void FormatStorage()
@@ -51,7 +65,12 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
     {
         FormatStorage();
         LaunchNodes();
-        WaitUntil(() => Ports.All(ServerProcess.Listens), "all nodes listen");
+        AwaitListeners();
+    }
+
+    /// <summary>Makes the next read of these topics a first read, for a broker that verifies what it serves.</summary>
+    public virtual void ForgetVerifiedBatches(IEnumerable<LoadTopic> topics)
+    {
     }
 
     /// <summary>Kills the nodes like <c>kill -9</c>, and keeps their data.</summary>
@@ -74,9 +93,9 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
     }
 
     /// <summary>Waits for a condition, unless a node ends or the user interrupts.</summary>
-    public void WaitUntil(Func<bool> condition, string expected, TimeSpan extraTime = default)
+    public void WaitUntil(Func<bool> condition, string expected)
     {
-        Wait.Until(IsMet, Wait.Timeout + extraTime, () => expected);
+        Wait.Until(IsMet, Wait.Timeout, () => expected);
 
         bool IsMet()
         {
@@ -96,12 +115,19 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
 
     /// <summary>Creates a topic with a replica on each node, and waits until its partitions are served.</summary>
     /// <param name="isDurable">Whether records are synced before they are acknowledged.</param>
-    public LoadTopic CreateTopic(int partitions, bool isDurable = false)
+    /// <param name="usesTls">Whether the topic's loads connect to the TLS listeners.</param>
+    public LoadTopic CreateTopic(int partitions, bool isDurable = false, bool usesTls = false)
     {
         _createdTopics++;
         var prefix = isDurable ? FloorServer.DurablePrefix : "load";
-        return new LoadTopic(CreatePartitions($"{prefix}{_createdTopics}", partitions, isDurable), cancellationToken);
+        var targets = CreatePartitions($"{prefix}{_createdTopics}", partitions, isDurable);
+        return new LoadTopic(usesTls ? [.. targets.Select(AddTlsPort)] : targets, cancellationToken);
     }
+
+    /// <returns>The files with the topic's records, on all nodes.</returns>
+    public IEnumerable<string> ListSegments(LoadTopic topic) =>
+        Directory.EnumerateDirectories(Folder, $"{topic.Name}-*", SearchOption.AllDirectories)
+            .SelectMany(partition => Directory.EnumerateFiles(partition, "*.log"));
 
     public void VerifyAndDeleteTopic(LoadTopic topic)
     {
@@ -117,8 +143,7 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
     /// <param name="topicPattern">A topic's name, which may contain <c>*</c>.</param>
     public void WaitForFileDeletion(string topicPattern) => WaitUntil(
         () => !Directory.EnumerateDirectories(Folder, $"{topicPattern}-*", SearchOption.AllDirectories).Any(),
-        $"the files of {topicPattern} are deleted",
-        DefaultDeletionDelay);
+        $"the files of {topicPattern} are deleted");
 
     public void Dispose()
     {
@@ -132,6 +157,37 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
 
     protected abstract ProcessStartInfo BuildCommand(int node);
 
+    /// <param name="others">More listeners, such as <c>CONTROLLER://127.0.0.1:9093</c>.</param>
+    /// <returns>Each is KEY=VALUE.</returns>
+    protected string[] BuildListenerSettings(int node, params string[] others)
+    {
+        var listeners = string.Join(',', [$"listeners=PLAINTEXT://{FormatAddress(Ports[node])}", .. others]);
+        if (_tlsPorts.Length == 0)
+        {
+            return [listeners];
+        }
+
+        return
+        [
+            $"{listeners},SSL://{FormatAddress(_tlsPorts[node])}",
+            "ssl.keystore.type=PEM",
+            $"ssl.keystore.location={KeyStoreFile}",
+        ];
+    }
+
+    /// <summary>Stops the nodes cleanly, so that they recover nothing. Waits until they serve the topics.</summary>
+    protected void RestartNodes(IEnumerable<LoadTopic> topics)
+    {
+        _programs.ForEach(program => program.Stop());
+        KillNodes();
+        LaunchNodes();
+        AwaitListeners();
+        var partitions = topics.SelectMany(topic => topic.Partitions);
+        WaitUntil(
+            () => partitions.All(partition => partition.ReadState().ErrorCode == ErrorCode.None),
+            "all partitions are served again");
+    }
+
     protected virtual IReadOnlyList<LoadTarget> CreatePartitions(string topic, int partitions, bool isDurable)
     {
         var admin = new ClusterAdmin(this);
@@ -144,6 +200,12 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
         new ClusterAdmin(this).DeleteTopic(topic);
         WaitForFileDeletion(topic);
     }
+
+    private void AwaitListeners() =>
+        WaitUntil(() => Ports.Concat(_tlsPorts).All(ServerProcess.Listens), "all nodes listen");
+
+    private LoadTarget AddTlsPort(LoadTarget target) =>
+        target with { TlsPort = _tlsPorts[Ports.ToList().IndexOf(target.Port)] };
 
     private double SumOverNodes(Func<Process, double> read)
     {

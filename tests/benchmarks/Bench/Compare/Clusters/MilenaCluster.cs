@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Milena.Bench.Raw;
 using Milena.Support;
 
 namespace Milena.Bench.Compare;
@@ -13,13 +14,21 @@ internal sealed class MilenaCluster(
 
     private readonly string[] _clusterAddresses = [.. ReservePorts(nodes).Select(FormatAddress)];
 
+    /// <summary>More environment variables of the nodes.</summary>
+    public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>Where a client reaches the first node over Akka remoting.</summary>
+    public string AkkaAddress => $"akka.tcp://milena@{_clusterAddresses[0]}";
+
+    public override void ForgetVerifiedBatches(IEnumerable<LoadTopic> topics) => RestartNodes(topics);
+
     protected override ProcessStartInfo BuildCommand(int node)
     {
         List<string> arguments =
         [
             "start", "--node-id", $"{node + 1}", "--data", GetDataFolder(node),
-            "--listen", FormatAddress(Ports[node]), "--cluster-listen", _clusterAddresses[node],
-            .. settings.SelectMany(setting => new[] { "--set", setting }),
+            "--cluster-listen", _clusterAddresses[node],
+            .. BuildListenerSettings(node).Concat(settings).SelectMany(setting => new[] { "--set", setting }),
         ];
         if (Ports.Count > 1)
         {
@@ -31,6 +40,11 @@ internal sealed class MilenaCluster(
         {
             // Use an environment variable: an older build without this service would reject a command-line option.
             command.Environment[$"MILENA_{service}_LISTEN"] = FormatAddress(FreePorts.One());
+        }
+
+        foreach (var (name, value) in Variables)
+        {
+            command.Environment[name] = value;
         }
 
         return command;

@@ -9,21 +9,32 @@ internal sealed class CompactionRow(string name) : ClusterRow(name, ClusterSetup
     private const int Records = 2 << 20;
     private const int MinRecords = 150_000;
 
-    public override Dictionary<string, double> MeasureRound(
-        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override bool Supports(string system, int nodes) => system != SystemNames.Floor && nodes == 1;
+
+    public override IEnumerable<Dictionary<string, double>> MeasureRounds(RowRun run)
     {
-        var defaults = new BenchOptions(Command.Compact, cluster.Bootstrap);
-        var compaction = defaults with
+        run.WarmUpWith(duration => MeasurePass(run, duration)[Units.Throughput]);
+        for (var round = 0; round < run.Options.Rounds; round++)
         {
-            Data = cluster.GetDataFolder(node: 0),
-            Records = Math.Max(options.ScaleCount(Records), MinRecords),
-            Duration = defaults.Duration * options.Scale,
-            WarmUp = defaults.WarmUp * options.Scale,
+            yield return MeasurePass(run, run.Options.Duration);
+        }
+    }
+
+    /// <param name="duration">Of the producer's undisturbed run. A shorter pass also compacts less.</param>
+    private static Dictionary<string, double> MeasurePass(RowRun run, TimeSpan duration)
+    {
+        var records = run.Options.ScaleCount(Records) * (duration / run.Options.Duration);
+        var compaction = new BenchOptions(Command.Compact, run.Cluster.Bootstrap)
+        {
+            Data = run.Cluster.GetDataFolder(node: 0),
+            Records = Math.Max((long)records, MinRecords),
+            Duration = duration,
+            WarmUp = duration / 3,
             Timeout = Wait.Timeout,
         };
-        var results = CompactAsync(compaction, stop).GetAwaiter().GetResult();
-        cluster.WaitForFileDeletion($"{Broker.TopicPrefix}*");
-        cluster.SyncDisk();
+        var results = CompactAsync(compaction, run.Stop).GetAwaiter().GetResult();
+        run.Cluster.WaitForFileDeletion($"{Broker.TopicPrefix}*");
+        run.Cluster.SyncDisk();
         if (results is not [{ Latency: { } before }, { Latency: { } meanwhile, Records: > 0 } compacted])
         {
             throw new BenchException("The compaction was too short to be measured.", BenchException.Failed);

@@ -7,9 +7,9 @@ namespace Milena.Bench.Compare;
 /// The time until every partition has acknowledged a record: after their creation, and after all nodes were killed.
 /// </summary>
 /// <remarks>
-/// This benchmark uses dedicated clusters, because data left by other benchmarks would add to memory and recovery time.
+/// This benchmark uses new clusters, because data left by other benchmarks would add to memory and recovery time.
 /// </remarks>
-internal sealed class ManyPartitionsRow(string name) : ClusterRow(name, ClusterSetup.Dedicated)
+internal sealed class ManyPartitionsRow(string name) : NewClusterRow(name)
 {
     private const int Topics = 50;
     private const int PartitionsPerTopic = 100;
@@ -19,13 +19,14 @@ internal sealed class ManyPartitionsRow(string name) : ClusterRow(name, ClusterS
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(1);
 
-    public override bool IsRepeatable => false;
+    public override bool Supports(string system, int nodes) => system != SystemNames.Floor;
 
-    public override Dictionary<string, double> MeasureRound(
-        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options)
     {
         var topics = Enumerable.Range(0, options.ScaleCount(Topics)).Select(topic => $"many-{topic}").ToList();
         var figures = new Dictionary<string, double>();
+        cluster.StartNodes();
+        cluster.LeaveIdle(SettlingTime * options.Scale);
 
         var creationStart = Stopwatch.GetTimestamp();
         foreach (var chunk in topics.Chunk(TopicsPerRequest))
@@ -48,7 +49,7 @@ internal sealed class ManyPartitionsRow(string name) : ClusterRow(name, ClusterS
         cluster.LaunchNodes();
         figures[Units.Start] = WriteToAllPartitions(cluster, topics, restart).TotalSeconds;
 
-        // Nodes that have just started are busy, and would slow down the next system's turn.
+        // The next system's turn must not pay for these dirty pages.
         cluster.KillNodes();
         cluster.SyncDisk();
         return figures;

@@ -6,10 +6,11 @@ namespace Milena.Bench.Compare;
 /// <summary>
 /// Measures the time from launching a new node until it acknowledges a record for an auto-created topic.
 /// </summary>
-internal sealed class StartRow(string name) : ClusterRow(name, ClusterSetup.Fresh)
+internal sealed class StartRow(string name) : NewClusterRow(name)
 {
-    public override Dictionary<string, double> MeasureRound(
-        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override bool IsRepeated => true;
+
+    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options)
     {
         // The client's default pauses would count as start time.
         var settings = new ProducerConfig

@@ -9,9 +9,16 @@ namespace Milena.Bench.Compare;
 /// </summary>
 internal sealed class StreamsRow(string name, string streamsRow) : Row(name)
 {
+    // bench-streams does not know whether a library's JIT compiler is still busy, so it warms up for longer.
+    private const int WarmUpFactor = 3;
+
     private static readonly TimeSpan CancellationInterval = TimeSpan.FromSeconds(1);
 
-    private sealed record Pass(string Library, double RecordsPerSecond, double PeakMebibytes);
+    private sealed record Pass(
+        string Library, double RecordsPerSecond, double PeakMebibytes, TimeSpan WarmUp, double? WarmUpChange);
+
+    /// <summary>The row's name in <c>bench-streams</c>.</summary>
+    public string Topology => streamsRow;
 
     // Milena.Streams is compiled into bench-streams, so the baseline build's version cannot be measured.
     public override bool Supports(string system, int nodes) =>
@@ -28,11 +35,16 @@ internal sealed class StreamsRow(string name, string streamsRow) : Row(name)
             // A program that is killed cannot delete its own files.
             command.Environment["TMPDIR"] = folder.FullName;
             RunToEnd(command, stop);
-            foreach (var line in File.ReadLines(file))
+            var passes = File.ReadLines(file).Select(line => JsonSerializer.Deserialize<Pass>(line)!).ToList();
+            foreach (var pass in passes)
             {
-                var pass = JsonSerializer.Deserialize<Pass>(line)!;
                 measurements.AddSample(Name, Units.RecordRate, pass.Library, pass.RecordsPerSecond);
                 measurements.AddSample(Name, Units.Memory, pass.Library, pass.PeakMebibytes);
+            }
+
+            foreach (var pass in passes.DistinctBy(pass => pass.Library))
+            {
+                measurements.AddWarmUp(Name, pass.Library, pass.WarmUp, pass.WarmUpChange);
             }
         }
         finally
@@ -62,7 +74,8 @@ internal sealed class StreamsRow(string name, string streamsRow) : Row(name)
             "compare", $"--rows={streamsRow}", "--brokers=milena",
             $"--libraries={string.Join(',', options.FindSystems(this))}",
             $"--milena={options.MilenaProgram}", $"--kafka-libs={options.KafkaLibraries}", $"--json={file}",
-            $"--turns={options.Rounds}", $"--warm-up={options.WarmUp.TotalSeconds / 2}", $"--scale={options.Scale}",
+            $"--turns={options.Rounds}", $"--scale={options.Scale}",
+            $"--warm-up={options.WarmUp.TotalSeconds * WarmUpFactor}",
         ];
         return new(
             Checkout.InProject("Bench.Streams", "bin", Checkout.Configuration, "net10.0", "bench-streams"), arguments);

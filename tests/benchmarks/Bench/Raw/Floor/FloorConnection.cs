@@ -16,8 +16,8 @@ internal sealed class FloorConnection : IDisposable
     private const int ProduceOptionBytes = (2 * sizeof(short)) + sizeof(int);
     private const int FetchOptionBytes = (4 * sizeof(int)) + sizeof(byte);
 
-    // The base offset, append time and throttle time, which stay 0.
-    private const int ProduceResultBytes = (2 * sizeof(long)) + sizeof(int);
+    // The base offset, append time, log start offset and throttle time, which stay 0.
+    private const int ProduceResultBytes = (3 * sizeof(long)) + sizeof(int);
 
     private readonly Socket _socket;
     private readonly Func<string, int, FloorLog> _openLog;
@@ -34,7 +34,7 @@ internal sealed class FloorConnection : IDisposable
         Descriptor = (int)socket.Handle;
         _socket = socket;
         _openLog = openLog;
-        _requests = new FrameReader(Descriptor, initialBytes: 64 << 10);
+        _requests = new FrameReader(new PlainChannel(Descriptor), initialBytes: 64 << 10);
     }
 
     public int Descriptor { get; }
