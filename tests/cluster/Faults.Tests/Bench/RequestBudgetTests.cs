@@ -35,14 +35,14 @@ public sealed class RequestBudgetTests(ITestOutputHelper output)
     public void Each_count_above_its_budget_and_each_row_without_budgets_is_named()
     {
         var budgets = RequestBudgets.FormatBudgets([CreateRow("fetch", Cost), CreateRow("produce", Cost)]);
-        var worse = Cost with { AllocatedBytes = 1400, ReadCalls = 1, WriteCalls = 2, BytesRead = 3e6 };
+        var worse = Cost with { AllocatedBytes = 1800, ReadCalls = 1, WriteCalls = 2, BytesRead = 3e6 };
 
         var excesses = RequestBudgets.FindExcesses(
             [CreateRow("fetch", worse), CreateRow("produce", Cost), CreateRow("commits", Cost)], budgets);
 
         Assert.Equal(
             [
-                "fetch has 1,400 allocated bytes for a request. Its budget is 1,314.",
+                "fetch has 1,800 allocated bytes for a request. Its budget is 1,762.",
                 "fetch has 1 file reads for a request. Its budget is 0.5.",
                 "fetch has 2 file writes for a request. Its budget is 1.8.",
                 "fetch has 3,000,000 bytes read for a request. Its budget is 2,500,064.",

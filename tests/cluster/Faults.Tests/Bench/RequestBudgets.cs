@@ -15,10 +15,10 @@ internal static class RequestBudgets
 
     private const double Margin = 1.25;
 
-    // The slack is for small counts. It is less than one system call, and about one small object.
+    // The slack is less than one system call. For allocations, it covers a request that arrives in several pieces.
     private static readonly Column[] Columns =
     [
-        new("allocated bytes", cost => cost.AllocatedBytes, Slack: 64),
+        new("allocated bytes", cost => cost.AllocatedBytes, Slack: 512),
         new("file reads", cost => cost.ReadCalls, Slack: 0.5),
         new("file writes", cost => cost.WriteCalls, Slack: 0.5),
         new("bytes read", cost => cost.BytesRead, Slack: 64),
@@ -28,14 +28,14 @@ internal static class RequestBudgets
 
     public static string File { get; } = Checkout.InProject("Faults.Tests", "Bench", "RequestBudgets.table");
 
-    /// <summary>A budget lies above the upper quartile, and is checked against the lowest count.</summary>
+    /// <summary>A budget lies above the high count, and is checked against the low one.</summary>
     public static IEnumerable<string> FormatBudgets(IEnumerable<KeyValuePair<string, RequestCounts>> rows)
     {
         yield return Header;
         yield return FormatLine("# row", Columns.Select(column => column.Name));
         foreach (var (row, counts) in rows)
         {
-            var budgets = Columns.Select(column => (column.Select(counts.UpperQuartile) * Margin) + column.Slack);
+            var budgets = Columns.Select(column => (column.Select(counts.High) * Margin) + column.Slack);
             yield return FormatLine(row, budgets.Select(FormatCount));
         }
     }
@@ -56,7 +56,7 @@ internal static class RequestBudgets
 
             foreach (var (column, budget) in Columns.Zip(budgets[row].Single()))
             {
-                var count = column.Select(counts.Lowest);
+                var count = column.Select(counts.Low);
                 if (count > double.Parse(budget, CultureInfo.InvariantCulture))
                 {
                     yield return $"{row} has {FormatCount(count)} {column.Name} for a request. Its budget is {budget}.";

@@ -27,14 +27,17 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
 
     public double ResidentMebibytes => SumOverNodes(process => process.WorkingSet64) / (1 << 20);
 
+    public double DiskBytesRead =>
+        SumOverNodes(process => ProcessCounters.ReadIo(process.Id)[ProcessCounters.DiskBytesRead]);
+
     public double OpenFiles => SumOverNodes(process => process.HandleCount);
 
     protected string Folder { get; } = Directory.CreateTempSubdirectory($"bench-{system}-").FullName;
 
     private string KeyStoreFile => Path.Combine(Folder, "node.pem");
 
-    /// <param name="name">One of <see cref="ProcessCounters"/>.</param>
-    public double SumIoCounter(string name) => SumOverNodes(process => ProcessCounters.ReadIo(process.Id)[name]);
+    /// <param name="node">Counts from 0.</param>
+    public int GetProcessId(int node) => _programs[node].Id;
 
     /// <param name="node">Counts from 0.</param>
     public string GetDataFolder(int node) => Path.Combine(Folder, $"node-{node + 1}");

@@ -33,6 +33,22 @@ internal static class ProcessCounters
     public static double ReadCompilerSeconds(int processId) =>
         Directory.EnumerateDirectories($"/proc/{processId}/task").Sum(ReadCompilerTicks) / TicksPerSecond;
 
+    /// <returns>For each eventfd of the process, the file that describes it.</returns>
+    public static List<string> ListEventCounters(int processId) =>
+        [
+            .. new DirectoryInfo($"/proc/{processId}/fd").EnumerateFiles()
+                .Where(descriptor => descriptor.LinkTarget == "anon_inode:[eventfd]")
+                .Select(descriptor => $"/proc/{processId}/fdinfo/{descriptor.Name}"),
+        ];
+
+    /// <param name="file">One of <see cref="ListEventCounters"/>.</param>
+    public static long ReadEventCounter(string file)
+    {
+        const string label = "eventfd-count:";
+        var line = File.ReadLines(file).First(line => line.StartsWith(label, StringComparison.Ordinal));
+        return long.Parse(line.AsSpan(label.Length), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+    }
+
     private static long ReadCompilerTicks(string thread)
     {
         string state;

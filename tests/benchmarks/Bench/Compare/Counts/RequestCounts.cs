@@ -15,8 +15,8 @@ public sealed record RequestCost(double AllocatedBytes, double ReadCalls, double
 }
 
 /// <summary>The costs of many equal requests.</summary>
-/// <param name="Lowest">
-/// Each count's lowest value. The node's timers only add to a count, so a slow machine does not raise this one.
+/// <param name="Low">
+/// Each count's 5th percentile. The node's timers add to some requests only, so a slow machine does not raise it.
 /// </param>
-/// <param name="UpperQuartile">Where a race decides between two paths, this is usually the costlier one.</param>
-public sealed record RequestCounts(RequestCost Lowest, RequestCost UpperQuartile);
+/// <param name="High">The 75th percentile. Where a race chooses a path, this is usually the costlier one.</param>
+public sealed record RequestCounts(RequestCost Low, RequestCost High);

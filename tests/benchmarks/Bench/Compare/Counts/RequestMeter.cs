@@ -34,6 +34,9 @@ public sealed class RequestMeter
 
         // Recompiled code allocates less, and the machine's speed would decide when it is ready.
         variables["DOTNET_TieredCompilation"] = "0";
+
+        // The node has an event loop for each core.
+        variables["DOTNET_PROCESSOR_COUNT"] = "2";
         string[] settings = ["offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"];
         using var cluster = new MilenaCluster(SystemNames.Milena, NodeProcess.Program, nodes: 1, settings, stop)
         {
@@ -57,27 +60,41 @@ public sealed class RequestMeter
     internal RequestCounts CountRequests(Action exchange, int requestsPerCall = 1)
     {
         using var probe = new AllocationProbe(_probePort);
-        var totals = new List<RequestCost>();
-        for (var request = 0; request < Requests; request++)
+        for (var request = 0; request < WarmUpRequests; request++)
         {
             exchange();
-            totals.Add(ReadTotals(probe));
         }
 
-        var costs = totals.Zip(totals.Skip(1), (before, after) => Subtract(before, after, requestsPerCall))
-            .TakeLast(CountedRequests)
-            .ToList();
-        return new RequestCounts(
-            Lowest: RequestCost.Combine(costs, counts => counts.Min()),
-            UpperQuartile: RequestCost.Combine(costs, counts => counts.Order().ElementAt(costs.Count * 3 / 4)));
+        var processId = _cluster.GetProcessId(node: 0);
+        var wakeCounters = ProcessCounters.ListEventCounters(processId);
+        var costs = new List<RequestCost>();
+        var before = ReadTotals(probe, processId, wakeCounters);
+        while (costs.Count < CountedRequests)
+        {
+            exchange();
+            var after = ReadTotals(probe, processId, wakeCounters);
+            costs.Add(
+                RequestCost.Combine([before, after], totals => (totals.Last() - totals.First()) / requestsPerCall));
+            before = after;
+        }
+
+        return new RequestCounts(Low: FindPercentile(costs, 5), High: FindPercentile(costs, 75));
     }
 
-    private static RequestCost Subtract(RequestCost before, RequestCost after, int requests) =>
-        RequestCost.Combine([before, after], totals => (totals.Last() - totals.First()) / requests);
+    private static RequestCost FindPercentile(List<RequestCost> costs, int percent) =>
+        RequestCost.Combine(costs, counts => counts.Order().ElementAt(costs.Count * percent / 100));
 
-    private RequestCost ReadTotals(AllocationProbe probe) => new(
-        probe.ReadAllocatedBytes(),
-        _cluster.SumIoCounter(ProcessCounters.ReadCalls),
-        _cluster.SumIoCounter(ProcessCounters.WriteCalls),
-        _cluster.SumIoCounter(ProcessCounters.BytesRead));
+    private static RequestCost ReadTotals(AllocationProbe probe, int processId, List<string> wakeCounters)
+    {
+        var allocatedBytes = probe.ReadAllocatedBytes();
+        var io = ProcessCounters.ReadIo(processId);
+
+        // Waking an event loop is a write that adds 1 to its eventfd. Timing decides whether a loop needs waking.
+        var wakeUps = wakeCounters.Sum(ProcessCounters.ReadEventCounter);
+        return new RequestCost(
+            allocatedBytes,
+            io[ProcessCounters.ReadCalls],
+            io[ProcessCounters.WriteCalls] - wakeUps,
+            io[ProcessCounters.BytesRead]);
+    }
 }

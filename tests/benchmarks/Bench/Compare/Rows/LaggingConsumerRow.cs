@@ -64,9 +64,9 @@ internal sealed class LaggingConsumerRow(string name) : ClusterRow(name)
     private static RawLoadResult FetchFromDisk(MeasuredCluster cluster, LoadTopic backlog)
     {
         PageCache.EvictFiles(cluster.ListSegments(backlog));
-        var diskBytesBefore = cluster.SumIoCounter(ProcessCounters.DiskBytesRead);
+        var diskBytesBefore = cluster.DiskBytesRead;
         var lap = backlog.FetchOnce(MaxFetchBytes);
-        var diskBytes = cluster.SumIoCounter(ProcessCounters.DiskBytesRead) - diskBytesBefore;
+        var diskBytes = cluster.DiskBytesRead - diskBytesBefore;
         if (diskBytes < lap.Bytes / 2)
         {
             throw new BenchException(
