@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections;
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using Milena.Sql.Formats;
 
@@ -15,37 +14,23 @@ namespace Milena.Sql.Postgres;
 /// milliseconds, and intervals are stored as text. Fields are read by position, which is safe because the view is the
 /// only writer of its topic.
 /// </remarks>
-internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : RowFormat(columns)
+internal sealed class PgJsonFormat : RowFormat
 {
-    private static readonly JsonWriterOptions Options = new()
+    private readonly bool _isKey;
+    private readonly StructType _rowType;
+    private readonly JsonRowWriter _writer;
+
+    public PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : base(columns)
     {
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        SkipValidation = true,
-    };
-
-    [ThreadStatic]
-    private static Utf8JsonWriter? _writer;
-
-    private readonly StructType _rowType = new([.. columns.Select(column => (column.Name, column.Type))]);
-
-    public override bool IsBare { get; } = isKey && columns.Count == 1;
-
-    public override void Write(object?[] value, IBufferWriter<byte> destination)
-    {
-        _writer ??= new Utf8JsonWriter(destination, Options);
-        var writer = _writer;
-        writer.Reset(destination);
-        if (IsBare)
-        {
-            Write(writer, value[0], Columns[0].Type);
-        }
-        else
-        {
-            Write(writer, value, _rowType);
-        }
-
-        writer.Flush();
+        _isKey = isKey;
+        IsBare = isKey && columns.Count == 1;
+        _rowType = new StructType([.. columns.Select(column => (column.Name, column.Type))]);
+        _writer = new JsonRowWriter(columns, IsBare, Write, padsDecimals: type => !isKey && type != PgTypes.Numeric);
     }
+
+    public override bool IsBare { get; }
+
+    public override void Write(object?[] value, IBufferWriter<byte> destination) => _writer.Write(value, destination);
 
     public override object?[] Read(ReadOnlySpan<byte> bytes)
     {
@@ -151,7 +136,7 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
                 writer.WriteEndArray();
                 break;
             default:
-                SqlJsonCodec.Write(writer, value, type, padsDecimals: !isKey);
+                SqlJsonCodec.Write(writer, value, type, padsDecimals: !_isKey);
                 break;
         }
     }

@@ -29,7 +29,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     private readonly ColumnBuilder[] _objectBuilders;
     private readonly RowFormat _keyFormat;
     private readonly RowFormat _valueFormat;
-    private readonly JsonScanner? _json;
+    private readonly JsonFormat? _json;
     private readonly ColumnBuilder? _recordTimeBuilder, _partitionBuilder, _offsetBuilder, _timeColumnBuilder;
 
     /// <summary>The type of a key in Kafka's own format; otherwise null.</summary>
@@ -40,6 +40,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     private readonly long _maxBytes;
     private readonly int _decodedSizeFactor;
     private readonly long _bufferBytes;
+    private ColumnTarget _jsonTarget;
     private OffsetSpan _span;
     private long _nextOffset;
     private long _irregularBytes;
@@ -96,7 +97,8 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             .ToHashSet();
         _keyFormat = source.CreateKeyFormat();
         _valueFormat = source.CreateValueFormat().Only(neededNames.Contains);
-        _json = _valueFormat is JsonFormat { IsBare: false } ? new JsonScanner(source.Values, valueBuilders) : null;
+        _json = _valueFormat as JsonFormat;
+        _jsonTarget = new ColumnTarget(valueBuilders);
         _hasKeys = source.Keys.Count > 0;
         _kafkaKeyType = _keyFormat is KafkaFormat && source.Keys is [var key] ? key.Type : null;
     }
@@ -260,7 +262,8 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool TryReadValue(ReadOnlySpan<byte> bytes, int length)
     {
-        if (_json is not null && _json.TryReadRecord(bytes, length, _count))
+        _jsonTarget.Row = _count;
+        if (_json is not null && _json.TryScan(bytes, length, ref _jsonTarget))
         {
             return true;
         }

@@ -53,11 +53,15 @@ internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
     public bool IsExact => IsInteger || Kind == ValueKind.Decimal;
 
     /// <summary>The layout that fits the usual values of a type.</summary>
-    public static Layout Of(SqlType? type, IDialect dialect) => type switch
+    public static Layout Of(SqlType? type, IDialect dialect) =>
+        type == dialect.TimeType ? new Layout(ValueKind.Int64) : OfRecordType(type);
+
+    /// <summary>The layout that fits the usual values of a type that both dialects have.</summary>
+    public static Layout OfRecordType(SqlType? type) => type switch
     {
         DecimalType { Scale: <= MaxDigits } digits => new(ValueKind.Decimal, digits.Scale),
         _ when type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time => new(ValueKind.Int32),
-        _ when type == SqlType.Bigint || type == SqlType.Timestamp || type == dialect.TimeType => new(ValueKind.Int64),
+        _ when type == SqlType.Bigint || type == SqlType.Timestamp => new(ValueKind.Int64),
         _ when type == SqlType.Double => new(ValueKind.Double),
         _ when type == SqlType.Boolean => Boolean,
         _ => default,

@@ -100,15 +100,9 @@ internal static class SqlJsonCodec
     private static void WriteDouble(Utf8JsonWriter writer, double number)
     {
         Span<byte> digits = stackalloc byte[32];
-        var needsNoExponent = Math.Abs(number) is >= 1e-3 and < 1e7;
-        if (needsNoExponent && number.TryFormat(digits, out var length, "R", CultureInfo.InvariantCulture))
+        var length = TryFormatWithoutExponent(number, digits);
+        if (length > 0)
         {
-            if (!digits[..length].Contains((byte)'.'))
-            {
-                ".0"u8.CopyTo(digits[length..]);
-                length += 2;
-            }
-
             writer.WriteRawValue(digits[..length], skipInputValidation: true);
         }
         else if (double.IsFinite(number))
@@ -119,6 +113,25 @@ internal static class SqlJsonCodec
         {
             writer.WriteStringValue(Values.TextOf(number));
         }
+    }
+
+    /// <param name="digits">At least 32 bytes.</param>
+    /// <returns>The number of bytes written; 0 for zero, and for numbers that are not plain digits.</returns>
+    public static int TryFormatWithoutExponent(double number, Span<byte> digits)
+    {
+        var needsNoExponent = Math.Abs(number) is >= 1e-3 and < 1e7;
+        if (!needsNoExponent || !number.TryFormat(digits, out var length, "R", CultureInfo.InvariantCulture))
+        {
+            return 0;
+        }
+
+        if (digits[..length].Contains((byte)'.'))
+        {
+            return length;
+        }
+
+        ".0"u8.CopyTo(digits[length..]);
+        return length + 2;
     }
 
     /// <summary>Formats a float with the fewest digits that distinguish it from other floats.</summary>

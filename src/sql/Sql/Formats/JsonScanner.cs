@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
@@ -5,34 +6,37 @@ using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using System.Text.Json;
 using System.Text.Unicode;
-using Milena.Sql.Formats;
+using Milena.Sql.Columns;
 
-namespace Milena.Sql.Columns;
+namespace Milena.Sql.Formats;
 
 /// <summary>
-/// A fast reader for JSON records that have the same <see cref="JsonShape"/> as an earlier record. It compares the text
-/// between the values (field names and punctuation) with the expected bytes instead of parsing it.
+/// The fast reader, for JSON records that fit the <see cref="JsonTemplate"/> of an earlier record. It compares the text
+/// between the values (field names and punctuation) with the expected bytes instead of parsing it. Thread-safe.
 /// </summary>
 /// <remarks>
-/// The scanner accepts a record only if the general reader, <see cref="JsonFormat"/>, would return the same values. It
-/// therefore also validates the columns that the query does not need. It passes single unusual values to the general
-/// reader, and declines records of an unknown shape.
+/// The scanner accepts a record only if the parser would return the same values. It therefore also validates the
+/// columns that the query does not need. It passes single unusual values to the parser's value reader, and declines
+/// records that fit no template.
 /// </remarks>
-/// <param name="builders">The builder of each column; null for columns that the query does not need.</param>
-internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[] builders)
+internal sealed class JsonScanner(JsonRowParser parser)
 {
     /// <summary>
     /// The number of readable bytes required after a record, which makes unchecked loads safe. Each step starts inside
     /// the record and loads fewer bytes than this, and loops also check for the end of the record.
     /// </summary>
     private const int PaddingBytes = 128;
-    private const int MaxShapes = 8;
+
+    /// <summary>A larger record without padding is declined, because no budget counts the memory of its copy.</summary>
+    private const int MaxCopiedBytes = 32 << 10;
+
+    private const int MaxTemplates = 8;
 
     /// <summary>
-    /// Learning a shape is slower than using the general reader. After the first few shapes, the scanner therefore
-    /// learns only one shape per this many unmatched records.
+    /// Learning a template is slower than parsing. After the first few templates, the scanner therefore learns only one
+    /// per this many unmatched records.
     /// </summary>
-    private const int MissesPerShape = 32;
+    private const int MissesPerTemplate = 32;
 
     /// <summary>
     /// A double exactly represents every integer of up to this many digits, and every power of ten up to this exponent.
@@ -45,35 +49,62 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     /// <summary>Returned instead of a position when a method cannot read the value.</summary>
     private const int Declined = -1;
 
-    /// <summary>The learned shapes. Each match moves a shape one place towards the front.</summary>
-    private readonly List<JsonShape> _shapes = [];
-    private int _learningCredit = MaxShapes * MissesPerShape;
-    private byte[] _padded = [];
+    /// <summary>The learned templates, followed by nulls. Each match moves one a place towards the front.</summary>
+    /// <remarks>
+    /// Threads share them without a lock. A template never changes, so a race can only lose or duplicate one.
+    /// </remarks>
+    private readonly JsonTemplate?[] _templates = new JsonTemplate?[MaxTemplates];
+    private int _learningCredit = MaxTemplates * MissesPerTemplate;
 
     /// <param name="bytes">A buffer that starts with the record's value. More bytes may follow.</param>
-    /// <returns>False if the general reader must read the record. The row may already be partly written.</returns>
+    /// <returns>False if the parser must read the record. The target may already be partly written.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public bool TryReadRecord(ReadOnlySpan<byte> bytes, int length, int row)
+    public bool TryReadRecord<TTarget>(ReadOnlySpan<byte> bytes, int length, ref TTarget target)
+        where TTarget : struct, IJsonTarget =>
+        bytes.Length - length >= PaddingBytes
+            ? TryReadPadded(bytes, length, ref target)
+            : TryReadCopy(bytes[..length], ref target);
+
+    private bool TryReadCopy<TTarget>(ReadOnlySpan<byte> json, ref TTarget target)
+        where TTarget : struct, IJsonTarget
     {
-        if (bytes.Length - length < PaddingBytes)
+        if (json.Length > MaxCopiedBytes)
         {
-            bytes = CopyWithPadding(bytes[..length]);
+            return false;
         }
 
-        if (_shapes.Count > 0 && TryReadWithShape(_shapes[0], bytes, length, row))
+        var padded = ArrayPool<byte>.Shared.Rent(json.Length + PaddingBytes);
+        try
+        {
+            json.CopyTo(padded);
+            return TryReadPadded(padded, json.Length, ref target);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(padded);
+        }
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool TryReadPadded<TTarget>(ReadOnlySpan<byte> bytes, int length, ref TTarget target)
+        where TTarget : struct, IJsonTarget
+    {
+        if (_templates[0] is { } template && TryReadWithTemplate(template, bytes, length, ref target))
         {
             return true;
         }
 
-        return TryOtherShapes(bytes, length, row);
+        return TryOtherTemplates(bytes, length, ref target) || TryNewTemplate(bytes, length, ref target);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static bool TryReadWithShape(JsonShape shape, ReadOnlySpan<byte> bytes, int length, int row)
+    private bool TryReadWithTemplate<TTarget>(
+        JsonTemplate template, ReadOnlySpan<byte> bytes, int length, ref TTarget target)
+        where TTarget : struct, IJsonTarget
     {
         ref var first = ref MemoryMarshal.GetReference(bytes);
         var at = 0;
-        for (var step = shape.First; step is not null; step = step.Next)
+        for (var step = template.First; step is not null; step = step.Next)
         {
             if (step.IsSkippable)
             {
@@ -92,20 +123,20 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             at += step.Length;
             var end = step.Value switch
             {
-                JsonValue.Integer => ReadInteger(ref first, at, step, row),
-                JsonValue.Text => ReadText(bytes, at, length, step.Builder, row),
-                JsonValue.Decimal => ReadDecimal(ref first, at, step, row),
+                JsonValue.Integer => ReadInteger(ref first, at, step, ref target),
+                JsonValue.Text => ReadText(bytes, at, length, step, ref target),
+                JsonValue.Decimal => ReadDecimal(ref first, at, step, ref target),
                 JsonValue.None => at,
-                JsonValue.Double => ReadDouble(bytes, at, step.Builder, row),
-                JsonValue.Boolean => ReadBoolean(bytes, at, step.Builder, row),
+                JsonValue.Double => ReadDouble(bytes, at, step, ref target),
+                JsonValue.Boolean => ReadBoolean(bytes, at, step, ref target),
                 _ => Declined,
             };
-            at = end >= 0 ? end : ReadWithGeneralReader(bytes[..length], at, step, row);
+            at = end >= 0 ? end : ReadUnusualValue(bytes[..length], at, step, ref target);
         }
 
-        foreach (var builder in shape.Missing)
+        foreach (var column in template.Missing)
         {
-            builder.Codes[row] = Layout.Null;
+            target.SetMissing(column);
         }
 
         return at <= length;
@@ -272,7 +303,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
     // Each of the following Read methods returns the position after the value, or Declined.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int ReadInteger(ref byte first, int at, JsonStep step, int row)
+    private static int ReadInteger<TTarget>(ref byte first, int at, JsonStep step, ref TTarget target)
+        where TTarget : struct, IJsonTarget
     {
         var sign = 1;
         if (ByteAt(ref first, at) == '-')
@@ -289,12 +321,17 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             return Declined;
         }
 
-        step.Builder?.Codes[row] = sign * ParseDigits(ref first, at, digits);
+        if (step.IsNeeded)
+        {
+            target.SetCode(step, sign * ParseDigits(ref first, at, digits));
+        }
+
         return at + digits;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int ReadDecimal(ref byte first, int at, JsonStep step, int row)
+    private static int ReadDecimal<TTarget>(ref byte first, int at, JsonStep step, ref TTarget target)
+        where TTarget : struct, IJsonTarget
     {
         var sign = 1;
         if (ByteAt(ref first, at) == '-')
@@ -334,26 +371,27 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             }
         }
 
-        if (step.Builder is { } builder)
+        if (step.IsNeeded)
         {
             var fraction = places == 0
                 ? 0
                 : ParseDigits(ref first, at + digits + 1, places) * Layout.PowersOfTen[step.Scale - places];
             var magnitude = (ParseDigits(ref first, at, digits) * Layout.PowersOfTen[step.Scale]) + fraction;
-            builder.Codes[row] = sign * magnitude;
-
             if (sign < 0 && magnitude == 0)
             {
-                // System.Decimal preserves a negative zero, which the column's 64-bit encoding cannot represent.
+                // System.Decimal preserves a negative zero, which a code cannot represent.
                 return Declined;
             }
+
+            target.SetCode(step, sign * magnitude);
         }
 
         return at + length;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static int ReadDouble(ReadOnlySpan<byte> bytes, int start, ColumnBuilder? builder, int row)
+    private static int ReadDouble<TTarget>(ReadOnlySpan<byte> bytes, int start, JsonStep step, ref TTarget target)
+        where TTarget : struct, IJsonTarget
     {
         ref var first = ref MemoryMarshal.GetReference(bytes);
         var isNegative = bytes[start] == '-';
@@ -383,7 +421,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             return Declined;
         }
 
-        if (builder is null)
+        if (!step.IsNeeded)
         {
             return end;
         }
@@ -400,12 +438,20 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             magnitude = unscaled / (double)Layout.PowersOfTen[places];
         }
 
-        builder.Codes[row] = Layout.EncodeDouble(isNegative ? -magnitude : magnitude);
-        return builder.Codes[row] == Layout.Null ? Declined : end;
+        var code = Layout.EncodeDouble(isNegative ? -magnitude : magnitude);
+        if (code == Layout.Null)
+        {
+            return Declined;
+        }
+
+        target.SetCode(step, code);
+        return end;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int ReadText(ReadOnlySpan<byte> bytes, int at, int length, ColumnBuilder? builder, int row)
+    private static int ReadText<TTarget>(
+        ReadOnlySpan<byte> bytes, int at, int length, JsonStep step, ref TTarget target)
+        where TTarget : struct, IJsonTarget
     {
         ref var first = ref MemoryMarshal.GetReference(bytes);
         if (ByteAt(ref first, at) != '"')
@@ -420,7 +466,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             return Declined;
         }
 
-        if (ByteAt(ref first, end) != '"')
+        var isAscii = ByteAt(ref first, end) == '"';
+        if (!isAscii)
         {
             end = FindEndOfUnicode(bytes[..length], end);
             if (end < 0)
@@ -429,7 +476,11 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             }
         }
 
-        builder?.SetText(row, bytes[at..], end - at);
+        if (step.IsNeeded)
+        {
+            target.SetText(step.Column, bytes[at..], end - at, isAscii);
+        }
+
         return end + 1;
     }
 
@@ -454,10 +505,15 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         return at + length;
     }
 
-    private static int ReadBoolean(ReadOnlySpan<byte> bytes, int at, ColumnBuilder? builder, int row)
+    private static int ReadBoolean<TTarget>(ReadOnlySpan<byte> bytes, int at, JsonStep step, ref TTarget target)
+        where TTarget : struct, IJsonTarget
     {
         var isTrue = bytes[at..].StartsWith("true"u8);
-        builder?.Codes[row] = isTrue ? 1 : 0;
+        if (step.IsNeeded)
+        {
+            target.SetCode(step, isTrue ? 1 : 0);
+        }
+
         if (isTrue)
         {
             return at + "true".Length;
@@ -466,100 +522,84 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         return bytes[at..].StartsWith("false"u8) ? at + "false".Length : Declined;
     }
 
-    /// <summary>
-    /// Reads one value that the fast methods declined. Only null is handled without the general reader.
-    /// </summary>
-    private static int ReadWithGeneralReader(ReadOnlySpan<byte> json, int at, JsonStep step, int row)
+    /// <summary>Reads one value that the fast methods declined. Only null is handled without the parser.</summary>
+    private int ReadUnusualValue<TTarget>(ReadOnlySpan<byte> json, int at, JsonStep step, ref TTarget target)
+        where TTarget : struct, IJsonTarget
     {
         var rest = json[Math.Min(at, json.Length)..];
-        if (rest.StartsWith("null"u8))
+        object? value = null;
+        var length = rest.StartsWith("null"u8) ? "null".Length : ParseValue(rest, step, out value);
+        if (length == Declined || (step.IsNeeded && !target.TrySet(step.Column, value)))
         {
-            step.Builder?.Codes[row] = Layout.Null;
-            return at + "null".Length;
+            return Declined;
         }
 
+        return at + length;
+    }
+
+    /// <returns>The length of the value that the JSON starts with, or <see cref="Declined"/>.</returns>
+    private int ParseValue(ReadOnlySpan<byte> json, JsonStep step, out object? value)
+    {
+        value = null;
         try
         {
             // The depth limit is the default of 64, minus one for the enclosing record. An escaped lone surrogate
-            // throws here; the record then goes to the general reader, which repairs it before parsing.
-            var reader = new Utf8JsonReader(rest, new JsonReaderOptions { MaxDepth = 63 });
+            // throws here; the record then goes to the parser, which repairs it first.
+            var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = 63 });
             reader.Read();
-            if (step.Type is null)
+            if (step.Column < 0)
             {
                 reader.Skip();
-                return at + (int)reader.BytesConsumed;
+                return (int)reader.BytesConsumed;
             }
 
             var isNested = reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray;
-            var value = SqlJsonCodec.Read(ref reader, step.Type);
-            var end = (int)reader.BytesConsumed;
-            var hasNestedUnicodeEscape = isNested && rest[..end].IndexOf("\\u"u8) >= 0;
-            if (hasNestedUnicodeEscape)
-            {
-                return Declined;
-            }
-
-            if (step.Builder is { } builder && !builder.TrySet(row, value))
-            {
-                return Declined;
-            }
-
-            return at + end;
+            value = parser.ReadValue(ref reader, parser.Columns[step.Column].Type);
+            var length = (int)reader.BytesConsumed;
+            var hasNestedUnicodeEscape = isNested && json[..length].IndexOf("\\u"u8) >= 0;
+            return hasNestedUnicodeEscape ? Declined : length;
         }
         catch (Exception e) when (!FailureClassifier.IsTransient(e))
         {
-            // Let the general reader read the whole record instead.
+            // Let the parser read the whole record instead, and report the error.
             return Declined;
         }
     }
 
-    private ReadOnlySpan<byte> CopyWithPadding(ReadOnlySpan<byte> json)
+    private bool TryOtherTemplates<TTarget>(ReadOnlySpan<byte> bytes, int length, ref TTarget target)
+        where TTarget : struct, IJsonTarget
     {
-        if (_padded.Length < json.Length + PaddingBytes)
+        for (var index = 1; index < MaxTemplates && _templates[index] is { } template; index++)
         {
-            _padded = new byte[json.Length + (2 * PaddingBytes)];
-        }
-
-        json.CopyTo(_padded);
-        return _padded;
-    }
-
-    private bool TryOtherShapes(ReadOnlySpan<byte> bytes, int length, int row)
-    {
-        for (var index = 1; index < _shapes.Count; index++)
-        {
-            if (TryReadWithShape(_shapes[index], bytes, length, row))
+            if (TryReadWithTemplate(template, bytes, length, ref target))
             {
-                (_shapes[index - 1], _shapes[index]) = (_shapes[index], _shapes[index - 1]);
+                _templates[index] = _templates[index - 1];
+                _templates[index - 1] = template;
                 return true;
             }
         }
 
-        // The general reader takes the columns of such a record from its payload.
-        if (JsonWithSchema.MayMatch(bytes[..length]))
-        {
-            return false;
-        }
+        return false;
+    }
 
+    private bool TryNewTemplate<TTarget>(ReadOnlySpan<byte> bytes, int length, ref TTarget target)
+        where TTarget : struct, IJsonTarget
+    {
         _learningCredit++;
-        if (_learningCredit < MissesPerShape)
+        if (_learningCredit < MissesPerTemplate)
         {
             return false;
         }
 
-        _learningCredit -= MissesPerShape;
-        if (JsonShape.Learn(bytes[..length], columns, builders) is not { } shape
-            || !TryReadWithShape(shape, bytes, length, row))
+        _learningCredit -= MissesPerTemplate;
+        if (JsonTemplate.Learn(bytes[..length], parser) is not { } template
+            || !TryReadWithTemplate(template, bytes, length, ref target))
         {
             return false;
         }
 
-        _shapes.Insert(0, shape);
-        if (_shapes.Count > MaxShapes)
-        {
-            _shapes.RemoveAt(MaxShapes);
-        }
-
+        Array.Copy(_templates, 0, _templates, 1, MaxTemplates - 1);
+        _templates[0] = template;
         return true;
     }
 }

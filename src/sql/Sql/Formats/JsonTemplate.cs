@@ -1,8 +1,8 @@
 using System.Runtime.Intrinsics;
 using System.Text.Json;
-using Milena.Sql.Formats;
+using Milena.Sql.Columns;
 
-namespace Milena.Sql.Columns;
+namespace Milena.Sql.Formats;
 
 /// <summary>Selects the fast method with which <see cref="JsonScanner"/> first tries to read a value.</summary>
 internal enum JsonValue : byte
@@ -15,13 +15,13 @@ internal enum JsonValue : byte
     Text,
     Boolean,
 
-    /// <summary>There is no fast method: the value is read by the general JSON reader.</summary>
+    /// <summary>There is no fast method: the value is read as the parser reads it.</summary>
     Other,
 }
 
 /// <summary>
-/// One step in matching a record against a <see cref="JsonShape"/>: up to 16 bytes of expected text, and the value that
-/// follows that text.
+/// One step in matching a record against a <see cref="JsonTemplate"/>: up to 16 bytes of expected text, and the value
+/// that follows that text.
 /// </summary>
 internal sealed class JsonStep
 {
@@ -38,11 +38,14 @@ internal sealed class JsonStep
     public int WholeDigits;
     public int Scale;
 
-    /// <summary>The column's type, or null if the field does not map to a column.</summary>
-    public SqlType? Type;
+    /// <summary>-1 if the field has no column.</summary>
+    public int Column = -1;
 
-    /// <summary>Receives the value. Null if the value is only validated.</summary>
-    public ColumnBuilder? Builder;
+    /// <summary>False if the value is only validated.</summary>
+    public bool IsNeeded;
+
+    /// <summary>How a number or boolean is passed to an <see cref="IJsonTarget"/>.</summary>
+    public Layout Layout;
 
     /// <summary>Null for the step that ends the object.</summary>
     public JsonStep? Next;
@@ -66,7 +69,7 @@ internal sealed class JsonStep
         const int maxDigits = 15;
         Next = next;
         ByteAfterValue = next?.Text[0] ?? 0;
-        IsSkippable = Builder is null && Value is not (JsonValue.Boolean or JsonValue.Other);
+        IsSkippable = !IsNeeded && Value is not (JsonValue.Boolean or JsonValue.Other);
         MaxSkippedDigits = (uint)Math.Clamp(WholeDigits, 0, maxDigits);
         MaxSkippedPlaces = (uint)(Value == JsonValue.Double ? maxDigits : Scale);
     }
@@ -76,31 +79,33 @@ internal sealed class JsonStep
 /// The exact text between the values of a JSON object: its names in their order and spelling, its punctuation and its
 /// spaces.
 /// </summary>
-/// <param name="Missing">The builders of the needed columns for which this shape has no field.</param>
-internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
+/// <param name="Missing">The needed columns for which this template has no field.</param>
+internal sealed record JsonTemplate(JsonStep First, int[] Missing)
 {
-    /// <summary>Bounds the memory of a shape.</summary>
+    /// <summary>Bounds the memory of a template.</summary>
     private const int MaxSteps = 512;
 
-    /// <summary>Derives a shape from a sample record.</summary>
-    /// <param name="builders">The builder of each column; null for columns that the query does not need.</param>
+    /// <summary>Every number with at most this many digits fits in 32 bits.</summary>
+    private const int Int32Digits = 9;
+
+    /// <summary>Derives a template from a sample record.</summary>
     /// <returns>
     /// Null if the JSON is not an object, a field name contains an escape, or two fields map to the same column.
     /// </returns>
-    public static JsonShape? Learn(ReadOnlySpan<byte> json, IReadOnlyList<Column> columns, ColumnBuilder?[] builders)
+    public static JsonTemplate? Learn(ReadOnlySpan<byte> json, JsonRowParser parser)
     {
         try
         {
-            return ReadShape(json, [.. columns], builders);
+            return ReadTemplate(json, parser);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // The general reader then reads the record, and reports the same error.
+            // The parser then reads the record, and reports the same error.
             return null;
         }
     }
 
-    private static JsonShape? ReadShape(ReadOnlySpan<byte> json, List<Column> columns, ColumnBuilder?[] builders)
+    private static JsonTemplate? ReadTemplate(ReadOnlySpan<byte> json, JsonRowParser parser)
     {
         var reader = new Utf8JsonReader(json);
         if (!reader.Read() || reader.TokenType != JsonTokenType.StartObject)
@@ -118,7 +123,7 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
                 return null;
             }
 
-            var column = FindColumn(reader.GetString()!, columns);
+            var column = parser.FindColumn(ref reader, next: foundColumns.Count, out _);
             var isDuplicate = column >= 0 && foundColumns.Contains(column);
             if (isDuplicate || !reader.Read() || !TryAddText(json[end..(int)reader.TokenStartIndex], steps))
             {
@@ -129,16 +134,16 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
             if (column >= 0)
             {
                 foundColumns.Add(column);
-                step.Type = columns[column].Type;
-                step.Builder = builders[column];
+                step.Column = column;
+                step.IsNeeded = parser.IsNeeded(column);
             }
 
-            (step.Value, step.WholeDigits, step.Scale) = ChooseValueReader(step.Type, reader.TokenType);
+            ChooseValueReader(step, column < 0 ? null : parser.Columns[column].Type, reader.TokenType);
             reader.Skip();
             end = (int)reader.BytesConsumed;
         }
 
-        // Like the general reader, a shape ignores what follows the object.
+        // Like the parser, a template ignores what follows the object.
         if (!TryAddText(json[end..(int)reader.BytesConsumed], steps))
         {
             return null;
@@ -149,23 +154,8 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
             steps[index].LinkTo(steps.ElementAtOrDefault(index + 1));
         }
 
-        return new JsonShape(
-            steps[0], [.. builders.Where((_, column) => !foundColumns.Contains(column)).OfType<ColumnBuilder>()]);
-    }
-
-    /// <summary>
-    /// Finds a field's column as <see cref="JsonFormat"/> does: by the exact name, or else by the upper-case name.
-    /// </summary>
-    private static int FindColumn(string name, List<Column> columns)
-    {
-        var exact = columns.FindIndex(column => column.Name == name);
-        if (exact >= 0)
-        {
-            return exact;
-        }
-
-        var upper = name.ToUpperInvariant();
-        return columns.FindIndex(column => column.Name == upper && column.Name == column.Name.ToUpperInvariant());
+        var missing = Enumerable.Range(0, parser.Columns.Length).Except(foundColumns).Where(parser.IsNeeded);
+        return new JsonTemplate(steps[0], [.. missing]);
     }
 
     private static bool TryAddText(ReadOnlySpan<byte> text, List<JsonStep> steps)
@@ -183,20 +173,32 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
         return text.IsEmpty;
     }
 
-    private static (JsonValue Value, int WholeDigits, int Scale) ChooseValueReader(
-        SqlType? type, JsonTokenType token) => type switch
+    /// <param name="type">Null if the field has no column.</param>
+    private static void ChooseValueReader(JsonStep step, SqlType? type, JsonTokenType token)
+    {
+        step.Layout = type is null ? GuessLayout(token) : Layout.OfRecordType(type);
+        step.Value = step.Layout.Kind switch
         {
-            null when token == JsonTokenType.Number => (JsonValue.Double, Layout.MaxDigits, 0),
-            null when token is JsonTokenType.True or JsonTokenType.False => (JsonValue.Boolean, 0, 0),
-            null => (JsonValue.Text, 0, 0),
-            DecimalType { Scale: <= Layout.MaxDigits } digits =>
-                (JsonValue.Decimal, Math.Min(digits.Precision, Layout.MaxDigits) - digits.Scale, digits.Scale),
-            // Every number of up to 9 digits fits in 32 bits.
-            _ when type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time => (JsonValue.Integer, 9, 0),
-            _ when type == SqlType.Bigint || type == SqlType.Timestamp => (JsonValue.Integer, Layout.MaxDigits, 0),
-            _ when type == SqlType.Double => (JsonValue.Double, Layout.MaxDigits, 0),
-            _ when type == SqlType.String => (JsonValue.Text, 0, 0),
-            _ when type == SqlType.Boolean => (JsonValue.Boolean, 0, 0),
-            _ => (JsonValue.Other, 0, 0),
+            ValueKind.Int32 or ValueKind.Int64 => JsonValue.Integer,
+            ValueKind.Decimal => JsonValue.Decimal,
+            ValueKind.Double => JsonValue.Double,
+            ValueKind.Boolean => JsonValue.Boolean,
+            _ when type is null || type == SqlType.String => JsonValue.Text,
+            _ => JsonValue.Other,
         };
+        step.Scale = step.Layout.Scale;
+        step.WholeDigits = type switch
+        {
+            DecimalType digits => Math.Min(digits.Precision, Layout.MaxDigits) - digits.Scale,
+            _ when step.Layout.Kind == ValueKind.Int32 => Int32Digits,
+            _ => Layout.MaxDigits,
+        };
+    }
+
+    private static Layout GuessLayout(JsonTokenType token) => token switch
+    {
+        JsonTokenType.Number => new Layout(ValueKind.Double),
+        JsonTokenType.True or JsonTokenType.False => Layout.Boolean,
+        _ => default,
+    };
 }
