@@ -58,6 +58,11 @@ internal sealed class RowTime
     public DateTimeOffset Read(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) =>
         ExtractTime(record) ?? InvalidTimestamp;
 
+    /// <summary>As <see cref="Read"/>, in milliseconds since 1970.</summary>
+    /// <param name="columns">The key columns or the value columns, whichever have the time.</param>
+    public long ReadMs(object?[] columns) =>
+        (ConvertToTime(columns[_columnIndex]) ?? InvalidTimestamp).ToUnixTimeMilliseconds();
+
     /// <summary>
     /// As <see cref="Read"/>, for queries that fail on a record without a valid time. Such a record keeps its own
     /// timestamp, so that it reaches <see cref="RequireValidTime"/>.
@@ -103,7 +108,11 @@ internal sealed class RowTime
             return null;
         }
 
-        var value = _isKey ? record.Key.Values[_columnIndex] : record.Value[_columnIndex];
+        return ConvertToTime(_isKey ? record.Key.Values[_columnIndex] : record.Value[_columnIndex]);
+    }
+
+    private DateTimeOffset? ConvertToTime(object? value)
+    {
         try
         {
             return value switch
