@@ -127,6 +127,10 @@ internal static class SourceStep
     {
         private readonly RowFormat _keyFormat = source.CreateKeyFormat();
         private readonly RowTime? _timeColumn = RowTime.Of(source);
+        private readonly int _keyCount = source.Keys.Count;
+        private readonly int _valueCount = source.Values.Count;
+        private readonly int _headerCount = source.Headers.Count;
+        private readonly bool _isTimeInKey = source.Keys.Any(column => column.Name == source.TimeColumn);
         private readonly int _firstValueIndex = GetFirstValueIndex(source);
         private readonly int _rowTimeIndex = node.Selectable.Count;
 
@@ -160,16 +164,14 @@ internal static class SourceStep
                 return null;
             }
 
-            value.AsSpan(0, source.Values.Count).CopyTo(row.AsSpan(_firstValueIndex));
-            var time = _timeColumn?.Read(
-                new Record<SqlKey, object?[]>(new SqlKey(key), value, record.Timestamp), default)
-                ?? record.Timestamp;
-            if (time < DateTimeOffset.UnixEpoch)
+            value.AsSpan(0, _valueCount).CopyTo(row.AsSpan(_firstValueIndex));
+            var timeMs = _timeColumn is null ? record.TimestampMs : _timeColumn.ReadMs(_isTimeInKey ? key : value);
+            if (timeMs < 0)
             {
                 return DropRecord(new RowProblem(DropCauses.NoTime(source), null, row));
             }
 
-            AddRecordColumns(record, time, row);
+            AddRecordColumns(record, timeMs, row);
             return row;
         }
 
@@ -182,31 +184,30 @@ internal static class SourceStep
         private object?[] ReadKey(in Record<byte[], DecodedValue[]> record, object?[] row)
         {
             var bytes = record.Key ?? [];
-            var count = source.Keys.Count;
             if (source.Window is { } window)
             {
                 var windowed = WindowedKey.Read(bytes, window);
                 bytes = windowed.Key;
-                row[count] = windowed.Start;
-                row[count + 1] = windowed.End;
+                row[_keyCount] = windowed.Start;
+                row[_keyCount + 1] = windowed.End;
             }
 
-            if (count == 0)
+            if (_keyCount == 0)
             {
                 return [];
             }
 
-            var values = record.HasKey ? _keyFormat.Read(bytes) : new object?[count];
+            var values = record.HasKey ? _keyFormat.Read(bytes) : new object?[_keyCount];
             values.AsSpan().CopyTo(row);
             return values;
         }
 
-        private void AddRecordColumns(in Record<byte[], DecodedValue[]> record, DateTimeOffset time, object?[] row)
+        private void AddRecordColumns(in Record<byte[], DecodedValue[]> record, long timeMs, object?[] row)
         {
-            for (var i = 0; i < source.Headers.Count; i++)
+            for (var i = 0; i < _headerCount; i++)
             {
                 var name = source.Headers[i].Header;
-                var column = _firstValueIndex + source.Values.Count + i;
+                var column = _firstValueIndex + _valueCount + i;
                 if (name is null)
                 {
                     row[column] = record.Headers.Select(header => (object?)new object?[] { header.Key, header.Value })
@@ -218,7 +219,7 @@ internal static class SourceStep
                 }
             }
 
-            row[_rowTimeIndex] = node.IsNeeded(_rowTimeIndex) ? time.ToUnixTimeMilliseconds() : null;
+            row[_rowTimeIndex] = node.IsNeeded(_rowTimeIndex) ? timeMs : null;
             var partitionIndex = _rowTimeIndex + 1;
             var offsetIndex = _rowTimeIndex + 2;
             var hasPartitionAndOffset = row.Length > partitionIndex;

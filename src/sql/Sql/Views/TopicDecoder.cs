@@ -84,7 +84,7 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
             return null;
         }
 
-        var time = _timeColumn.Read(new Record<SqlKey, object?[]>(null, columns, record.Timestamp), partitionTime);
+        var time = DateTimeOffset.FromUnixTimeMilliseconds(_timeColumn.ReadMs(columns));
 
         // Brokers reject such a timestamp, so one row would stop the view. The row itself keeps its time.
         return IsFutureOutlier(time, partitionTime) ? null : time;
