@@ -62,6 +62,9 @@ public sealed class RegularExpression
         return regex.IsMatch(text);
     }
 
+    /// <summary>The leftmost match in the text. Its <see cref="Group.Success"/> is false if there is none.</summary>
+    public Match Match(string text) => SelectRegex(text).Match(text);
+
     /// <summary>All matches in the text that do not overlap, from the left.</summary>
     public IEnumerable<Match> Matches(string text) => SelectRegex(text).Matches(text);
 
@@ -74,7 +77,7 @@ public sealed class RegularExpression
     /// Fills in a replacement in Java's syntax: $1 and ${name} refer to groups, and a backslash escapes the next
     /// character.
     /// </summary>
-    /// <param name="match">A match of this expression, or <see cref="Match.Empty"/> to check the replacement.</param>
+    /// <param name="match">A match of this expression, or an empty match to check the replacement.</param>
     /// <exception cref="FormatException">The replacement is invalid.</exception>
     public string Expand(string replacement, Match match)
     {
