@@ -249,12 +249,7 @@ internal sealed partial class PgCompiler
         }
 
         Compiled[] CompileFieldTests(string fieldSign) =>
-        [
-            .. left.Zip(
-                right,
-                (first, second) => CompileOperator(
-                    fieldSign, CreateSlotUnlessConstant(first, 0), CreateSlotUnlessConstant(second, 1))),
-        ];
+            [.. left.Zip(right, (first, second) => CompileOnSlots(fieldSign, first, second))];
         var equalityTests = CompileFieldTests("=");
         var tests = CompileFieldTests(sign);
         return CreateExpression(SqlType.Boolean, [.. left, .. right], row =>
@@ -304,9 +299,13 @@ internal sealed partial class PgCompiler
     /// </summary>
     private Func<object?, object?[], object?> CompileOperandTest(string sign, Compiled value, Compiled other)
     {
-        var test = CompileOperator(sign, CreateSlotUnlessConstant(value, 0), CreateSlotUnlessConstant(other, 1));
+        var test = CompileOnSlots(sign, value, other);
         return (operand, row) => test.Evaluate([operand, other.IsConstant ? null : other.Evaluate(row)]);
     }
+
+    /// <summary>Compiles an operator that takes the array of its two evaluated operands in place of a row.</summary>
+    private Compiled CompileOnSlots(string sign, Compiled left, Compiled right) =>
+        CompileOperator(sign, CreateSlotUnlessConstant(left, 0), CreateSlotUnlessConstant(right, 1));
 
     private Compiled CompileBetween(Expression subject, Expression from, Expression to, bool isSymmetric)
     {
@@ -325,7 +324,9 @@ internal sealed partial class PgCompiler
         }
 
         return CreateExpression(
-            SqlType.Boolean, parts, row => test.Evaluate(System.Array.ConvertAll(parts, part => part.Evaluate(row))));
+            SqlType.Boolean,
+            parts,
+            row => test.Evaluate([parts[0].Evaluate(row), parts[1].Evaluate(row), parts[2].Evaluate(row)]));
     }
 
     private Compiled CompileRangeTest(Compiled value, Compiled low, Compiled high) =>

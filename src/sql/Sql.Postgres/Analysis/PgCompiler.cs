@@ -392,7 +392,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             entry => subject is null ? Condition(entry.When, "CASE/WHEN") : CompileOperand(entry.When)).ToArray();
         var tests = subject is null
             ? null
-            : System.Array.ConvertAll(whens, when => CompileOperandTest("=", subject, when));
+            : System.Array.ConvertAll(whens, when => CompileOnSlots("=", subject, when));
         var (type, results) = Unify(
             [
                 .. @case.Cases.Select(entry => CompileOperand(entry.Then)),
@@ -401,11 +401,10 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             "CASE");
         return CreateExpression(type, [.. whens, .. results, subject ?? whens[0]], row =>
         {
-            var value = subject?.Evaluate(row);
+            object?[]? operands = subject is null ? null : [subject.Evaluate(row), null];
             for (var i = 0; i < whens.Length; i++)
             {
-                var isMatch = tests is null ? whens[i].Evaluate(row) : tests[i](value, row);
-                if (isMatch is true)
+                if (EvaluateWhen(i, operands, row) is true)
                 {
                     return results[i].Evaluate(row);
                 }
@@ -414,6 +413,17 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             var elseResult = results[whens.Length];
             return elseResult.Evaluate(row);
         });
+
+        object? EvaluateWhen(int index, object?[]? operands, object?[] row)
+        {
+            if (operands is null)
+            {
+                return whens[index].Evaluate(row);
+            }
+
+            operands[1] = whens[index].IsConstant ? null : whens[index].Evaluate(row);
+            return tests![index].Evaluate(operands);
+        }
     }
 
     /// <summary>Casts a value to text if its type has not been determined yet.</summary>

@@ -29,13 +29,9 @@ internal static class PgPatternFunctions
         functions.Add(
             "similar_to_escape(text) text", (string pattern) => PgPatterns.ConvertSimilarToRegex(pattern, @"\"));
         functions.Add<string, string>("similar_to_escape(text, text) text", PgPatterns.ConvertSimilarToRegex);
-        functions.Define(
-            "regexp_substr(text, text) text",
-            (_, values) => FindMatches(values, flagsIndex: 2).Select(match => match.Value).FirstOrDefault());
-        functions.Define(
-            "substring(text, text) text",
-            (_, values) =>
-                FindMatches(values, flagsIndex: 2).Select(match => GetCapturedGroups(match)[0]).FirstOrDefault());
+        functions.Add(
+            "regexp_substr(text, text) text", (string text, string pattern) => FindFirstMatch(text, pattern)?.Value);
+        functions.Add<string, string>("substring(text, text) text", ExtractFirstGroup);
         functions.Define(
             "regexp_count(text, text) int4", (_, values) => FindMatches(values, flagsIndex: 2, findAll: true).Count());
         foreach (var flags in new[] { "", ", text" })
@@ -68,6 +64,24 @@ internal static class PgPatternFunctions
         var matches = regex.Matches(Allocations.ReserveRegexStack(text, pattern));
         var isGlobal = findAll || flags.Contains('g', StringComparison.Ordinal);
         return Allocations.ReserveMatches(matches).Take(isGlobal ? int.MaxValue : 1);
+    }
+
+    private static Match? FindFirstMatch(string text, string pattern)
+    {
+        var match = PgPatterns.GetRegex(pattern).Match(Allocations.ReserveRegexStack(text, pattern));
+        return match.Success ? Allocations.ReserveMatch(match) : null;
+    }
+
+    /// <returns>The whole match if the pattern has no groups.</returns>
+    private static string? ExtractFirstGroup(string text, string pattern)
+    {
+        if (FindFirstMatch(text, pattern) is not { } match)
+        {
+            return null;
+        }
+
+        var group = match.Groups.Count == 1 ? match : match.Groups[1];
+        return group.Success ? group.Value : null;
     }
 
     /// <returns>The whole match if the pattern has no groups.</returns>

@@ -115,8 +115,7 @@ internal static partial class PgTextFunctions
 
         functions.Add<string, int>("repeat(text, int4) text", Repeat);
         functions.Add("reverse(text) text", (string text) => string.Concat(text.EnumerateRunes().Reverse()));
-        functions.Add("replace(text, text, text) text", (string text, string old, string replacement) =>
-            old.Length == 0 ? text : Join(replacement, Allocations.ReserveAndSplit(text, old)));
+        functions.Add<string, string, string>("replace(text, text, text) text", Replace);
         functions.Add<string, string, string>("translate(text, text, text) text", Translate);
         functions.Add<string, string, int>("split_part(text, text, int4) text", SplitPart);
     }
@@ -156,10 +155,29 @@ internal static partial class PgTextFunctions
     }
 
     /// <summary>Joins strings. Throws if the result would exceed the length limit.</summary>
-    public static string Join(string separator, IReadOnlyList<string> parts)
+    public static string Join(string separator, ReadOnlySpan<string> parts)
     {
-        PgText.CheckLength(parts.Sum(part => (long)part.Length + separator.Length) - separator.Length);
+        long length = -separator.Length;
+        foreach (var part in parts)
+        {
+            length += part.Length + separator.Length;
+        }
+
+        PgText.CheckLength(length);
         return string.Join(separator, parts);
+    }
+
+    private static string Replace(string text, string old, string replacement)
+    {
+        var count = old.Length == 0 ? 0 : text.AsSpan().Count(old);
+        if (count == 0)
+        {
+            return text;
+        }
+
+        Allocations.ReserveParts(count);
+        PgText.CheckLength(text.Length + ((long)count * (replacement.Length - old.Length)));
+        return text.Replace(old, replacement, StringComparison.Ordinal);
     }
 
     private static string CapitalizeWords(string text) => string.Concat(text.Select((letter, index) =>
@@ -189,9 +207,23 @@ internal static partial class PgTextFunctions
                 "fields are counted from 1, or from -1 at the end; there is no field 0");
         }
 
-        var parts = Allocations.ReserveAndSplit(text, separator);
-        var index = number > 0 ? number - 1 : parts.Length + number;
-        return parts.ElementAtOrDefault(index) ?? "";
+        if (separator.Length == 0)
+        {
+            return number is 1 or -1 ? text : "";
+        }
+
+        var index = number > 0 ? number - 1 : text.AsSpan().Count(separator) + 1 + number;
+        foreach (var part in text.AsSpan().Split(separator))
+        {
+            if (index == 0)
+            {
+                return text[part];
+            }
+
+            index--;
+        }
+
+        return "";
     }
 
     /// <summary>Converts an argument in the same way as a cast to text.</summary>
@@ -207,7 +239,7 @@ internal static partial class PgTextFunctions
     /// <summary>
     /// Formats the non-null arguments, starting at index <paramref name="from"/>, in the text format sent to clients.
     /// </summary>
-    private static List<string> FormatNonNullArguments(PgCall call, object?[] values, int from) =>
+    private static string[] FormatNonNullArguments(PgCall call, object?[] values, int from) =>
         [.. values.Index().Skip(from).Where(entry => entry.Item is not null).Select(
             entry => PgText.Format(entry.Item!, call.Types[entry.Index], call.Context))];
 

@@ -18,6 +18,10 @@ internal static partial class PgTimePattern
     /// <summary>The length of "September" and "Wednesday".</summary>
     private const int LongestNameLength = 9;
 
+    /// <summary>"00" to "99", which most fields are.</summary>
+    private static readonly string[] TwoDigits =
+        [.. Enumerable.Range(0, 100).Select(number => number.ToString("D2", CultureInfo.InvariantCulture))];
+
     private static readonly Cache<Part[]> ParsedPatterns =
         new(pattern => [.. Parts().Matches(pattern).Select(CreatePart)]);
 
@@ -243,8 +247,13 @@ internal static partial class PgTimePattern
             return null;
         }
 
-        var texts = Array.ConvertAll(
-            ParsedPatterns.Get(pattern), part => part.Key.Length == 0 ? part.Text : formatField(part));
+        var parts = ParsedPatterns.Get(pattern);
+        var texts = new string[parts.Length];
+        for (var i = 0; i < parts.Length; i++)
+        {
+            texts[i] = parts[i].Key.Length == 0 ? parts[i].Text : formatField(parts[i]);
+        }
+
         return PgTextFunctions.Join("", texts);
     }
 
@@ -330,8 +339,7 @@ internal static partial class PgTimePattern
 
         public string FormatNumber(long number, int width)
         {
-            var minDigits = IsFilled ? width : 1;
-            var text = number.ToString($"D{minDigits}", CultureInfo.InvariantCulture);
+            var text = FormatDigits(number, minDigits: IsFilled ? width : 1);
             return Suffix switch
             {
                 "th" => text + GetOrdinalSuffix(number),
@@ -339,6 +347,13 @@ internal static partial class PgTimePattern
                 _ => text,
             };
         }
+
+        private static string FormatDigits(long number, int minDigits) => number switch
+        {
+            >= 0 and < 100 when minDigits == 2 => TwoDigits[number],
+            >= 0 => number.ToString(CultureInfo.InvariantCulture).PadLeft(minDigits, '0'),
+            _ => number.ToString($"D{minDigits}", CultureInfo.InvariantCulture),
+        };
 
         private static string GetOrdinalSuffix(long number)
         {

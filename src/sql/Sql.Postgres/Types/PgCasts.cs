@@ -235,6 +235,7 @@ internal static class PgCasts
             value => Fit(PgNumbers.FromDouble((double)value, RealDigits), digits),
         DecimalType digits when from == SqlType.Double =>
             value => Fit(PgNumbers.FromDouble((double)value, DoubleDigits), digits),
+        _ when to == PgTypes.Numeric => PgNumbers.ToNumeric,
         DecimalType digits => value => Fit(value, digits),
         _ when to == SqlType.Double => value => ToDouble(value),
         _ when to == PgTypes.Real => value => RoundToReal(ToDouble(value)),

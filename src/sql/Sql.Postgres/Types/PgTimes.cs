@@ -95,8 +95,8 @@ internal static class PgTimes
     public static (int Year, int Month, int Day) SplitDate(int days)
     {
         var (eras, rest) = Math.DivRem(days, EraDays);
-        var date = Values.FromEpochDays(rest);
-        return (date.Year + (eras * EraYears), date.Month, date.Day);
+        var (year, month, day) = new DateTime(DateTime.UnixEpoch.Ticks + (rest * TimeSpan.TicksPerDay));
+        return (year + (eras * EraYears), month, day);
     }
 
     /// <summary>The year and week of ISO 8601. A week belongs to the year of its Thursday.</summary>

@@ -114,6 +114,8 @@ internal static class Values
         (byte[] first, byte[] second) => first.AsSpan().SequenceCompareTo(second),
         (WideDecimal, _) or (_, WideDecimal) => Decimals.Compare(left, right),
         (long first, long second) => first.CompareTo(second),
+        (int first, int second) => first.CompareTo(second),
+        (decimal first, decimal second) => first.CompareTo(second),
         (ExtendedValue first, _) => first.CompareTo(right),
         (_, ExtendedValue second) => -second.CompareTo(left),
         (IList first, IList second) => CompareItems(first, second),
