@@ -110,12 +110,14 @@ public sealed class RecordBatchBuilder : IDisposable
         }
 
         var timestampDelta = timestampMs - _baseTimestamp;
+        var headerCount = headers?.Count ?? 0;
         // The leading 1 is the record's attributes byte.
         var size = 1 + Varint.SizeOfInt64(timestampDelta) + Varint.SizeOfInt32(_nextOffsetDelta)
             + GetEncodedSize(key, isKeyNull) + GetEncodedSize(value, isValueNull)
-            + Varint.SizeOfInt32(headers?.Count ?? 0);
-        foreach (var header in headers ?? [])
+            + Varint.SizeOfInt32(headerCount);
+        for (var i = 0; i < headerCount; i++)
         {
+            var header = headers![i];
             var keyBytes = Encoding.UTF8.GetByteCount(header.Key);
             size += Varint.SizeOfInt32(keyBytes) + keyBytes + GetEncodedSize(header.Value, header.Value is null);
         }
@@ -127,10 +129,12 @@ public sealed class RecordBatchBuilder : IDisposable
         _nextOffsetDelta++;
         position += WriteBytes(destination[position..], key, isKeyNull);
         position += WriteBytes(destination[position..], value, isValueNull);
-        position += Varint.WriteInt32(destination[position..], headers?.Count ?? 0);
-        foreach (var header in headers ?? [])
+        position += Varint.WriteInt32(destination[position..], headerCount);
+        for (var i = 0; i < headerCount; i++)
         {
-            position += WriteBytes(destination[position..], Encoding.UTF8.GetBytes(header.Key), isNull: false);
+            var header = headers![i];
+            position += Varint.WriteInt32(destination[position..], Encoding.UTF8.GetByteCount(header.Key));
+            position += Encoding.UTF8.GetBytes(header.Key, destination[position..]);
             position += WriteBytes(destination[position..], header.Value, header.Value is null);
         }
         _batch.Advance(position);
