@@ -5,11 +5,17 @@ namespace Milena.Client;
 /// <summary>Limits the bytes that wait to be sent. If there is no space, callers wait in order of arrival.</summary>
 internal sealed class MemoryBudget
 {
+    /// <summary>The shared budget is charged in steps, because all services of a node contend for it.</summary>
+    private const int SharedStepBytes = 16 << 10;
+
     private readonly long _capacity;
     private readonly Lock _lock = new();
     private readonly Queue<(long Bytes, TaskCompletionSource Waiter)> _waiters = new();
     private readonly MemoryReservation? _shared;
     private long _freeBytes;
+
+    /// <summary>The bytes that are charged to the shared budget, and not taken yet.</summary>
+    private long _prepaidBytes;
 
     /// <param name="shared">
     /// An optional reservation in a node's memory budget. The bytes are charged to it too, and callers wait while it
@@ -63,7 +69,8 @@ internal sealed class MemoryBudget
         lock (_lock)
         {
             _freeBytes += Math.Min(bytes, _capacity);
-            _shared?.Shrink(bytes);
+            _shared?.Shrink(bytes + _prepaidBytes);
+            _prepaidBytes = 0;
             while (_waiters.TryPeek(out var next))
             {
                 if (!HasSpaceFor(next.Bytes) && !next.Waiter.Task.IsCanceled)
@@ -85,7 +92,14 @@ internal sealed class MemoryBudget
     private void ReserveBytes(long bytes)
     {
         _freeBytes -= bytes;
-        _shared?.Overdraw(bytes);
+        if (bytes <= _prepaidBytes)
+        {
+            _prepaidBytes -= bytes;
+            return;
+        }
+
+        _shared?.Overdraw(bytes - _prepaidBytes + SharedStepBytes);
+        _prepaidBytes = SharedStepBytes;
     }
 
     private static async Task WaitForSpaceAsync(TaskCompletionSource waiter, CancellationToken cancellation)

@@ -28,8 +28,9 @@ internal readonly ref struct OutgoingRecord
         TimestampMs = timestampMs;
         IsPosted = isPosted;
         var bytes = OverheadBytes + (long)key.Length + value.Length;
-        foreach (var header in headers ?? [])
+        for (var i = 0; i < headers?.Count; i++)
         {
+            var header = headers[i];
             bytes += OverheadBytes + (MaxBytesPerCharacter * header.Key.Length) + (header.Value?.Length ?? 0);
         }
 

@@ -79,14 +79,11 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Whether a record of that size would begin another batch.</summary>
-    public bool IsFullFor(int bytes)
-    {
-        lock (_lock)
-        {
-            return _openBatch is { } open && !HasCapacity(open, bytes);
-        }
-    }
+    /// <summary>
+    /// Whether a record of that size would begin another batch. It takes no lock, as the sender may take the open batch
+    /// right afterwards anyway.
+    /// </summary>
+    public bool IsFullFor(int bytes) => Volatile.Read(ref _openBatch) is { } open && !HasCapacity(open, bytes);
 
     /// <param name="closed">The batch that was closed because the record did not fit into it.</param>
     /// <param name="isNewBatch">Whether a new batch was started, so that the sender must be woken.</param>

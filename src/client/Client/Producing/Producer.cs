@@ -18,6 +18,9 @@ public sealed partial class Producer : IAsyncDisposable
     private readonly ScheduleTargets _scheduleTargets;
     private volatile bool _isDisposed;
 
+    /// <summary>Most records have the previous record's topic, so its name is compared before it is hashed.</summary>
+    private volatile TopicAccumulator? _lastAccumulator;
+
     internal Producer(ClusterLink cluster, ProducerOptions options)
     {
         _cluster = cluster;
@@ -476,10 +479,17 @@ public sealed partial class Producer : IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         _transactions?.EnlistWrite();
-        return _accumulators.GetOrAdd(topic,
+        if (_lastAccumulator is { } last && last.Topic == topic)
+        {
+            return last;
+        }
+
+        var accumulator = _accumulators.GetOrAdd(topic,
             static (topic, producer) =>
                 new TopicAccumulator(topic, producer._cluster, producer._options, producer._memory, producer._sender),
             this);
+        _lastAccumulator = accumulator;
+        return accumulator;
     }
 
     private IEnumerable<PartitionQueue> Queues => _accumulators.Values.SelectMany(accumulator => accumulator.Queues);

@@ -23,7 +23,15 @@ internal sealed class TopicAccumulator(
     /// </summary>
     private long _refreshedAt = long.MinValue;
 
+    /// <summary>The metadata in which <see cref="_topicView"/> was looked up. The lock guards both.</summary>
+    private ClusterView? _clusterView;
+    private TopicView? _topicView;
+
+    public string Topic => topic;
+
     public IEnumerable<PartitionQueue> Queues => _queues.Values;
+
+    private Func<int, PartitionQueue?> FindQueue => field ??= _queues.GetValueOrDefault;
 
     /// <returns>
     /// False when the record has to wait: then pass it to <see cref="AppendAsync(OwnedRecord, CancellationToken)"/>.
@@ -36,7 +44,7 @@ internal sealed class TopicAccumulator(
         ProducerBatch? closed;
         lock (_lock)
         {
-            if (!_lastAppend.IsCompleted || !cluster.View.Topics.TryGetValue(topic, out var view))
+            if (!_lastAppend.IsCompleted || FindTopicView() is not { } view)
             {
                 appended = default;
                 return false;
@@ -105,6 +113,18 @@ internal sealed class TopicAccumulator(
 
         await last.WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();
+    }
+
+    private TopicView? FindTopicView()
+    {
+        var current = cluster.View;
+        if (!ReferenceEquals(current, _clusterView))
+        {
+            _topicView = current.Topics.GetValueOrDefault(topic);
+            _clusterView = current;
+        }
+
+        return _topicView;
     }
 
     private async Task<Appended> AppendAfterAsync(
@@ -232,7 +252,7 @@ internal sealed class TopicAccumulator(
     {
         var count = view.Partitions.Length;
         var partition = record.Partition ?? ApplyPartitioner(record, view)
-            ?? _sticky.GetPartitionForRecord(view, record.Bytes, _queues.GetValueOrDefault);
+            ?? _sticky.GetPartitionForRecord(view, record.Bytes, FindQueue);
         if (partition < 0 || partition >= count)
         {
             throw CreateUnknownPartitionError(view, partition);

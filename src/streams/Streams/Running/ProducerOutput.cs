@@ -24,7 +24,7 @@ internal sealed class ProducerOutput(
     private static readonly ISerde<byte[]> BytesSerde = Serdes.For<byte[]>();
     private static readonly ISerde<ReadOnlyMemory<byte>> MemorySerde = Serdes.For<ReadOnlyMemory<byte>>();
 
-    private readonly ConcurrentDictionary<string, int> _partitionCounts = new();
+    private readonly ConcurrentDictionary<string, PartitionCount> _partitionCounts = new();
 
     /// <summary>
     /// Partition counts that were fetched again, because a partitioner chose a partition beyond the count that
@@ -33,6 +33,9 @@ internal sealed class ProducerOutput(
     private readonly Dictionary<string, int> _refreshedPartitionCounts = [];
     private readonly List<Task> _pendingSends = [];
     private long _sentToSink;
+
+    /// <summary>Most records have the previous record's topic, so its name is compared before it is hashed.</summary>
+    private PartitionCount? _lastCount;
 
     /// <summary>
     /// Whether a send in <see cref="_pendingSends"/> is known to have failed. The next commit will then fail too, so
@@ -47,8 +50,18 @@ internal sealed class ProducerOutput(
     public bool IsFull => _pendingSends.Count > 0;
 
     /// <summary>Returns the cached partition count. The first call for a topic blocks to query the cluster.</summary>
-    public int PartitionsOf(string topic) =>
-        _partitionCounts.GetOrAdd(topic, static (name, output) => output.CountPartitions(name), this);
+    public int PartitionsOf(string topic)
+    {
+        var known = _lastCount;
+        if (known is null || known.Topic != topic)
+        {
+            known = _partitionCounts.GetOrAdd(
+                topic, static (name, output) => new PartitionCount(name, output.CountPartitions(name)), this);
+            _lastCount = known;
+        }
+
+        return known.Count;
+    }
 
     public void Send<TKey, TValue>(
         string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
@@ -214,4 +227,6 @@ internal sealed class ProducerOutput(
             _pendingSends.Clear();
         }
     }
+
+    private sealed record PartitionCount(string Topic, int Count);
 }

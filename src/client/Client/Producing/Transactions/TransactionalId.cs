@@ -44,6 +44,11 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     private volatile bool _isDropping;
 
     /// <summary>
+    /// Spares a transaction's later records the lock. Whatever makes <see cref="EnlistWrite"/> throw must clear it.
+    /// </summary>
+    private volatile bool _isWriteEnlisted;
+
+    /// <summary>
     /// Whether unwritten records must be dropped, because their transaction is being aborted or has ended.
     /// </summary>
     public bool IsDropping => _isDropping;
@@ -127,6 +132,11 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     /// <exception cref="ClientException">The transaction has failed and can only be aborted.</exception>
     public void EnlistWrite()
     {
+        if (_isWriteEnlisted)
+        {
+            return;
+        }
+
         lock (_lock)
         {
             ThrowIfFatalError();
@@ -144,6 +154,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
 
             ThrowIfAbortableError();
             _hasContent = true;
+            _isWriteEnlisted = true;
         }
     }
 
@@ -158,6 +169,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         lock (_lock)
         {
             _abortableError ??= failure;
+            _isWriteEnlisted = false;
             if (failure.Code == ErrorCode.ProducerFenced)
             {
                 _fatalError ??= failure;
@@ -182,6 +194,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         {
             ThrowIfEnded(transaction);
             _isEnding = true;
+            _isWriteEnlisted = false;
         }
     }
 
@@ -191,6 +204,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         {
             ThrowIfEnded(transaction);
             _isEnding = true;
+            _isWriteEnlisted = false;
             _isDropping = true;
         }
     }
@@ -208,6 +222,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             // The next transaction initializes the producer id again, which aborts this one. The coordinator refuses if
             // another producer has the id by then.
             _openTransaction = null;
+            _isWriteEnlisted = false;
             _needsReinitialization = true;
         }
 
@@ -310,6 +325,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             {
                 _identity = nextIdentity;
                 _openTransaction = null;
+                _isWriteEnlisted = false;
                 _isDropping = true;
             }
 
@@ -326,6 +342,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             lock (_lock)
             {
                 _fatalError ??= e;
+                _isWriteEnlisted = false;
             }
 
             throw;
