@@ -12,7 +12,7 @@ public delegate DateTimeOffset TimestampExtractor<TKey, TValue>(
     Record<TKey, TValue> record, DateTimeOffset partitionTime);
 
 /// <summary>Records of one partition that wait for their task.</summary>
-internal abstract class PartitionQueue(TopicPartition partition)
+internal abstract class PartitionQueue(TopicPartition partition, QueueOrder order)
 {
     /// <summary>
     /// The records that have their own copy of their bytes. They precede the borrowed records, whose bytes are still in
@@ -32,7 +32,15 @@ internal abstract class PartitionQueue(TopicPartition partition)
     public Watermark? Watermark { get; set; }
 
     /// <summary>Records from this offset on must wait; null for no limit. See <see cref="InputGate"/>.</summary>
-    public long? LimitOffset { get; set; }
+    public long? LimitOffset
+    {
+        get;
+        set
+        {
+            field = value;
+            order.Invalidate();
+        }
+    }
 
     public bool HasReadyRecord => Count > 0 && (LimitOffset is null || HeadOffset < LimitOffset);
 
@@ -98,6 +106,7 @@ internal abstract class PartitionQueue(TopicPartition partition)
 
     public void Add(ConsumedRecord<byte[], byte[]> record)
     {
+        order.Invalidate();
         CopyBorrowed();
         _owned.Enqueue(new(
             record.Topic, record.Partition, record.Offset, record.Timestamp, record.Key!, record.Value!, record.Headers)
@@ -110,7 +119,11 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// Adds a record of <see cref="BorrowedBytes"/>, whose bytes must stay as they are until <see cref="CopyBorrowed"/>
     /// has been called.
     /// </summary>
-    public void AddBorrowed(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) => _borrowed.Enqueue(record);
+    public void AddBorrowed(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record)
+    {
+        order.Invalidate();
+        _borrowed.Enqueue(record);
+    }
 
     /// <summary>Copies the waiting borrowed records out of the consumer's shared buffer.</summary>
     public void CopyBorrowed()
@@ -134,7 +147,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
     TimestampExtractor<TKey, TValue>? extractTimestamp,
     TaskContext context,
     ErrorHandling errors)
-    : PartitionQueue(partition)
+    : PartitionQueue(partition, context.QueueOrder)
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, partition.Topic, isKey: true);
     private readonly SerdeBytes<TValue> _values = new(values, partition.Topic, isKey: false);
@@ -149,9 +162,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
     /// <summary>Whether decoding the next record failed at its key.</summary>
     private bool _isKeyUnreadable;
 
-    public override long HeadTimestampMs => Head.Record.TimestampMs;
-
-    private ref readonly Decoded Head
+    public override long HeadTimestampMs
     {
         get
         {
@@ -161,13 +172,14 @@ internal sealed class PartitionQueue<TKey, TValue>(
                 _hasHead = true;
             }
 
-            return ref _head;
+            return _head.Record.TimestampMs;
         }
     }
 
     public override void Process()
     {
-        var (record, error, origin, isTooFarAhead) = Head;
+        // Not through the field, because storing references in an old object is slow.
+        var (record, error, origin, isTooFarAhead) = _hasHead ? _head : DecodeRecord(HeadQueue.Peek());
         var raw = HeadQueue.Dequeue();
         _head = default;
         _hasHead = false;

@@ -112,6 +112,9 @@ internal sealed class StreamTask
     /// <summary>A queue that goes first while it has records, whatever their timestamps; null for none.</summary>
     public PartitionQueue? Preferred { get; set; }
 
+    /// <summary>How often the task has processed the last record of a queue.</summary>
+    public long EmptiedQueueCount { get; private set; }
+
     /// <summary>Called once, after the stores were restored.</summary>
     public void Open()
     {
@@ -179,6 +182,11 @@ internal sealed class StreamTask
 
         var next = FindNext();
         next?.Process();
+        if (next is { Count: 0 })
+        {
+            EmptiedQueueCount++;
+        }
+
         var hasEmitted = false;
         if (_flushesAfterEachRecord)
         {
@@ -194,19 +202,11 @@ internal sealed class StreamTask
     {
         if (Preferred is { Count: > 0 })
         {
+            Context.QueueOrder.Invalidate();
             return Preferred;
         }
 
-        PartitionQueue? next = null;
-        foreach (var queue in _queueArray)
-        {
-            if (queue.HasReadyRecord && (next is null || queue.HeadTimestampMs < next.HeadTimestampMs))
-            {
-                next = queue;
-            }
-        }
-
-        return next;
+        return Context.QueueOrder.FindEarliest(_queueArray);
     }
 
     /// <summary>

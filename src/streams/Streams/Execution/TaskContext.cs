@@ -83,7 +83,17 @@ internal sealed class TaskContext(
     public long SourceTimestampMs => (_borrowedRecord?.Timestamp ?? _currentRecord!.Timestamp).ToUnixTimeMilliseconds();
 
     /// <summary>The queues of the partitions that the task reads.</summary>
-    public PartitionQueue[] Queues { get; set; } = [];
+    public PartitionQueue[] Queues
+    {
+        get;
+        set
+        {
+            field = value;
+            QueueOrder.Invalidate();
+        }
+    } = [];
+
+    public QueueOrder QueueOrder { get; } = new();
 
     /// <summary>True while a table step evaluates the old value, which the current record replaces.</summary>
     public bool IsOnOldValue { get; set; }

@@ -28,6 +28,11 @@ internal sealed partial class TaskExecutor(
     private readonly Func<TopicPartition, long?> _getLag = clients.Consumer.Lag;
     private readonly Func<TopicPartition, long?> _getPosition = clients.Consumer.Position;
 
+    /// <summary>
+    /// False if each record needs all checks: its changes are written at once, or it may advance a test's clock.
+    /// </summary>
+    private readonly bool _allowsBursts = setup.Options.CacheBytes > 0 && setup.Options.Time == TimeProvider.System;
+
     /// <summary>How many tasks have had their turn in a round that a slow task has interrupted.</summary>
     private int _finishedTurns;
 
@@ -173,7 +178,7 @@ internal sealed partial class TaskExecutor(
         var time = setup.Options.Time;
         var startedAt = time.GetTimestamp();
         var count = 0;
-        while (count < MaxRecordsPerTurn && CanTakeRecord(running, read))
+        while (count < MaxRecordsPerTurn && CanBeginBurst(running, read))
         {
             if (setup.Options.CacheBytes == 0)
             {
@@ -181,6 +186,7 @@ internal sealed partial class TaskExecutor(
                 await _commits.EnsureAsync();
             }
 
+            var burst = GetBurstStamp(running);
             var hasProcessed = running.IsRetried ? await ReprocessRecordAsync(running) : running.Task.Process();
             if (!hasProcessed)
             {
@@ -189,7 +195,12 @@ internal sealed partial class TaskExecutor(
 
             count++;
             processed.Add();
-            if (clients.Output.IsFull || running.Task.NeedsFlush)
+            if (_allowsBursts && !running.IsRetried)
+            {
+                count += ProcessBurst(running, read, burst, MaxRecordsPerTurn - count);
+            }
+
+            if (NeedsCapacity(running))
             {
                 await _commits.EnsureCapacityAsync(running);
             }
@@ -210,6 +221,39 @@ internal sealed partial class TaskExecutor(
         return (count, IsOutOfTime: false);
     }
 
+    /// <summary>
+    /// Processes further records without reading the precise clock and the lags of empty partitions, which can cost as
+    /// much as a record. The burst ends when the system's coarse clock ticks, or a queue runs empty.
+    /// </summary>
+    /// <returns>The number of records.</returns>
+    private int ProcessBurst(RunningTask running, Task? read, BurstStamp start, int maxRecords)
+    {
+        var count = 0;
+        while (count < maxRecords && TryContinueBurst(running, read, start))
+        {
+            count++;
+        }
+
+        return count;
+    }
+
+    private bool TryContinueBurst(RunningTask running, Task? read, BurstStamp start)
+    {
+        var mayContinue = GetBurstStamp(running) == start && !NeedsCapacity(running) && CanTakeRecord(running, read);
+        if (!mayContinue || !running.Task.Process())
+        {
+            return false;
+        }
+
+        processed.Add();
+        return true;
+    }
+
+    private static BurstStamp GetBurstStamp(RunningTask running) =>
+        new(Environment.TickCount64, running.Task.EmptiedQueueCount);
+
+    private bool NeedsCapacity(RunningTask running) => clients.Output.IsFull || running.Task.NeedsFlush;
+
     private bool IsQueueFull(RunningTask running, PartitionQueue queue) =>
         queue.Count >= (running.IsSlow ? 1 : setup.Options.MaxWaitingRecords);
 
@@ -228,9 +272,14 @@ internal sealed partial class TaskExecutor(
         running.IsSlow &= drained.Count == 0;
     }
 
+    private bool CanBeginBurst(RunningTask running, Task? read) =>
+        !IsHalted(running) && running.Empty.MayProceed(running.Task, _getLag) && CanTakeRecord(running, read);
+
+    private bool IsHalted(RunningTask running) => setup.IsPaused || running.AwaitsCalls;
+
     private bool CanTakeRecord(RunningTask running, Task? read)
     {
-        if (setup.IsPaused || running.AwaitsCalls || !running.Empty.MayProceed(running.Task, _getLag))
+        if (IsHalted(running))
         {
             return false;
         }
@@ -261,7 +310,7 @@ internal sealed partial class TaskExecutor(
     /// </summary>
     private void RunScheduledActions(RunningTask running)
     {
-        if (setup.IsPaused || running.AwaitsCalls)
+        if (IsHalted(running))
         {
             running.Task.RetryCalls();
         }
@@ -391,4 +440,7 @@ internal sealed partial class TaskExecutor(
         Level = LogLevel.Warning,
         Message = "The application {Application} could not commit before its failure: {Reason}")]
     private static partial void NotCommitted(ILogger logger, string application, string reason);
+
+    /// <summary>What must stay the same during a burst.</summary>
+    private readonly record struct BurstStamp(long TickMs, long EmptiedQueueCount);
 }
