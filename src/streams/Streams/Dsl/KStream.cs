@@ -273,10 +273,15 @@ public sealed partial class KStream<TKey, TValue>
             sourceName = topic + "-source";
         }
 
-        _builder.Topology.AddInternalTopic(topic, partitions);
         var keyFilter = AddProcessor(
             filterName,
             () => keepsKeyless?.Invoke() == true ? new PassThrough<TKey, TValue>() : new WithKeys<TKey, TValue>());
+        if (_builder.Topology.HasOneTask)
+        {
+            return new KStream<TKey, TValue>(_builder, keyFilter, keys, values, _sources, isRekeyed: false);
+        }
+
+        _builder.Topology.AddInternalTopic(topic, partitions);
         _builder.Topology.Add(
             new SinkDefinition<TKey, TValue>(sinkName, topic, topicOf: null, keys, values, partitioner), keyFilter);
         var repartitionSource = _builder.Topology.Add(

@@ -311,7 +311,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     /// </exception>
     private void CheckStatefulSourcesUnchanged(Dictionary<string, int> partitions)
     {
-        if (setup.Topology.SingleTask is not null)
+        if (setup.Topology.HasOneTask)
         {
             return;
         }

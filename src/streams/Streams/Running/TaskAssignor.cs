@@ -58,7 +58,7 @@ internal sealed class TaskAssignor(
         var subtopologies = sourceTopics.ToDictionary(
             sources => sources.Key, sources => new AssignableTopic(CountTasks(sources.Value)));
         IReadOnlyList<MemberSubscription> candidates =
-            setup.Topology.SingleTask is null ? members : [ChooseMember(setup.ApplicationId, members)];
+            setup.Topology.HasOneTask ? [ChooseMember(setup.ApplicationId, members)] : members;
         var taskOwners = members.Select(ToTaskOwner).ToList();
 
         var assignment = CooperativeSticky.Assign(taskOwners, subtopologies);
@@ -94,7 +94,7 @@ internal sealed class TaskAssignor(
     }
 
     /// <summary>
-    /// Chooses the member for a <see cref="SingleTask"/> by rendezvous hashing. A sticky choice would gather the tasks
+    /// Chooses the member for a topology's only task by rendezvous hashing. A sticky choice would gather the tasks
     /// of all such applications on the instance that starts first.
     /// </summary>
     internal static MemberSubscription ChooseMember(string applicationId, IEnumerable<MemberSubscription> members) =>

@@ -151,7 +151,7 @@ internal sealed partial class TaskManager(
             running.SetStartOffset(partition, position.Offset);
             running.Task.Context.Note?.Restore(position.Metadata);
             queue.Restore(TaskTimes.Read(position.Metadata, running.Task.Context));
-            if (queue.Watermark is not null || running.Cuts is not null)
+            if (queue.Watermark is not null || setup.Topology.HasOneTask)
             {
                 // Set the position now: new times and cuts are committed with this offset, also before the next record.
                 queue.BeginAt(position.Offset);

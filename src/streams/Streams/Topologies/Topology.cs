@@ -21,8 +21,18 @@ public sealed partial class Topology
     /// <summary>Groups of source names. The topics of each group must have the same partition count.</summary>
     internal IReadOnlyList<IReadOnlySet<string>> Copartitioned => _copartitioned;
 
-    /// <summary>Null if each partition number has its own task.</summary>
+    /// <summary>Null unless the commits name consistent cuts, which needs <see cref="HasOneTask"/>.</summary>
     internal SingleTask? SingleTask { get; set; }
+
+    /// <summary>
+    /// Whether one task reads all partitions. If it is set before the steps are added, streams are grouped and joined
+    /// without repartition topics. Tables that are grouped, or joined by a foreign key, still need them.
+    /// </summary>
+    internal bool HasOneTask
+    {
+        get => field || SingleTask is not null;
+        set;
+    }
 
     /// <summary>Sources, steps and sinks, in the text form of Kafka Streams.</summary>
     public string Describe() => TopologyDescription.Describe(this);
@@ -100,19 +110,19 @@ public sealed partial class Topology
 
     internal void Copartition(IReadOnlySet<string> sources)
     {
-        if (sources.Count > 1)
+        if (sources.Count > 1 && !HasOneTask)
         {
             _copartitioned.Add([.. sources]);
         }
     }
 
     /// <summary>The number of the task that reads a partition, within its subtopology.</summary>
-    internal int GetTaskNumber(int partition) => SingleTask is null ? partition : 0;
+    internal int GetTaskNumber(int partition) => HasOneTask ? 0 : partition;
 
     /// <summary>The partitions that a task reads of a topic with so many partitions.</summary>
     internal IEnumerable<int> ListPartitions(int taskNumber, int partitionCount)
     {
-        if (SingleTask is not null)
+        if (HasOneTask)
         {
             return Enumerable.Range(0, partitionCount);
         }
