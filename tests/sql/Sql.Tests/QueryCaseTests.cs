@@ -1,4 +1,6 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using Milena.Sql.Execution;
 using Milena.Sql.Testing;
 
 namespace Milena.Sql.Tests;
@@ -41,6 +43,38 @@ public sealed class QueryCaseTests
         var difference = ResultComparison.FindDifference(wanted, result.RootElement);
         Assert.True(difference is null, difference);
     }
+
+    [Fact]
+    public void A_single_task_gives_the_same_records_as_repartition_topics()
+    {
+        var comparedCount = 0;
+        var differing = new List<string>();
+        foreach (var ((file, name), line) in Lines.Where(entry => GroupsOrJoins(entry.Value)))
+        {
+            var testCase = JsonNode.Parse(line)!["case"]!;
+            var expected = JsonNode.Parse(SqlTests.Run(testCase.ToJsonString()))!;
+            if (expected["error"] is not null)
+            {
+                continue;
+            }
+
+            testCase["properties"] ??= new JsonObject();
+            testCase["properties"]![SqlSettings.SingleTask] = "true";
+            var actual = JsonNode.Parse(SqlTests.Run(testCase.ToJsonString()))!;
+            comparedCount++;
+            if (expected["records"]!.ToJsonString() != actual["records"]!.ToJsonString())
+            {
+                differing.Add($"{file}: {name}");
+            }
+        }
+
+        Assert.True(differing.Count == 0, string.Join('\n', differing));
+        Assert.True(comparedCount > 100, $"Only {comparedCount} cases group or join.");
+    }
+
+    private static bool GroupsOrJoins(string line) =>
+        line.Contains("GROUP BY", StringComparison.OrdinalIgnoreCase)
+        || line.Contains("JOIN", StringComparison.OrdinalIgnoreCase);
 
     private static string NameOf(string line)
     {

@@ -62,6 +62,9 @@ namespace Milena.Sql.Server.Commands;
 /// See <see cref="ViewQuery.Bindings"/>. If set, the kind is <see cref="BoundView"/>, at which an older node waits.
 /// </param>
 /// <param name="CapturedTypes">Null unless the kind is <see cref="CapturedTable"/>.</param>
+/// <param name="PrunesColumns">
+/// See <see cref="Repartitioning.ReadColumns"/>. Older nodes ignore it, and write whole rows in the same format.
+/// </param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
     string? Id = null,
@@ -88,7 +91,8 @@ internal sealed record SavedPlan(
     string? Owner = null,
     IReadOnlyList<SavedEdit>? Edits = null,
     IReadOnlyList<NameBinding>? Bindings = null,
-    IReadOnlyList<string?>? CapturedTypes = null)
+    IReadOnlyList<string?>? CapturedTypes = null,
+    bool PrunesColumns = false)
 {
     /// <summary>The name of the record header that holds the plan.</summary>
     public const string Header = "milena.plan";
@@ -96,6 +100,9 @@ internal sealed record SavedPlan(
     private const string ExactLiterals = "-with-exact-literals";
     private const string ResumeInNewGroups = "resume-in-new-groups";
     private const string BoundView = "bound-view";
+
+    // An older node would run this query with repartition topics, so it must not know its kind.
+    private const string SingleTaskQuery = "single-task-query";
 
     // An older node would misread the records of these sources, so it must not know their kinds.
     private const string EncodedSource = "source-with-encodings";
@@ -119,6 +126,8 @@ internal sealed record SavedPlan(
             ("query" or "replace" or $"query{ExactLiterals}" or $"replace{ExactLiterals}", CreateAs create) =>
                 plan.ToAddQuery(create.Query, statement.Text),
             ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.ToAddQuery(insert.Query, statement.Text),
+            (SingleTaskQuery, CreateAs create) => plan.ToAddQuery(create.Query, statement.Text),
+            (SingleTaskQuery, InsertInto insert) => plan.ToAddQuery(insert.Query, statement.Text),
             ("view" or BoundView, _) =>
                 plan.WithBindings(plan.View!.ToChange(plan.ToAddQuery(QueryPlanner.SelectStar, plan.View.Statement))),
             ("edit", _) => new EditCatalog([.. plan.Edits!.Select(edit => edit.ToEdit())]),
@@ -147,7 +156,7 @@ internal sealed record SavedPlan(
     public static short? FindRequiredRelease(Change change) => change switch
     {
         EditCatalog or AddQuery { View.Query.Bindings: not null } => Model.ReleaseLevels.Release05,
-        RecoverQuery => Model.ReleaseLevels.Release05,
+        RecoverQuery or AddQuery { Repartitioning: Repartitioning.SingleTask } => Model.ReleaseLevels.Release05,
         AddQuery { View.Version: > SavedView.FirstVersion } => Model.ReleaseLevels.Release05,
         AddSource add when add.Source.IsCaptured || HasEncodings(add.Source) => Model.ReleaseLevels.Release05,
         AddQuery { View: not null } or PauseOrResume { NewGroups: not null } => Model.ReleaseLevels.Release04,
@@ -200,6 +209,7 @@ internal sealed record SavedPlan(
         BindsAll = true,
         ExactNumbers = true,
         IsPaused = add.IsPaused,
+        PrunesColumns = add.Repartitioning == Repartitioning.ReadColumns,
     };
 
     private static string GetChangeKind(AddQuery add)
@@ -207,6 +217,11 @@ internal sealed record SavedPlan(
         if (add.View is not null)
         {
             return add.View.Query.Bindings is null ? "view" : BoundView;
+        }
+
+        if (add.Repartitioning == Repartitioning.SingleTask)
+        {
+            return SingleTaskQuery;
         }
 
         var kind = add.KeepsColumns ? "replace" : "query";
@@ -262,6 +277,13 @@ internal sealed record SavedPlan(
 
     private Guid? FindTopicId(string topic) => Topics is not null && Topics.TryGetValue(topic, out var id) ? id : null;
 
+    private Repartitioning GetRepartitioning() => this switch
+    {
+        { Change: SingleTaskQuery } => Repartitioning.SingleTask,
+        { PrunesColumns: true } => Repartitioning.ReadColumns,
+        _ => Repartitioning.AllColumns,
+    };
+
     private AddQuery ToAddQuery(Query query, string text)
     {
         if (!ExactNumbers)
@@ -278,6 +300,7 @@ internal sealed record SavedPlan(
             Logs = Logs,
             Expected = Expected,
             MovesStreams = MovesStreams,
+            Repartitioning = GetRepartitioning(),
             BindsAll = BindsAll,
             IsPaused = IsPaused,
             KeepsColumns = Change.StartsWith("replace", StringComparison.Ordinal),

@@ -135,7 +135,7 @@ internal sealed class StateCheck(
         var count = input.Topic.Partitions.Count;
         if (query.View is not { } view)
         {
-            return ListChangelogsOf(input)
+            return !query.Topology.HasOneTask && ListChangelogsOf(input)
                 .Select(topic => logs.GetValueOrDefault(topic)?.Topic.Partitions.Count ?? input.Mark.Starts.Count)
                 .Any(expectedCount => expectedCount > 0 && expectedCount != count);
         }

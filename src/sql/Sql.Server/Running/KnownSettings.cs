@@ -1,4 +1,5 @@
 using Milena.Settings;
+using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Running;
 
@@ -72,6 +73,7 @@ internal static class KnownSettings
         "ksql.query.pull.max.rows.held",
         "ksql.query.pull.range.scan.enabled",
         "ksql.query.pull.table.scan.enabled",
+        SqlSettings.SingleTask,
         "ksql.timestamp.after.max.ms",
         "ksql.timestamp.throw.on.invalid",
     ];

@@ -56,7 +56,7 @@ internal sealed class MisplacedKeys(Plan plan)
 
     private static PlacementEvidence? CreateEvidence(Plan plan)
     {
-        if (plan.View is not null || plan.Query is { GroupBy.Count: 0, Joins.Count: 0 })
+        if (plan.View is not null || plan.Topology.HasOneTask || plan.Query is { GroupBy.Count: 0, Joins.Count: 0 })
         {
             return null;
         }

@@ -68,6 +68,9 @@ internal sealed record AddQuery(
     /// </summary>
     public bool MovesStreams { get; init; }
 
+    /// <summary>Ignored if the query replaces another, whose state and topics it continues with.</summary>
+    public Repartitioning Repartitioning { get; init; }
+
     /// <summary>
     /// Whether the query inherits <see cref="Plan.FirstSource"/> from the query that it replaces. Always false in plans
     /// of earlier versions.

@@ -495,7 +495,9 @@ internal sealed class Engine(
         List<Source> sources = [.. names.Select(Find)];
         var inputs = QueryInputs.Of(sources, add.View?.Query, Catalog);
         var alwaysRepartitions = replaced?.AlwaysRepartitions ?? false;
-        var (topology, steps, problem) = BuildTopology(add, inputs, movesStreams, alwaysRepartitions, firstSource);
+        var repartitioning = replaced?.Repartitioning ?? add.Repartitioning;
+        var (topology, steps, problem) =
+            BuildTopology(add, inputs, movesStreams, alwaysRepartitions, repartitioning, firstSource);
         // A query that replaces another keeps its id, and so continues where the old one stopped.
         var id = replaced?.Id ?? FindUnusedQueryId(add, number);
         // Never reuse a group: a terminated query with the same id may still have offsets and state in the cluster.
@@ -510,6 +512,7 @@ internal sealed class Engine(
             Text = text,
             Settings = add.Settings,
             MovesStreams = movesStreams,
+            Repartitioning = repartitioning,
             FirstSource = firstSource,
             Problem = problem,
             IsPaused = add.IsPaused,
@@ -556,7 +559,12 @@ internal sealed class Engine(
     /// </summary>
     /// <returns>An empty topology and the reason, if this node cannot plan the query.</returns>
     private (Topology Topology, IReadOnlyList<string> Steps, string? Problem) BuildTopology(
-        AddQuery add, QueryInputs inputs, bool movesStreams, bool alwaysRepartitions, Source? firstSource)
+        AddQuery add,
+        QueryInputs inputs,
+        bool movesStreams,
+        bool alwaysRepartitions,
+        Repartitioning repartitioning,
+        Source? firstSource)
     {
         try
         {
@@ -568,9 +576,13 @@ internal sealed class Engine(
             }
 
             var planner = new Planner(
-                Find, add.Settings.Functions, movesStreams: movesStreams, alwaysRepartitions: alwaysRepartitions);
+                Find, add.Settings.Functions, movesStreams: movesStreams, alwaysRepartitions: alwaysRepartitions)
+            {
+                Repartitioning = repartitioning,
+            };
             var planned = add.Planned;
-            if (planned is null || movesStreams != add.MovesStreams || alwaysRepartitions || firstSource is not null)
+            var inheritsOtherLayout = movesStreams != add.MovesStreams || repartitioning != add.Repartitioning;
+            if (planned is null || inheritsOtherLayout || alwaysRepartitions || firstSource is not null)
             {
                 var existingSink = add.CreatesSink ? null : add.Sink;
                 planned = planner.Plan(add.Query, existingSink, firstSource: firstSource);

@@ -82,6 +82,8 @@ internal sealed class GroupPlanner
     /// <inheritdoc cref="Execution.Plan.AlwaysRepartitions"/>
     public bool AlwaysRepartitions { get; init; }
 
+    public Repartitioning Repartitioning { get; init; }
+
     /// <summary>Whether the query groups by the record key, so that no repartitioning is needed.</summary>
     private bool IsGroupedByKey
     {
@@ -252,15 +254,14 @@ internal sealed class GroupPlanner
 
     private KGroupedStream<SqlKey, object?[]> GroupStream(StreamsBuilder builder, Compiled? where)
     {
+        var readColumns = QueryRules.GetReferencedColumns(_query, _items);
         if (IsGroupedByKey && !AlwaysRepartitions)
         {
-            var readColumns = QueryRules.GetReferencedColumns(_query, _items);
             return _input.Stream(builder, readColumns).Filter(IsGroupable).GroupByKey(Store.Keys, _rowSerde);
         }
 
-        // Read all columns, because the repartition topic holds whole rows.
-        return _input.Stream(builder)
-            .Filter(IsGroupable)
+        var rows = _input.Stream(builder, Repartitioning == Repartitioning.AllColumns ? null : readColumns);
+        return rows.Filter(IsGroupable)
             .GroupBy(
                 (_, row) => Planner.EvaluateKey(_groupingExpressions, row)!,
                 Store.Keys,
@@ -374,8 +375,16 @@ internal sealed class GroupPlanner
         return true;
     }
 
-    private object?[] CreateInitialState() =>
-        [.. new object?[_groupingExpressions.Count], .. _aggregates.Select(aggregate => aggregate.Aggregate.Initial)];
+    private object?[] CreateInitialState()
+    {
+        var state = new object?[_groupingExpressions.Count + _aggregates.Count];
+        for (var i = 0; i < _aggregates.Count; i++)
+        {
+            state[_groupingExpressions.Count + i] = _aggregates[i].Aggregate.Initial;
+        }
+
+        return state;
+    }
 
     private object?[] UpdateState(SqlKey key, object?[] row, object?[] state, bool isRemoved)
     {
@@ -392,13 +401,18 @@ internal sealed class GroupPlanner
         return next;
     }
 
-    private object?[] MergeStates(SqlKey key, object?[] left, object?[] right) =>
-        [
-            .. key.Values,
-            .. _aggregates.Select(
-                (aggregate, index) => aggregate.Aggregate.Merge(
-                    left[_groupingExpressions.Count + index], right[_groupingExpressions.Count + index]))
-        ];
+    private object?[] MergeStates(SqlKey key, object?[] left, object?[] right)
+    {
+        var merged = new object?[_groupingExpressions.Count + _aggregates.Count];
+        key.Values.AsSpan().CopyTo(merged);
+        for (var i = 0; i < _aggregates.Count; i++)
+        {
+            var column = _groupingExpressions.Count + i;
+            merged[column] = _aggregates[i].Aggregate.Merge(left[column], right[column]);
+        }
+
+        return merged;
+    }
 
     /// <summary>The results of the aggregates with these indexes.</summary>
     private object?[] FinishAggregates(object?[] state, int[] aggregates)

@@ -56,15 +56,11 @@ internal abstract class Input
     /// <summary>Serializes rows for state stores and internal topics.</summary>
     public RowSerde Rows => new([.. Scope.Columns.Select(column => column.Type)]);
 
-    public abstract KStream<SqlKey, object?[]> Stream(StreamsBuilder builder);
-
-    /// <summary>
-    /// Builds a stream in which columns that the query does not read may be null. Use it only if the query does not
-    /// write the input rows to a state store or an internal topic.
-    /// </summary>
-    /// <param name="read">The names of the columns that the query reads.</param>
-    public virtual KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, IReadOnlySet<string> read) =>
-        Stream(builder);
+    /// <param name="read">
+    /// The names of the columns that the query reads; the others may then be null. Pass null for rows that are stored,
+    /// because a replacing query may read other columns of them.
+    /// </param>
+    public abstract KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, IReadOnlySet<string>? read);
 
     /// <remarks>Call this only if <see cref="IsTable"/> is true.</remarks>
     public abstract KTable<SqlKey, object?[]> Table(StreamsBuilder builder);

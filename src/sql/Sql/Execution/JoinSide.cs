@@ -33,10 +33,11 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
     /// </summary>
     /// <param name="topic">The name of the repartition topic, if one is needed.</param>
     /// <param name="isOuter">Whether the join emits results for unmatched rows of this side.</param>
+    /// <param name="read">As in <see cref="Input.Stream"/>.</param>
     public KStream<SqlKey, object?[]> BuildStream(
-        StreamsBuilder builder, JoinPartitioning partitioning, string topic, bool isOuter)
+        StreamsBuilder builder, JoinPartitioning partitioning, string topic, bool isOuter, IReadOnlySet<string>? read)
     {
-        var rows = input.Stream(builder);
+        var rows = input.Stream(builder, read);
         if (IsKey)
         {
             var keyed = rows.Filter((key, row) => CheckKeyNotNull(key, row, isNullReported: row is not null));
@@ -48,9 +49,9 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
             return keyed.Repartition(keys: partitioning.Keys, values: input.Rows, name: topic);
         }
 
-        var on = On;
+        Compiled[] on = [On];
         return rows.Filter((_, row) => row is not null)
-            .SelectKey((_, row) => Planner.EvaluateKey([on], row)!)
+            .SelectKey((_, row) => Planner.EvaluateKey(on, row)!)
             .Filter((key, row) => CheckKeyNotNull(key, row, isOuter))
             .Repartition(keys: partitioning.Keys, values: input.Rows, name: topic);
     }
@@ -63,7 +64,7 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
             return input.Table(builder);
         }
 
-        var repartitioned = input.Stream(builder)
+        var repartitioned = input.Stream(builder, read: null)
             .Repartition(keys: partitioning.Keys, values: input.Rows, name: name + TableTopic);
         return repartitioned.ToTable(new Materialized<SqlKey, object?[]>
         {

@@ -122,7 +122,7 @@ internal sealed class JoinedInput : Input
 
     public override IReadOnlyList<SqlType> KeyTypes => IsForeignKeyJoin ? _left.KeyTypes : [_leftSide.On.Type!];
 
-    public override KStream<SqlKey, object?[]> Stream(StreamsBuilder builder)
+    public override KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, IReadOnlySet<string>? read)
     {
         if (IsTable)
         {
@@ -130,7 +130,11 @@ internal sealed class JoinedInput : Input
         }
 
         var leftTopic = _right.IsTable ? _name : $"{_name}-left";
-        var left = _leftSide.BuildStream(builder, _partitioning, leftTopic, isOuter: _clause.Kind is "LEFT" or "OUTER");
+        var mayStoreLeftRows = !_right.IsTable
+            || !builder.Topology.HasOneTask
+            || _left.Sources.Any(source => source.Topic == _right.Source.Topic);
+        var left = _leftSide.BuildStream(
+            builder, _partitioning, leftTopic, _clause.Kind is "LEFT" or "OUTER", mayStoreLeftRows ? null : read);
         if (_right.IsTable)
         {
             var table = _rightSide.BuildTable(builder, _partitioning);
@@ -141,7 +145,7 @@ internal sealed class JoinedInput : Input
         }
 
         var right = _rightSide.BuildStream(
-            builder, _partitioning, $"{_name}-right", isOuter: _clause.Kind is "RIGHT" or "OUTER");
+            builder, _partitioning, $"{_name}-right", isOuter: _clause.Kind is "RIGHT" or "OUTER", read: null);
         var windows = CreateJoinWindows();
         var stores = new StreamJoined<SqlKey, object?[], object?[]>
         {

@@ -39,6 +39,8 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     /// <inheritdoc cref="AddQuery.MovesStreams"/>
     public bool MovesStreams { get; init; }
 
+    public Repartitioning Repartitioning { get; init; }
+
     /// <summary>
     /// The source stream as it was when the first query with this id started. Rows in the GROUP BY's repartition topic
     /// have its columns. Null if they have the columns of <see cref="Sources"/>.

@@ -80,6 +80,11 @@ internal sealed record PlannedQuery(
             return null;
         }
 
+        if (partitions == 1)
+        {
+            return 0;
+        }
+
         _keyWithoutWindow ??= new ArrayBufferWriter<byte>();
         var bytes = _keyWithoutWindow;
         bytes.ResetWrittenCount();

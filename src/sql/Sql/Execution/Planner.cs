@@ -21,6 +21,8 @@ internal sealed class Planner(
     bool movesStreams = true,
     bool alwaysRepartitions = false)
 {
+    public Repartitioning Repartitioning { get; init; }
+
     /// <param name="into">The target of INSERT INTO; null if the results are a new stream or table.</param>
     /// <param name="isForReader">
     /// Whether it is a push query. Its client gets exactly the selected columns, which need not include the key.
@@ -62,8 +64,9 @@ internal sealed class Planner(
             var groupPlanner = new GroupPlanner(functions, input, query, items, firstSource)
             {
                 AlwaysRepartitions = alwaysRepartitions,
+                Repartitioning = Repartitioning,
             };
-            planned = groupPlanner.Plan(new StreamsBuilder(), where);
+            planned = groupPlanner.Plan(CreateBuilder(), where);
         }
         else if (input.IsTable)
         {
@@ -242,6 +245,13 @@ internal sealed class Planner(
         }
     }
 
+    private StreamsBuilder CreateBuilder()
+    {
+        var builder = new StreamsBuilder();
+        builder.Topology.HasOneTask = Repartitioning == Repartitioning.SingleTask;
+        return builder;
+    }
+
     private PlannedQuery PlanStream(
         Input input, NewKey? newKey, List<ResultItem> items, Compiled? where, HashSet<string> readColumns)
     {
@@ -252,7 +262,7 @@ internal sealed class Planner(
             tableCalls.Items, newKey?.RequiredExpressions ?? input.Keys, input, keyRole);
         var keyColumns = CompileColumns(keys, compiler);
         var valueColumns = CompileColumns(values, compiler);
-        var builder = new StreamsBuilder();
+        var builder = CreateBuilder();
         var rows = input.Stream(builder, readColumns);
         if (where is not null)
         {
@@ -333,7 +343,7 @@ internal sealed class Planner(
             var leftCount = partitionsOf?.Invoke(input.Source.Topic);
             var rightCount = partitionsOf?.Invoke(right.Source.Topic);
             var countsDiffer = leftCount is not null && rightCount is not null && leftCount != rightCount;
-            if (countsDiffer && !joined.IsForeignKeyJoin)
+            if (countsDiffer && !joined.IsForeignKeyJoin && Repartitioning != Repartitioning.SingleTask)
             {
                 throw new SqlException(
                     $"`{query.From.Known}` has {leftCount} partitions and `{right.Alias}` has {rightCount}, but a join needs equal numbers. "

@@ -41,7 +41,9 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
                 () => ViewRouting.CheckLimitations(create.Query, catalog, settings.Functions));
         }
 
-        var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams).Plan(create.Query);
+        var replaced = catalog.Queries.FirstOrDefault(plan => plan.CreatesSink && plan.Sink.Name == create.Name);
+        var repartitioning = replaced?.Repartitioning ?? ChooseRepartitioning(create.Query);
+        var query = CreatePlanner(repartitioning).Plan(create.Query);
         CheckSharedTopics(query);
         if (query.IsTable != create.IsTable)
         {
@@ -74,7 +76,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         {
             Planned = query,
             Expected = GetSchemasBySourceName(query.From.Sources),
-            MovesStreams = movesStreams && create.Query.Joins.Count > 0
+            MovesStreams = movesStreams && create.Query.Joins.Count > 0,
+            Repartitioning = repartitioning,
         };
     }
 
@@ -88,8 +91,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
             throw new SqlException($"{sink.Name} has HEADER columns, which INSERT INTO cannot fill.");
         }
 
-        var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams)
-            .Plan(insert.Query, sink);
+        var repartitioning = ChooseRepartitioning(insert.Query);
+        var query = CreatePlanner(repartitioning).Plan(insert.Query, sink);
         CheckSharedTopics(query);
         if (query.From.Sources.FirstOrDefault(ViewRouting.HasNoUsableKey) is { } table)
         {
@@ -104,8 +107,28 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         {
             Planned = query,
             Expected = GetSchemasBySourceName([.. query.From.Sources, sink]),
-            MovesStreams = movesStreams && insert.Query.Joins.Count > 0
+            MovesStreams = movesStreams && insert.Query.Joins.Count > 0,
+            Repartitioning = repartitioning,
         };
+    }
+
+    private Planner CreatePlanner(Repartitioning repartitioning) =>
+        new(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams) { Repartitioning = repartitioning };
+
+    private Repartitioning ChooseRepartitioning(Query query)
+    {
+        var groupsOrJoins = query.GroupBy.Count > 0 || query.Joins.Count > 0;
+        if (!movesStreams || !groupsOrJoins || catalog.Find(query.From.Name).IsTable)
+        {
+            return Repartitioning.AllColumns;
+        }
+
+        if (settings.PrefersSingleTask)
+        {
+            return Repartitioning.SingleTask;
+        }
+
+        return query.Joins.Count == 0 ? Repartitioning.ReadColumns : Repartitioning.AllColumns;
     }
 
     /// <summary>The sink inherits the formats of the query's source, unless the WITH clause overrides them.</summary>

@@ -31,7 +31,10 @@ internal static class QueryTopology
     private static Topology BuildRepartitioned(Plan query, Catalog catalog)
     {
         var planner = new Planner(
-            catalog.Find, query.Settings.Functions, movesStreams: query.MovesStreams, alwaysRepartitions: true);
+            catalog.Find, query.Settings.Functions, movesStreams: query.MovesStreams, alwaysRepartitions: true)
+        {
+            Repartitioning = query.Repartitioning,
+        };
         var planned = planner.Plan(query.Query, into: null);
         planned.Write(query.Sink);
         return planned.Builder.Build();

@@ -183,30 +183,31 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
         return ReadScalar(ref source, type);
     }
 
+    /// <remarks>Each primitive type has one instance, and comparing unequal records is slow.</remarks>
     private static object ReadScalar(ref ReadOnlySpan<byte> source, SqlType type)
     {
-        if (type == SqlType.Boolean)
+        if (ReferenceEquals(type, SqlType.Boolean))
         {
             return ReadBytes(ref source, 1)[0] == 1;
         }
 
-        if (type == SqlType.Bigint || type == SqlType.Timestamp)
+        if (ReferenceEquals(type, SqlType.Bigint) || ReferenceEquals(type, SqlType.Timestamp))
         {
             return BinaryPrimitives.ReadInt64BigEndian(ReadBytes(ref source, sizeof(long)));
         }
 
-        if (type == SqlType.Double)
+        if (ReferenceEquals(type, SqlType.Double))
         {
             return BinaryPrimitives.ReadDoubleBigEndian(ReadBytes(ref source, sizeof(double)));
         }
 
-        if (type == SqlType.String)
+        if (ReferenceEquals(type, SqlType.String))
         {
             var length = ReadInt(ref source);
             return Encoding.UTF8.GetString(ReadBytes(ref source, length));
         }
 
-        if (type == SqlType.Bytes)
+        if (ReferenceEquals(type, SqlType.Bytes))
         {
             var length = ReadInt(ref source);
             return ReadBytes(ref source, length).ToArray();

@@ -82,19 +82,21 @@ internal sealed class SourceInput : Input
 
     public override Source? Partitioning { get; }
 
-    public override KStream<SqlKey, object?[]> Stream(StreamsBuilder builder) =>
-        BuildRowStream(builder, Source.CreateValueFormat());
-
-    public override KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, IReadOnlySet<string> read)
+    public override KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, IReadOnlySet<string>? read)
     {
-        var valueFormat = Source.CreateValueFormat().Only(name => read.Contains(name) || name == Source.TimeColumn);
+        var valueFormat = Source.CreateValueFormat();
+        if (read is not null)
+        {
+            valueFormat = valueFormat.Only(name => read.Contains(name) || name == Source.TimeColumn);
+        }
+
         return BuildRowStream(builder, valueFormat);
     }
 
     public override KTable<SqlKey, object?[]> Table(StreamsBuilder builder)
     {
         var storeName = _storePrefix is null ? null : $"{_storePrefix}-Reduce";
-        return Stream(builder).ToTable(
+        return Stream(builder, read: null).ToTable(
             new Materialized<SqlKey, object?[]>
             {
                 Name = storeName,

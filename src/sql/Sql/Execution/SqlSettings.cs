@@ -8,6 +8,8 @@ namespace Milena.Sql.Execution;
 /// </summary>
 internal sealed class SqlSettings
 {
+    public const string SingleTask = "ksql.query.single.task";
+
     private const string StreamsPrefix = "ksql.streams.";
 
     private readonly Dictionary<string, string> _values;
@@ -32,6 +34,9 @@ internal sealed class SqlSettings
 
     public bool WrapsSingleValues =>
         !"false".Equals(this["ksql.persistence.wrap.single.values"], StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Whether new queries that group or join a stream get <see cref="Repartitioning.SingleTask"/>.</summary>
+    public bool PrefersSingleTask => "true".Equals(this[SingleTask], StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The default value format; null if each statement must specify one.</summary>
     public string? ValueFormat => this["ksql.persistence.default.format.value"]?.ToUpperInvariant();

@@ -6,6 +6,7 @@ using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Testing;
+using Milena.Streams.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 
@@ -19,7 +20,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 /// </remarks>
 public sealed class SavedPlanTests
 {
-    private const string NewestPlanFile = "4.jsonl";
+    private const string NewestPlanFile = "5.jsonl";
 
     private static readonly Guid OrdersTopic = new("0e2fd1f5-3c0f-4e0a-9d57-1a4a3ad3c8f1");
 
@@ -157,6 +158,53 @@ public sealed class SavedPlanTests
         engine.Execute(statement);
         Assert.Equal(
             isNew, !engine.Queries.Single().Topology.Describe().Contains("SourceKeyed", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(true, "single-task-query", (short)5)]
+    [InlineData(false, "query", null)]
+    public void A_replaced_query_keeps_its_tasks_despite_the_setting(bool isSingleTask, string kind, short? release)
+    {
+        using var host = CreateHostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(
+            engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
+        var statement =
+            engine.Parse("CREATE OR REPLACE TABLE t AS SELECT n, COUNT(*) FROM orders GROUP BY n;").Single();
+        foreach (var (number, setting) in new[] { isSingleTask, !isSingleTask }.Index())
+        {
+            var saved = SavedPlan.Write(
+                engine.Prepare(statement, engine.Settings.With(SqlSettings.SingleTask, $"{setting}"))!);
+            var change = SavedPlan.Read(saved, statement);
+            engine.Apply(change, number + 1, statement.Text);
+
+            Assert.Equal(kind, (string?)JsonNode.Parse(saved)!["change"]);
+            Assert.Equal(release, SavedPlan.FindRequiredRelease(change));
+            Assert.Equal(isSingleTask, engine.Queries.Single().Topology.InternalTopics.Count == 0);
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_a_new_plan_leaves_unread_columns_out_of_its_repartition_topic(bool isNew)
+    {
+        using var host = CreateHostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(
+            engine.Parse("CREATE STREAM orders (n INT, note STRING) WITH (KAFKA_TOPIC='orders', FORMAT='JSON');")
+                .Single());
+        var statement = engine.Parse("CREATE TABLE t AS SELECT n, COUNT(*) FROM orders GROUP BY n;").Single();
+        var saved = JsonNode.Parse(SavedPlan.Write(engine.Prepare(statement, engine.Settings)!))!.AsObject();
+        saved["prunesColumns"] = isNew;
+        engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), statement), 1, statement.Text);
+        using var driver = new TopologyTestDriver(engine.Queries.Single().Topology);
+
+        driver.Send<byte[], byte[]>("orders", null, """{"N":1,"NOTE":"unread"}"""u8.ToArray());
+
+        var topic = driver.InternalTopics.Single(name => name.EndsWith("-repartition", StringComparison.Ordinal));
+        var row = Assert.Single(driver.ReadAll<byte[], byte[]>(topic)).Value;
+        Assert.Equal(isNew, row.AsSpan().IndexOf("unread"u8) < 0);
     }
 
     [Fact]
