@@ -66,6 +66,7 @@ internal sealed partial class AuctionSite(NpgsqlDataSource server, MilenaClient 
         "SET auto.offset.reset = 'earliest'",
         "SET processing.guarantee = 'exactly_once_v2'",
         $"SET commit.interval.ms = '{commitIntervalMs}'",
+        $"SET ksql.query.single.task = '{query.IsSingleTask}'",
         query.StatementFor(result));
 
     /// <summary>Whether the statement has processed and committed all of its input.</summary>

@@ -86,15 +86,11 @@ internal static class NexmarkQueries
                 """,
         },
         new("q12", "processing-time windows", """
-            SELECT bidder, date_bin(interval '10 seconds', rowtime, timestamptz '1970-01-01 00:00+00'), count(*) FROM arriving_bid GROUP BY 1, 2
+            SELECT bidder, window_start, count(*) AS bids FROM tumble(arriving_bid, rowtime, interval '10 seconds')
+            GROUP BY bidder, window_start
             """)
         {
-            Statement = """
-                CREATE TABLE {0} AS
-                SELECT bidder, COUNT(*) AS bids FROM arriving_bid WINDOW TUMBLING (SIZE 10 SECONDS, RETENTION 1 DAY, GRACE PERIOD 4 SECONDS)
-                GROUP BY bidder
-                """,
-            Columns = "bidder, windowstart, bids",
+            HasWindows = true,
             FlinkSql = """
                 SELECT bidder, window_start, count(*) AS bids FROM TUMBLE(TABLE arriving_bid, DESCRIPTOR(arrival), INTERVAL '10' SECOND)
                 GROUP BY bidder, window_start, window_end
@@ -107,6 +103,7 @@ internal static class NexmarkQueries
                 CREATE STREAM {0} AS
                 SELECT s.id, b.auction, b.bidder, b.price, b.date_time, s.label FROM bid b JOIN side s ON b.auction % 10000 = s.id
                 """,
+            IsSingleTask = true,
             FlinkSql = """
                 SELECT s.id, b.auction, b.bidder, b.price, b.date_time, s.label FROM arriving_bid b
                 JOIN side FOR SYSTEM_TIME AS OF b.arrival AS s ON b.auction % 10000 = s.id

@@ -15,6 +15,9 @@ internal sealed record NexmarkQuery(string Name, string Title, string Sql)
     /// </summary>
     public string? Statement { get; init; }
 
+    /// <summary>Whether the statement runs in one task, as a view does.</summary>
+    public bool IsSingleTask { get; init; }
+
     /// <summary>Selects the columns of <see cref="Sql"/> from the statement's result.</summary>
     public string Columns { get; init; } = "*";
 
