@@ -61,6 +61,13 @@ internal sealed partial class LogLoader
         segment.File.Sync();
     }
 
+    /// <summary>Removes the padding after the last batch. That is no repair, and is not reported.</summary>
+    private static void CutPadding(Segment segment, int position)
+    {
+        segment.Publish(position);
+        segment.CutToSize();
+    }
+
     /// <summary>Deletes the segments after one that was cut, and keeps the files that may be the last copy.</summary>
     private void DeleteSegmentsAfterCut(int index, long logEndOffset)
     {

@@ -162,7 +162,7 @@ internal sealed partial class LogLoader
                 continue;
             }
 
-            var cutsIntactBatches = damage.ResumePosition < segment.Size && !IsUnfinishedSync(segment, damage);
+            var cutsIntactBatches = damage.ResumePosition < segment.Size;
             _report = _report with { HasCutLaterBatches = cutsIntactBatches };
             var cutsDurableBytes = endOffset < DurableOffset && position < segment.Size;
             if (cutsIntactBatches || cutsDurableBytes)

@@ -5,9 +5,6 @@ namespace Milena.Storage;
 /// <summary>Finds the <see cref="SegmentPadding"/> that a crash has left in a segment.</summary>
 internal static class PaddingSearch
 {
-    /// <summary>The smallest unit that a disk writes whole.</summary>
-    private const int SectorBytes = 512;
-
     private const int ReadBytes = 4096;
 
     /// <returns>
@@ -35,28 +32,5 @@ internal static class PaddingSearch
         }
 
         return start;
-    }
-
-    /// <summary>
-    /// Whether a write to the range has not reached the disk, so that one of its sectors still has padding.
-    /// </summary>
-    public static bool HasUnwrittenSector(Segment segment, DamagedRange range)
-    {
-        Span<byte> buffer = stackalloc byte[SegmentPadding.Period];
-        long position = range.Position;
-        while (position < range.ResumePosition)
-        {
-            var sectorEnd = ((position / SectorBytes) + 1) * SectorBytes;
-            var count = (int)Math.Min(buffer.Length, sectorEnd - position);
-            var bytesRead = segment.ReadIfPresent((int)position, buffer[..count]);
-            if (SegmentPadding.Matches(buffer[..bytesRead], position))
-            {
-                return true;
-            }
-
-            position = sectorEnd;
-        }
-
-        return false;
     }
 }

@@ -134,31 +134,41 @@ public sealed class SegmentPaddingTests
     }
 
     [Fact]
-    public void No_subset_of_an_unfinished_sync_is_reported_as_damage()
+    public void Lost_sectors_end_the_log_and_are_reported_if_an_intact_batch_follows()
     {
         const int Sectors = 7;
+        const int BatchCount = 3;
         PadLog();
-        var syncedEnd = Log.LogEndOffset;
-        var firstSector = (int)Log.SizeInBytes / SectorBytes;
+        var firstOffset = Log.LogEndOffset;
+        var start = (int)Log.SizeInBytes;
         var before = _fixture.Disk.Content(FirstSegment);
-        AppendAndSync(times: 3);
+        AppendAndSync(times: BatchCount);
         var after = _fixture.Disk.Content(FirstSegment);
+        var batchBytes = ((int)Log.SizeInBytes - start) / BatchCount;
 
         for (var subset = 0; subset < 1 << Sectors; subset++)
         {
             var content = after.ToArray();
             foreach (var sector in Enumerable.Range(0, Sectors).Where(sector => (subset & (1 << sector)) != 0))
             {
-                var position = (firstSector + sector) * SectorBytes;
+                var position = ((start / SectorBytes) + sector) * SectorBytes;
                 before.AsSpan(position, SectorBytes).CopyTo(content.AsSpan(position));
             }
 
+            var areIntact = Enumerable.Range(0, BatchCount)
+                .Select(batch => new Range(start + (batch * batchBytes), start + ((batch + 1) * batchBytes)))
+                .Select(range => content.AsSpan(range).SequenceEqual(after.AsSpan(range)))
+                .ToList();
+            var keptBatches = areIntact.TakeWhile(isIntact => isIntact).Count();
+            var cutsIntactBatch = areIntact.Skip(keptBatches).Contains(true);
+
             Recover(content);
 
-            Assert.True(Log.LogEndOffset >= syncedEnd);
-            Assert.False(Log.Recovery.HasCutLaterBatches, $"sectors {subset:b}");
+            Assert.Equal(firstOffset + keptBatches, Log.LogEndOffset);
             Assert.Empty(Log.Damage);
-            Assert.Empty(FindDamagedFiles());
+            Assert.True(cutsIntactBatch == Log.Recovery.HasCutLaterBatches, $"sectors {subset:b}");
+            Assert.Equal(cutsIntactBatch, FindDamagedFiles().Count > 0);
+            FindDamagedFiles().ForEach(_fixture.Disk.DeleteFile);
         }
     }
 
