@@ -254,7 +254,7 @@ internal sealed class BatchReader(
 
     /// <summary>
     /// Whether an apparently intact batch may really be the value of a record inside the damaged batch. Such a value is
-    /// followed by the rest of its record, not by another header or preallocated space.
+    /// followed by the rest of its record, not by another header, preallocated space or padding.
     /// </summary>
     private bool MayBeRecordValue(int position, in RecordBatchHeader header)
     {
@@ -271,7 +271,8 @@ internal sealed class BatchReader(
 
         var followingBytes = LoadBytes(end, RecordBatchHeader.Size, readBytes);
         var isPreallocatedSpace = !followingBytes.IsEmpty && !followingBytes.ContainsAnyExcept((byte)0);
-        return !isPreallocatedSpace;
+        var isPadding = SegmentPadding.Matches(followingBytes, end);
+        return !isPreallocatedSpace && !isPadding;
     }
 
     private string? FindFaultAt(int position, out RecordBatchHeader header)

@@ -172,6 +172,25 @@ public sealed class SegmentPaddingTests
         }
     }
 
+    [Fact]
+    public void An_intact_batch_between_two_lost_writes_is_reported()
+    {
+        PadLog();
+        var padding = _fixture.Disk.Content(FirstSegment);
+        var firstPosition = (int)Log.SizeInBytes;
+        AppendAndSync(times: 2);
+        var thirdPosition = (int)Log.SizeInBytes;
+        AppendAndSync(times: 1);
+        var content = _fixture.Disk.Content(FirstSegment);
+        padding.AsSpan(firstPosition, SectorBytes).CopyTo(content.AsSpan(firstPosition));
+        padding.AsSpan(thirdPosition, SectorBytes).CopyTo(content.AsSpan(thirdPosition));
+
+        Recover(content);
+
+        Assert.True(Log.Recovery.HasCutLaterBatches);
+        Assert.Single(FindDamagedFiles());
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(0xFF)]
