@@ -104,7 +104,7 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
         Func<T, TOther, TResult>? joinPair,
         Func<T, TOther, bool>? isMatch)
     {
-        var stored = own.Side.IsAppendOnly ? own.Tree.Append(row, count) : own.Tree.Add(row, count);
+        var stored = own.Side.IsAppendOnly ? null : own.Tree.Add(row, count);
         var matchCount = 0L;
         foreach (var partner in other.Tree.ScanFrom())
         {
@@ -136,11 +136,17 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
             }
         }
 
-        if (own.Side.CountsMatches)
+        var storedMatchCount = own.Side.CountsMatches ? matchCount : 0;
+        if (stored is null)
         {
-            stored.MatchCount = matchCount;
-            EmitOneSidedResult(own.Side, row, matchCount > 0, count);
+            own.Tree.Append(row, count, storedMatchCount);
         }
+        else
+        {
+            stored.MatchCount = storedMatchCount;
+        }
+
+        EmitOneSidedResult(own.Side, row, matchCount > 0, count);
     }
 
     private void EmitOneSidedResult<T>(JoinSide<T, TResult> side, T row, bool isMatched, long count)

@@ -39,17 +39,32 @@ internal sealed class StoredRow<T>(byte[] bytes)
 /// </remarks>
 internal sealed class RowPage<T>(long id)
 {
+    /// <summary>The estimated size of a row's stored fields, besides its bytes.</summary>
+    private const int StoredRowBytes = 8;
+
+    /// <summary>
+    /// The rows that follow <see cref="Rows"/>, in their stored form. A page that only grows needs no object for each.
+    /// </summary>
+    private ArrayBufferWriter<byte>? _encodedRows;
+
+    /// <summary>The total size of the serialized rows in <see cref="Rows"/>.</summary>
+    private long _rowBytes;
+
     public long Id => id;
 
     public bool IsInner { get; set; }
 
     public long LastAllocatedId { get; set; }
 
-    /// <summary>Change this list only through the page's methods, which update <see cref="RowBytes"/>.</summary>
+    /// <summary>Complete after <see cref="DecodeRows"/>. Change this list only through the page's methods.</summary>
     public List<StoredRow<T>> Rows { get; } = [];
 
-    /// <summary>The total size of the serialized rows.</summary>
-    public long RowBytes { get; private set; }
+    public bool HasEncodedRows => _encodedRows is not null;
+
+    public bool IsEmpty => Rows.Count == 0 && !HasEncodedRows;
+
+    /// <summary>The estimated size of all rows in the store.</summary>
+    public long Bytes => _rowBytes + (StoredRowBytes * Rows.Count) + (_encodedRows?.WrittenCount ?? 0);
 
     public bool IsChanged { get; set; }
 
@@ -61,9 +76,19 @@ internal sealed class RowPage<T>(long id)
         var page = new RowPage<T>(id) { StoredLength = bytes.Length };
         page.IsInner = StateBytes.ReadNumber(ref bytes) == 1;
         page.LastAllocatedId = StateBytes.ReadNumber(ref bytes);
+        page._encodedRows = new ArrayBufferWriter<byte>(bytes.Length);
+        page._encodedRows.Write(bytes);
+        return page;
+    }
+
+    /// <returns>The number of rows that <see cref="Rows"/> has gained.</returns>
+    public int DecodeRows()
+    {
+        var oldCount = Rows.Count;
+        var bytes = _encodedRows is null ? [] : _encodedRows.WrittenSpan;
         while (!bytes.IsEmpty)
         {
-            page.Insert(page.Rows.Count, new StoredRow<T>(StateBytes.ReadBytes(ref bytes).ToArray())
+            Insert(Rows.Count, new StoredRow<T>(StateBytes.ReadBytes(ref bytes).ToArray())
             {
                 Count = StateBytes.ReadNumber(ref bytes),
                 MatchCount = StateBytes.ReadNumber(ref bytes),
@@ -71,32 +96,41 @@ internal sealed class RowPage<T>(long id)
             });
         }
 
-        return page;
+        _encodedRows = null;
+        return Rows.Count - oldCount;
+    }
+
+    public void AppendEncoded(ReadOnlySpan<byte> row, long count, long matchCount)
+    {
+        _encodedRows ??= new ArrayBufferWriter<byte>();
+        WriteRow(_encodedRows, row, count, matchCount, emitted: []);
     }
 
     public void Insert(int index, StoredRow<T> row)
     {
         Rows.Insert(index, row);
         row.Page = this;
-        RowBytes += row.Bytes.Length;
+        _rowBytes += row.Bytes.Length;
     }
 
     public void RemoveAt(int index)
     {
-        RowBytes -= Rows[index].Bytes.Length;
+        _rowBytes -= Rows[index].Bytes.Length;
         Rows.RemoveAt(index);
     }
 
     /// <summary>Moves the rows from the given index onwards to an empty page.</summary>
     public void MoveRowsTo(RowPage<T> emptyPage, int firstIndex)
     {
-        foreach (var row in Rows[firstIndex..])
+        for (var index = firstIndex; index < Rows.Count; index++)
         {
-            emptyPage.Insert(emptyPage.Rows.Count, row);
+            emptyPage.Insert(emptyPage.Rows.Count, Rows[index]);
         }
 
         Rows.RemoveRange(firstIndex, Rows.Count - firstIndex);
-        RowBytes -= emptyPage.RowBytes;
+        _rowBytes -= emptyPage._rowBytes;
+        emptyPage._encodedRows = _encodedRows;
+        _encodedRows = null;
     }
 
     public void Write(ArrayBufferWriter<byte> destination)
@@ -105,10 +139,25 @@ internal sealed class RowPage<T>(long id)
         StateBytes.WriteNumber(destination, LastAllocatedId);
         foreach (var row in Rows)
         {
-            StateBytes.WriteBytes(destination, row.Bytes);
-            StateBytes.WriteNumber(destination, row.Count);
-            StateBytes.WriteNumber(destination, row.MatchCount);
-            StateBytes.WriteBytes(destination, row.Emitted);
+            WriteRow(destination, row.Bytes, row.Count, row.MatchCount, row.Emitted);
         }
+
+        if (_encodedRows is not null)
+        {
+            destination.Write(_encodedRows.WrittenSpan);
+        }
+    }
+
+    private static void WriteRow(
+        ArrayBufferWriter<byte> destination,
+        ReadOnlySpan<byte> row,
+        long count,
+        long matchCount,
+        ReadOnlySpan<byte> emitted)
+    {
+        StateBytes.WriteBytes(destination, row);
+        StateBytes.WriteNumber(destination, count);
+        StateBytes.WriteNumber(destination, matchCount);
+        StateBytes.WriteBytes(destination, emitted);
     }
 }

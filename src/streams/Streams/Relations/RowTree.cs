@@ -11,7 +11,8 @@ namespace Milena.Streams;
 /// </remarks>
 /// <param name="slot">A number that distinguishes the trees of one group.</param>
 /// <param name="order">Null to sort by bytes only.</param>
-internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, SerdeBytes<T> rows, IComparer<T>? order)
+internal sealed partial class RowTree<T>(
+    RelationStore store, byte[] prefix, int slot, SerdeBytes<T> rows, IComparer<T>? order)
 {
     private const int MaxLeafBytes = 2 << 10;
     private const int MaxInnerBytes = 4 << 10;
@@ -19,9 +20,6 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     private const int MinLeafRowsToSplit = 2;
     private const int MinInnerRowsToSplit = 4;
     private const long RootId = 0;
-
-    /// <summary>The estimated size of a row's stored fields, besides its bytes.</summary>
-    private const int StoredRowBytes = 8;
 
     /// <summary>The estimated size of a row's objects in the cache.</summary>
     private const int CachedRowBytes = 128;
@@ -37,7 +35,9 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     /// <summary>Whether scans cache all pages. Needed if rows of several scans are changed afterwards.</summary>
     public bool CachesAllPages { get; init; }
 
-    private RowPage<T> Root => _root ??= ReadPage(RootId) ?? new RowPage<T>(RootId);
+    private RowPage<T> Root => DecodeRows(EncodedRoot);
+
+    private RowPage<T> EncodedRoot => _root ??= ReadPage(RootId) ?? new RowPage<T>(RootId);
 
     public T GetRow(StoredRow<T> stored)
     {
@@ -71,12 +71,14 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     /// <summary>Adds or removes copies of a row.</summary>
     /// <returns>The row with its new count. If the count is zero, the row has been removed from the tree.</returns>
     /// <exception cref="StreamsException">The tree has fewer copies than are removed.</exception>
-    public StoredRow<T> Add(T row, long count) => Add(row, count, appends: false);
+    public StoredRow<T> Add(T row, long count)
+    {
+        using var bytes = rows.Write(row);
+        store.CachedBytes += CachedRowBytes + (2L * bytes.Span.Length);
+        return ChangeSubtree(Root, new StoredRow<T>(bytes.Span.ToArray()) { Row = new Maybe<T>(row) }, count);
+    }
 
-    /// <summary>Appends a row at the end. Only for trees that are unordered and append-only.</summary>
-    public StoredRow<T> Append(T row, long count) => Add(row, count, appends: true);
-
-    public void Remove(StoredRow<T> stored) => ChangeSubtree(Root, stored, -stored.Count, appends: false);
+    public void Remove(StoredRow<T> stored) => ChangeSubtree(Root, stored, -stored.Count);
 
     /// <summary>Notes that a field of a row has changed.</summary>
     public void MarkChanged(StoredRow<T> stored) => MarkChanged(stored.Page!);
@@ -118,30 +120,22 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
 
     private static bool NeedsSplit(RowPage<T> page)
     {
-        var bytes = page.RowBytes + (StoredRowBytes * page.Rows.Count);
         if (page.IsInner)
         {
-            return bytes > MaxInnerBytes && page.Rows.Count >= MinInnerRowsToSplit;
+            return page.Bytes > MaxInnerBytes && page.Rows.Count >= MinInnerRowsToSplit;
         }
 
-        return bytes > MaxLeafBytes && page.Rows.Count >= MinLeafRowsToSplit;
+        return page.Bytes > MaxLeafBytes && page.Rows.Count >= MinLeafRowsToSplit;
     }
 
-    private StoredRow<T> Add(T row, long count, bool appends)
+    private StoredRow<T> ChangeSubtree(RowPage<T> page, StoredRow<T> row, long count)
     {
-        using var bytes = rows.Write(row);
-        store.CachedBytes += CachedRowBytes + (2L * bytes.Span.Length);
-        return ChangeSubtree(Root, new StoredRow<T>(bytes.Span.ToArray()) { Row = new Maybe<T>(row) }, count, appends);
-    }
-
-    private StoredRow<T> ChangeSubtree(RowPage<T> page, StoredRow<T> row, long count, bool appends)
-    {
-        var index = appends ? ~page.Rows.Count : BinarySearchPage(page, row);
+        var index = BinarySearchPage(page, row);
         StoredRow<T> changed;
         if (page.IsInner)
         {
             var childIndex = index >= 0 ? index : ~index - 1;
-            changed = ChangeChild(page, childIndex, row, count, appends);
+            changed = ChangeChild(page, childIndex, row, count);
         }
         else
         {
@@ -150,14 +144,19 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
 
         if (page.Id == RootId && count > 0 && NeedsSplit(page))
         {
-            // The root keeps its id, so its rows move to a new child.
-            var child = MoveRowsToNewPage(page, 0);
-            page.IsInner = true;
-            page.Insert(0, new StoredRow<T>([]) { Count = child.Id });
-            SplitChild(page, 0, child, changed, appends);
+            SplitChild(page, 0, MoveRootToChild(), changed);
         }
 
         return changed;
+    }
+
+    /// <summary>Adds a level to the tree. The root keeps its id, so its rows move to a new child.</summary>
+    private RowPage<T> MoveRootToChild()
+    {
+        var child = MoveRowsToNewPage(EncodedRoot, 0);
+        EncodedRoot.IsInner = true;
+        EncodedRoot.Insert(0, new StoredRow<T>([]) { Count = child.Id });
+        return child;
     }
 
     private StoredRow<T> ChangeLeaf(RowPage<T> page, int index, StoredRow<T> row, long count)
@@ -184,10 +183,10 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         return stored;
     }
 
-    private StoredRow<T> ChangeChild(RowPage<T> page, int index, StoredRow<T> row, long count, bool appends)
+    private StoredRow<T> ChangeChild(RowPage<T> page, int index, StoredRow<T> row, long count)
     {
         var child = GetPage(page.Rows[index].Count, caches: true);
-        var changed = ChangeSubtree(child, row, count, appends);
+        var changed = ChangeSubtree(child, row, count);
         if (child.Rows.Count == 0)
         {
             page.RemoveAt(index);
@@ -196,7 +195,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         }
         else if (count > 0 && NeedsSplit(child))
         {
-            SplitChild(page, index, child, changed, appends);
+            SplitChild(page, index, child, changed);
         }
 
         return changed;
@@ -206,23 +205,28 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     /// Moves the upper half of a child's rows to a new page. If the added row is the last one, only that row moves, so
     /// that inserts in ascending order leave full pages.
     /// </summary>
-    private void SplitChild(RowPage<T> parent, int index, RowPage<T> child, StoredRow<T> added, bool appends)
+    private void SplitChild(RowPage<T> parent, int index, RowPage<T> child, StoredRow<T> added)
     {
         var splitIndex = ReferenceEquals(child.Rows[^1], added) ? child.Rows.Count - 1 : child.Rows.Count / 2;
         var sibling = MoveRowsToNewPage(child, splitIndex);
         var lowest = sibling.Rows[0];
-        var separator = appends ? [] : lowest.Bytes;
-        parent.Insert(index + 1, new StoredRow<T>(separator) { Row = lowest.Row, Count = sibling.Id });
+        parent.Insert(index + 1, new StoredRow<T>(lowest.Bytes) { Row = lowest.Row, Count = sibling.Id });
         MarkChanged(child);
         MarkChanged(parent);
     }
 
     private RowPage<T> MoveRowsToNewPage(RowPage<T> source, int firstIndex)
     {
-        Root.LastAllocatedId++;
-        var page = new RowPage<T>(Root.LastAllocatedId) { IsInner = source.IsInner };
+        var page = CreatePage(source.IsInner);
         source.MoveRowsTo(page, firstIndex);
-        MarkChanged(Root);
+        return page;
+    }
+
+    private RowPage<T> CreatePage(bool isInner)
+    {
+        EncodedRoot.LastAllocatedId++;
+        var page = new RowPage<T>(EncodedRoot.LastAllocatedId) { IsInner = isInner };
+        MarkChanged(EncodedRoot);
         MarkChanged(page);
         return page;
     }
@@ -312,7 +316,19 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         page.IsChanged = true;
     }
 
-    private RowPage<T> GetPage(long id, bool caches)
+    private RowPage<T> DecodeRows(RowPage<T> page)
+    {
+        if (page.HasEncodedRows)
+        {
+            store.CachedBytes += (long)CachedRowBytes * page.DecodeRows();
+        }
+
+        return page;
+    }
+
+    private RowPage<T> GetPage(long id, bool caches) => DecodeRows(GetEncodedPage(id, caches));
+
+    private RowPage<T> GetEncodedPage(long id, bool caches)
     {
         if (_cachedPages?.GetValueOrDefault(id) is not { } page)
         {
@@ -333,14 +349,13 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
             return null;
         }
 
-        var page = RowPage<T>.Read(id, bytes);
-        store.CachedBytes += bytes.Length + ((long)CachedRowBytes * page.Rows.Count);
-        return page;
+        store.CachedBytes += bytes.Length;
+        return RowPage<T>.Read(id, bytes);
     }
 
     private void Save(RowPage<T> page)
     {
-        if (page is { IsChanged: true, Rows.Count: > 0 })
+        if (page is { IsChanged: true, IsEmpty: false })
         {
             store.ValueBuffer.ResetWrittenCount();
             page.Write(store.ValueBuffer);

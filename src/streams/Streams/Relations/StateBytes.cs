@@ -28,7 +28,11 @@ internal static class StateBytes
     public static void WriteBytes(IBufferWriter<byte> destination, ReadOnlySpan<byte> bytes)
     {
         WriteNumber(destination, bytes.Length);
-        destination.Write(bytes);
+        if (!bytes.IsEmpty)
+        {
+            bytes.CopyTo(destination.GetSpan(bytes.Length));
+            destination.Advance(bytes.Length);
+        }
     }
 
     public static long ReadNumber(scoped ref ReadOnlySpan<byte> source)
