@@ -25,11 +25,18 @@ internal sealed class AggregateRows<T, TState, TResult>(
     private readonly SerdeBytes<TResult> _oldResults = new(results, "relation", isKey: false);
     private readonly SerdeBytes<TResult> _newResults = new(results, "relation", isKey: false);
 
+    /// <summary>The stored length of the last state that was saved. It stands for that of a new group.</summary>
+    private int _recentStateLength;
+
+    /// <summary>A cached group does not grow with its rows, and each early flush emits its result once more.</summary>
+    protected override int MaxCachedBytes => 8 << 20;
+
     protected override Group Load(byte[] prefix, T first)
     {
         var values = new GroupValues(Store, prefix, isAppendOnly);
         if (!Store.TryRead(BuildStateKey(prefix), out var stored))
         {
+            Store.CachedBytes += CachedBytesPerStoredByte * _recentStateLength;
             return new Group(prefix, values) { State = aggregator.Create(first) };
         }
 
@@ -82,6 +89,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
         var rowCount = isAppendOnly ? 1 : group.RowCount;
         StateBytes.WriteNumber(value, rowCount);
         _states.WriteTo(group.State, value);
+        _recentStateLength = value.WrittenCount;
 
         var stateKey = BuildStateKey(group.Prefix);
         var isUnchanged = group.StoredLength == value.WrittenCount

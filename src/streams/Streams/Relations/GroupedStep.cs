@@ -22,13 +22,13 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     : RelationStep<T, TResult>(output)
     where TGroup : class
 {
-    private const int MaxCachedBytes = 4 << 20;
     private const int GroupOverheadBytes = 256;
     private const int MsPerSecond = 1000;
 
     /// <summary>Bounds the search for closing times. Reading a whole store could outlast a transaction.</summary>
     private const int MaxScannedKeys = 100_000;
 
+    /// <summary>By grouping key, so that a group's prefix is built only when the group is loaded.</summary>
     private readonly Dictionary<byte[], TGroup>.AlternateLookup<ReadOnlySpan<byte>> _groups =
         new Dictionary<byte[], TGroup>(ByteKeys.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
 
@@ -46,6 +46,9 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
 
     protected RelationStore Store { get; private set; } = null!;
 
+    /// <summary>The limit of <see cref="RelationStore.CachedBytes"/>.</summary>
+    protected virtual int MaxCachedBytes => 4 << 20;
+
     protected long WatermarkMs { get; private set; } = long.MinValue;
 
     public sealed override void Open(TaskContext context)
@@ -60,11 +63,11 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
 
     public sealed override void Change(T row, long count)
     {
-        long? closingSecond = key.ClosesAtMs is null ? null : key.ClosesAtMs(row) / MsPerSecond;
-        var prefix = BuildGroupPrefix(row, closingSecond);
-        if (!_groups.TryGetValue(prefix, out var group))
+        _keyBuffer.ResetWrittenCount();
+        key.Write(row, _keyBuffer);
+        if (!_groups.TryGetValue(_keyBuffer.WrittenSpan, out var group))
         {
-            group = LoadIntoCache(prefix.ToArray(), row, closingSecond);
+            group = LoadIntoCache(_keyBuffer.WrittenSpan, row);
         }
 
         Apply(group, row, count);
@@ -159,28 +162,27 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
         }
     }
 
-    private TGroup LoadIntoCache(byte[] prefix, T first, long? closingSecond)
+    private TGroup LoadIntoCache(ReadOnlySpan<byte> groupKey, T first)
     {
         if (_isBeyondPartitionCount)
         {
             throw RelationStore.CreatePartitionCountError(Output.Partitions);
         }
 
+        long? closingSecond = key.ClosesAtMs is null ? null : key.ClosesAtMs(first) / MsPerSecond;
         if (closingSecond is { } second)
         {
             _closingSeconds.Add(second);
         }
 
-        Store.CachedBytes += GroupOverheadBytes;
-        var group = Load(prefix, first);
-        _groups.Dictionary[prefix] = group;
+        Store.CachedBytes += GroupOverheadBytes + groupKey.Length;
+        var group = Load(BuildGroupPrefix(groupKey, closingSecond), first);
+        _groups.Dictionary.Add(groupKey.ToArray(), group);
         return group;
     }
 
-    private ReadOnlySpan<byte> BuildGroupPrefix(T row, long? closingSecond)
+    private byte[] BuildGroupPrefix(ReadOnlySpan<byte> groupKey, long? closingSecond)
     {
-        _keyBuffer.ResetWrittenCount();
-        key.Write(row, _keyBuffer);
         _prefixBuffer.ResetWrittenCount();
         if (closingSecond is { } second)
         {
@@ -188,7 +190,7 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
             _prefixBuffer.Advance(sizeof(long));
         }
 
-        RelationStore.WriteKeyPart(_prefixBuffer, _keyBuffer.WrittenSpan);
-        return _prefixBuffer.WrittenSpan;
+        RelationStore.WriteKeyPart(_prefixBuffer, groupKey);
+        return _prefixBuffer.WrittenSpan.ToArray();
     }
 }
