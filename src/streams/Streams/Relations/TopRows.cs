@@ -30,14 +30,27 @@ internal sealed class TopRows<T, TResult>(
     Func<T, long, TResult> select)
     : GroupedStep<T, TopRows<T, TResult>.Group, TResult>(output, store, key)
 {
+    /// <summary>Above this limit, a sorted list of candidates is slower than the tree.</summary>
+    private const int MaxCandidateLimit = 256;
+
+    private const int CandidatesPerSizeSample = 16;
+    private const int CandidateOverheadBytes = 128;
+
     private readonly SerdeBytes<T> _rows = new(rows, "relation", isKey: false);
     private readonly List<Ranked> _added = [];
+
+    /// <summary>Whether new rows compete before they enter the tree, so that only the winners are serialized.</summary>
+    private readonly bool _holdsCandidates =
+        isAppendOnly && rule is { Limit: > 0 and <= MaxCandidateLimit, Ranking: not Ranking.DenseRank };
+
+    private long _heldCandidateCount;
+    private long _sampledRowBytes;
 
     protected override Group Load(byte[] prefix, T first)
     {
         var tree = new RowTree<T>(Store, prefix, slot: 0, _rows, rule.Order) { CachesAllPages = true };
-        var emitted = RankTopRows(tree, out var isFull);
-        var lastRow = isFull && emitted.Count > 0 ? emitted[^1].Row : null;
+        var emitted = RankTopRows(tree, out var fill);
+        var lastRow = fill != Fill.BelowLimit && emitted.Count > 0 ? emitted[^1].Row : null;
         return new Group(tree, emitted, lastRow);
     }
 
@@ -49,8 +62,15 @@ internal sealed class TopRows<T, TResult>(
             return;
         }
 
-        group.Tree.Add(row, count);
         group.IsChanged = true;
+        if (_holdsCandidates)
+        {
+            AddCandidate(group.Candidates, row, count);
+        }
+        else
+        {
+            group.Tree.Add(row, count);
+        }
     }
 
     protected override void Save(Group group)
@@ -61,9 +81,14 @@ internal sealed class TopRows<T, TResult>(
         }
 
         var tree = group.Tree;
-        var current = RankTopRows(group.Tree, out var isFull);
+        foreach (var (row, count) in group.Candidates)
+        {
+            tree.Add(row, count);
+        }
+
+        var current = RankTopRows(tree, out var fill);
         EmitDifference(tree, group.Emitted, current);
-        if (isAppendOnly && isFull)
+        if (isAppendOnly && fill == Fill.BeyondLimit)
         {
             var rowsBeyondLimit = current.Count == 0 ? tree.ScanFrom() : tree.ScanFrom(current[^1].Row).Skip(1);
             foreach (var row in rowsBeyondLimit.ToList())
@@ -75,10 +100,60 @@ internal sealed class TopRows<T, TResult>(
         tree.Save();
     }
 
-    /// <param name="isFull">
-    /// Whether the limit is reached, so that a row that sorts after the result is left out.
-    /// </param>
-    private List<Ranked> RankTopRows(RowTree<T> tree, out bool isFull)
+    /// <summary>Inserts a row in order, and drops the candidates that can no longer be within the limit.</summary>
+    private void AddCandidate(List<RowChange<T>> candidates, T row, long count)
+    {
+        var limit = (int)rule.Limit;
+        var index = CountRowsUpTo(candidates, row);
+        var oldCount = candidates.Count;
+        candidates.Insert(index, new RowChange<T>(row, count));
+
+        // Rows that tie with the last one within the limit stay, because their bytes or their common rank decide.
+        while (candidates.Count > limit && rule.Order.Compare(candidates[^1].Row, candidates[limit - 1].Row) > 0)
+        {
+            candidates.RemoveAt(candidates.Count - 1);
+        }
+
+        if (candidates.Count > oldCount)
+        {
+            Store.CachedBytes += EstimateCandidateBytes(row);
+        }
+    }
+
+    /// <returns>The number of candidates that sort before the row or tie with it.</returns>
+    private int CountRowsUpTo(List<RowChange<T>> candidates, T row)
+    {
+        var low = 0;
+        var high = candidates.Count;
+        while (low < high)
+        {
+            var middle = (low + high) / 2;
+            if (rule.Order.Compare(candidates[middle].Row, row) <= 0)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
+        }
+
+        return low;
+    }
+
+    private long EstimateCandidateBytes(T row)
+    {
+        if (_heldCandidateCount % CandidatesPerSizeSample == 0)
+        {
+            using var bytes = _rows.Write(row);
+            _sampledRowBytes = bytes.Span.Length;
+        }
+
+        _heldCandidateCount++;
+        return CandidateOverheadBytes + (2 * _sampledRowBytes);
+    }
+
+    private List<Ranked> RankTopRows(RowTree<T> tree, out Fill fill)
     {
         var ranked = new List<Ranked>();
         var precedingRows = 0L;
@@ -95,7 +170,8 @@ internal sealed class TopRows<T, TResult>(
 
             if (rank > rule.Limit)
             {
-                break;
+                fill = Fill.BeyondLimit;
+                return ranked;
             }
 
             var copies = rule.Ranking == Ranking.RowNumber
@@ -121,7 +197,7 @@ internal sealed class TopRows<T, TResult>(
         }
 
         var usedRanks = rule.Ranking == Ranking.DenseRank ? rank : precedingRows;
-        isFull = usedRanks >= rule.Limit;
+        fill = usedRanks >= rule.Limit ? Fill.AtLimit : Fill.BelowLimit;
         return ranked;
     }
 
@@ -184,11 +260,26 @@ internal sealed class TopRows<T, TResult>(
         }
     }
 
+    /// <summary>How far the rows of a tree reach.</summary>
+    private enum Fill
+    {
+        BelowLimit,
+
+        /// <summary>A further row that sorts after the result would be left out.</summary>
+        AtLimit,
+
+        /// <summary>The tree has rows that are not in the result.</summary>
+        BeyondLimit,
+    }
+
     internal readonly record struct Ranked(StoredRow<T> Row, long Rank, long Count);
 
     /// <param name="Last">The last row of the result; null until the result has reached the limit.</param>
     internal sealed record Group(RowTree<T> Tree, List<Ranked> Emitted, StoredRow<T>? Last)
     {
         public bool IsChanged { get; set; }
+
+        /// <summary>The new rows that are not in the tree yet, in order.</summary>
+        public List<RowChange<T>> Candidates { get; } = [];
     }
 }
