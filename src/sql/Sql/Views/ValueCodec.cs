@@ -213,6 +213,11 @@ internal sealed class ValueCodec(IViewDialect dialect)
 
     private static void WriteText(string text, IBufferWriter<byte> to)
     {
+        if (TryWriteAscii(text, to))
+        {
+            return;
+        }
+
         // UTF-8 cannot hold half of a surrogate pair, which SUBSTRING may leave.
         if (text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF'))
         {
@@ -224,6 +229,21 @@ internal sealed class ValueCodec(IViewDialect dialect)
         var length = Encoding.UTF8.GetByteCount(text);
         WriteTagAndNumber(Tag.Utf8, length, to);
         to.Advance(Encoding.UTF8.GetBytes(text, to.GetSpan(length)));
+    }
+
+    /// <summary>ASCII text has a byte for each character, so it is written in one pass.</summary>
+    private static bool TryWriteAscii(string text, IBufferWriter<byte> to)
+    {
+        var bytes = to.GetSpan(MaxNumberBytes + text.Length);
+        bytes[0] = (byte)Tag.Utf8;
+        var headerLength = 1 + EncodeVarint(text.Length, bytes[1..]);
+        if (Ascii.FromUtf16(text, bytes[headerLength..], out _) != OperationStatus.Done)
+        {
+            return false;
+        }
+
+        to.Advance(headerLength + text.Length);
+        return true;
     }
 
     private static void WriteDecimal(decimal number, IBufferWriter<byte> to)
