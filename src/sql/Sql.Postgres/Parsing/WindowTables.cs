@@ -49,6 +49,19 @@ internal static class WindowTables
         return WithComputedColumn(sourceWithStart, end, "window_end");
     }
 
+    /// <returns>The arguments of <c>hop</c> from which a call was made; null for any other call.</returns>
+    public static (ColumnReference Time, Expression Slide, Expression Size)? FindHopArguments(Call call)
+    {
+        if (call.Arguments is not [Binary { Left: Call aligned }, ColumnReference time, var slide]
+            || aligned.Arguments is not [_, Binary { Right: var size }, _])
+        {
+            return null;
+        }
+
+        var isHop = ExpressionText.Of(call) == ExpressionText.Of(CreateHopStarts(time, slide, size));
+        return isHop ? (time, slide, size) : null;
+    }
+
     /// <summary>The starts of all hopping windows that contain a time.</summary>
     private static Call CreateHopStarts(Expression time, Expression slide, Expression size)
     {

@@ -6,6 +6,7 @@ using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Analysis;
 using Milena.Sql.Postgres.Functions;
+using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.PullQueries;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Views;
@@ -110,6 +111,23 @@ internal sealed class PgViews(PgContext context) : IViewDialect
         }
     }
 
+    public HopSlices? FindHopSlices(Call call, Scope scope)
+    {
+        var compiler = new PgCompiler(scope, context);
+        if (WindowTables.FindHopArguments(call) is not var (time, slide, size) || !IsTimestamp(time, compiler))
+        {
+            return null;
+        }
+
+        if (FindFixedDurationMs(slide, compiler) is not { } slideMs
+            || FindFixedDurationMs(size, compiler) is not { } sizeMs)
+        {
+            return null;
+        }
+
+        return new HopSlices(scope.Find(time), (long)BigInteger.GreatestCommonDivisor(slideMs, sizeMs));
+    }
+
     public RunningAggregate? FindRunning(Call call, Aggregation aggregation, AggregateSlot slot)
     {
         var type = aggregation.Arguments is [var only] ? only.Type : null;
@@ -130,6 +148,19 @@ internal sealed class PgViews(PgContext context) : IViewDialect
     public IEnumerable<WindowStep> PlanWindows(
         IReadOnlyList<Call> calls, IComparer<object?[]> order, Scope scope, FunctionCatalog functions, Run run) =>
         new PgWindowSteps(order, scope, context, functions, run).Plan(calls);
+
+    /// <returns>Null unless the value is a constant interval that always lasts the same whole milliseconds.</returns>
+    private long? FindFixedDurationMs(Expression value, PgCompiler compiler)
+    {
+        if (FindConstantInterval(value, compiler) is not { Months: 0 } interval || interval.Micros % 1000 != 0)
+        {
+            return null;
+        }
+
+        var hasFixedDays = interval.Days == 0 || context.Session.Zone.HasSameRules(TimeZoneInfo.Utc);
+        var durationMs = GetMaxDurationMs(interval);
+        return hasFixedDays && durationMs > 0 ? durationMs : null;
+    }
 
     private static object FinishIntegerSum(Int128 sum, long count, SqlType type, bool isAverage)
     {

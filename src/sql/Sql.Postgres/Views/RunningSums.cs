@@ -69,6 +69,8 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
 
     private static readonly double[] NonFiniteValues = [double.NaN, double.PositiveInfinity, double.NegativeInfinity];
 
+    public override bool DependsOnOrder => isAppendOnly;
+
     public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
     {
         if (arguments[0] is not double value)

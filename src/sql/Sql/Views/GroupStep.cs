@@ -47,7 +47,7 @@ internal sealed class GroupStep
         // Insert a separate projection, so that the aggregation stores only the columns that it needs.
         rows = rows.WithColumns(Array.Empty<RowValue>(), context).Node;
 
-        var runningCalls = calls.Select((call, index) => PlanCall((Call)call, rows, index)).ToArray();
+        var runningCalls = calls.Cast<Call>().Select(new CallPlanner(rows, context).Plan).ToArray();
         _aggregator = new RowAggregator(key, runningCalls, marker, context.Codec);
         rows.MarkNeeded(marker < 0 ? key : [.. key, marker]);
         var aggregated = Aggregate(
@@ -83,7 +83,7 @@ internal sealed class GroupStep
         IReadOnlyList<ScopeColumn> results)
     {
         var closing = context.FindClosingForKey(input, key);
-        var keepsValues = Array.Exists(calls, call => call.Function.KeepsValues);
+        var keepsValues = Array.Exists(calls, call => call.Function.KeepsValues || call.DistinctMultiset is not null);
         var state = closing is null ? "a row for each group" : "a row for each open group";
         if (keepsValues)
         {
@@ -104,19 +104,22 @@ internal sealed class GroupStep
         return new ViewNode(
             title, [.. key.Select(column => context.NewColumn(input.Scope.Columns[column].Type)), .. results], input)
         {
-            Facts =
-            [
-                .. key.Select(column => new ColumnFact(input.Facts[column].SlackMs)),
-                .. new ColumnFact[calls.Length],
-            ],
+            Facts = [.. key.Select(GetKeyFact), .. calls.Select(GetResultFact)],
             Keys = [new UniqueKey([.. Enumerable.Range(0, key.Length)], IsEnforced: true)],
             IsAppendOnly = false,
             GrowsOverTime = Array.Exists(key, column => input.Facts[column].SlackMs is not null),
             StateDescription = state,
             Warning = warning,
+            IgnoresInputOrder = !Array.Exists(calls, call => call.Function.DependsOnOrder),
             Build = (topology, node) =>
                 topology.GroupByKey(input, key, closing).Aggregate(aggregator, new RowCodec(context.Codec, node.Width)),
         };
+
+        ColumnFact GetKeyFact(int column) =>
+            new(input.Facts[column].SlackMs, Group: new GroupColumn(input, key, column, Sign: 0));
+
+        ColumnFact GetResultFact(RunningCall call) =>
+            call.Extreme is var (column, sign) ? new(Group: new GroupColumn(input, key, column, sign)) : default;
     }
 
     public static AggregateSlot CreateSlot(int index, ViewNode input, ViewContext context) =>
@@ -173,80 +176,6 @@ internal sealed class GroupStep
         var sizeMs = (long?)_grouping.Window?.Size.TotalMilliseconds;
         var end = new Compiled(SqlType.Bigint, row => (long?)start.Compiled.Evaluate(row) + sizeMs);
         return [start, new RowValue(end, start.Uses, Fact: new ColumnFact(start.Fact.SlackMs - sizeMs))];
-    }
-
-    private RunningCall PlanCall(Call call, ViewNode input, int index)
-    {
-        input.MarkNeeded(Names.GetColumnReferences(call).Select(input.Scope.Find));
-        foreach (var argument in call.Arguments)
-        {
-            _context.RejectRelativeTimes(argument, input.Scope);
-        }
-
-        var slot = CreateSlot(index, input, _context);
-        var filter = call.Filter is null ? null : _context.Compile(call.Filter, input, isCondition: true).Compiled;
-        if (call.OrderBy.Count == 0 && TryPlanIncrementalCall(call, input, slot, filter) is { } incremental)
-        {
-            return incremental;
-        }
-
-        var aggregation = Aggregation.Of(call with { Filter = null }, input.Scope, _context.Functions, _context.Run);
-        return new RunningCall(new RecomputedAggregate(aggregation, slot), aggregation.Arguments, filter);
-    }
-
-    /// <returns>Null if the result has to be recomputed from all rows of the group.</returns>
-    private RunningCall? TryPlanIncrementalCall(Call call, ViewNode input, AggregateSlot slot, Compiled? filter)
-    {
-        var baseCall = call with { IsDistinct = false, Filter = null };
-        var aggregation = Aggregation.Of(baseCall, input.Scope, _context.Functions, _context.Run);
-        if (FindRunningAggregate(baseCall, aggregation, slot) is not { } running)
-        {
-            return null;
-        }
-
-        // DISTINCT changes no minimum or maximum.
-        if (!call.IsDistinct || running is RunningExtreme)
-        {
-            return new RunningCall(running, aggregation.Arguments, filter);
-        }
-
-        // With DISTINCT, the removed value may be equal but not identical to the added one, such as 1.0 and 1.00. A
-        // function that stores its values would not find it, so only counts and integer sums run incrementally.
-        if (running is not (RunningCount or RunningIntegerSum))
-        {
-            return null;
-        }
-
-        var distinct = new RunningDistinct(running, aggregation.Arguments.Length, slot);
-        return new RunningCall(distinct, aggregation.Arguments, filter);
-    }
-
-    private RunningAggregate? FindRunningAggregate(Call call, Aggregation aggregation, AggregateSlot slot)
-    {
-        if (_context.Functions.Dialect.HasAggregate(call.Name))
-        {
-            return _context.Dialect.FindRunning(call, aggregation, slot);
-        }
-
-        return FindRunningCatalogAggregate(call, aggregation, slot);
-    }
-
-    private RunningAggregate? FindRunningCatalogAggregate(Call call, Aggregation aggregation, AggregateSlot slot)
-    {
-        var function = _context.Functions.FindAggregate(call, aggregation.Arguments);
-        return call.Name switch
-        {
-            "COUNT" => new RunningCount(),
-            _ when slot.IsAppendOnly => new RunningFunction(function, slot.Codec),
-            "MIN" or "MAX" when function.Result != SqlType.Double =>
-                new RunningExtreme(call.Name == "MAX" ? 1 : -1, slot),
-            // Taking a floating-point number out of a sum would leave its rounding error behind.
-            "SUM" or "AVG" when function.Remove is not null && aggregation.Arguments[0].Type != SqlType.Double =>
-                new RunningFunction(function, slot.Codec),
-            "LATEST_BY_OFFSET" or "EARLIEST_BY_OFFSET" => throw ViewContext.CreateUnsupportedError(
-                $"{call.Name} over rows that change, which have no offsets", "Pick a row with ROW_NUMBER() instead."),
-            _ => null,
-        };
     }
 
     /// <summary>

@@ -35,6 +35,10 @@ internal interface IViewDialect
     /// </returns>
     (Expression Time, long EarlierMs)? FindShift(Expression expression, Scope scope) => null;
 
+    /// <summary>Recognizes a call that lists the starts of the hopping windows that hold a time.</summary>
+    /// <returns>Null for other calls.</returns>
+    HopSlices? FindHopSlices(Call call, Scope scope) => null;
+
     /// <summary>
     /// The incremental form of one of the dialect's own aggregate functions; null to compute it from all rows of a
     /// group.

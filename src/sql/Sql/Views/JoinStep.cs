@@ -140,8 +140,16 @@ internal sealed class JoinStep
             {
                 Func<object?[], object?[]>? padLeftRow = left.IsKept ? row => ConcatRows(row, rightPadding) : null;
                 Func<object?[], object?[]>? padRightRow = right.IsKept ? row => ConcatRows(leftPadding, row) : null;
-                var joined = GroupByJoinKey(topology, left)
-                    .Join(GroupByJoinKey(topology, right), ConcatRows, CreateResidualTest(), padLeftRow, padRightRow);
+                var leftGroups = GroupByJoinKey(topology, left, FindExtremeFilter(left, right));
+                var rightGroups = GroupByJoinKey(topology, right, FindExtremeFilter(right, left));
+                if (isInnerJoin)
+                {
+                    // No step counts the matches, so the condition can test the joined row, which is built only once.
+                    var pairs = leftGroups.Join(rightGroups, ConcatRows);
+                    return _residualConditions.Length == 0 ? pairs : pairs.Filter(SatisfiesResidualConditions);
+                }
+
+                var joined = leftGroups.Join(rightGroups, ConcatRows, CreateResidualTest(), padLeftRow, padRightRow);
                 joined = AddRowsWithNullKey(topology, joined, left, padLeftRow);
                 return AddRowsWithNullKey(topology, joined, right, padRightRow);
             },
@@ -236,11 +244,28 @@ internal sealed class JoinStep
         return (leftValue.As(leftKey), rightValue.As(rightKey));
     }
 
-    private KGroupedRelation<RowKey, object?[]> GroupByJoinKey(ViewTopology topology, Side side) =>
-        topology.GetOrBuild(side.Node)
-            .Filter(row => HasKey(row, side.Key))
-            .Map(row => row, topology.CreateRowCodec(side.Node))
+    private ExtremeFilter? FindExtremeFilter(Side side, Side other)
+    {
+        if (side.IsKept || !side.Node.IsAppendOnly || _context.Options.Layout != ViewLayout.SingleTask)
+        {
+            return null;
+        }
+
+        return ExtremeFilter.Find(side.Key, [.. other.Key.Select(column => other.Node.Facts[column].Group)]);
+    }
+
+    private KGroupedRelation<RowKey, object?[]> GroupByJoinKey(
+        ViewTopology topology, Side side, ExtremeFilter? filter = null)
+    {
+        var rows = topology.GetOrBuild(side.Node).Filter(row => HasKey(row, side.Key));
+        if (filter is not null)
+        {
+            rows = filter.Apply(rows, topology, _context.Functions.Dialect.Compare);
+        }
+
+        return rows.WithFormat(topology.CreateRowCodec(side.Node))
             .GroupBy(row => new RowKey(row, side.Key), topology.Keys, _closing?.At);
+    }
 
     private void RequireColumn(int column)
     {
@@ -264,11 +289,20 @@ internal sealed class JoinStep
             return null;
         }
 
-        return (left, right) =>
+        return (left, right) => SatisfiesResidualConditions(ConcatRows(left, right));
+    }
+
+    private bool SatisfiesResidualConditions(object?[] joined)
+    {
+        foreach (var condition in _residualConditions)
         {
-            var joined = ConcatRows(left, right);
-            return Array.TrueForAll(_residualConditions, condition => RowSteps.IsSatisfied(condition, joined));
-        };
+            if (!RowSteps.IsSatisfied(condition, joined))
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     /// <summary>

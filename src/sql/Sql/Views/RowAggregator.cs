@@ -1,13 +1,8 @@
 using System.Buffers;
 using Milena.Client;
-using Milena.Sql.Analysis;
 using Milena.Streams;
 
 namespace Milena.Sql.Views;
-
-/// <summary>The call of an aggregate function in a view.</summary>
-/// <param name="Filter">Null to aggregate all rows.</param>
-internal sealed record RunningCall(RunningAggregate Function, Compiled[] Arguments, Compiled? Filter);
 
 /// <summary>The state of one group: its key, and one cell per aggregate call.</summary>
 internal sealed record GroupCells(object?[] Key, AggregateCell[] Cells);
@@ -20,32 +15,27 @@ internal sealed record GroupCells(object?[] Key, AggregateCell[] Cells);
 internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, ValueCodec codec)
     : RelationAggregator<object?[], GroupCells, object?[]>, ISerde<GroupCells>
 {
+    private readonly RunningCalls _calls = new(calls, codec);
+
     public override ISerde<GroupCells> States => this;
 
-    public override GroupCells Create(object?[] first) =>
-        new(Array.ConvertAll(key, column => first[column]), new AggregateCell[calls.Length]);
+    public override GroupCells Create(object?[] first)
+    {
+        var state = new GroupCells(new object?[key.Length], new AggregateCell[calls.Length]);
+        for (var i = 0; i < key.Length; i++)
+        {
+            state.Key[i] = first[key[i]];
+        }
+
+        return state;
+    }
 
     public override GroupCells Add(GroupCells state, object?[] row, long count, GroupValues values)
     {
         var isEmptyGroupMarker = marker >= 0 && row[marker] is null;
-        if (isEmptyGroupMarker)
+        if (!isEmptyGroupMarker)
         {
-            return state;
-        }
-
-        for (var i = 0; i < calls.Length; i++)
-        {
-            var (function, compiled, filter) = calls[i];
-            if (filter is null || RowValue.Evaluate(filter, row) is true)
-            {
-                var arguments = compiled.Length == 0 ? [] : new object?[compiled.Length];
-                for (var j = 0; j < arguments.Length; j++)
-                {
-                    arguments[j] = RowValue.Evaluate(compiled[j], row);
-                }
-
-                function.Add(ref state.Cells[i], arguments, count, values);
-            }
+            _calls.AddRow(state.Cells, row, count, values);
         }
 
         return state;

@@ -31,7 +31,10 @@ internal abstract class RunningAggregate
     /// <summary>Whether each change reads all values of its group.</summary>
     public virtual bool ReadsAll => false;
 
-    /// <param name="arguments">The function may keep the array.</param>
+    /// <summary>Whether the result can differ if the same rows are added in another order.</summary>
+    public virtual bool DependsOnOrder => false;
+
+    /// <param name="arguments">The function may keep the array, but must not change it.</param>
     /// <param name="count">The number of copies of the row to add, or to remove if negative.</param>
     public abstract void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values);
 
@@ -78,6 +81,8 @@ internal sealed class RunningExtreme(int sign, AggregateSlot slot) : RunningAggr
     private readonly RowOrder _order =
         new([new SortColumn(0, IsDescending: sign > 0, NullsFirst: false)], slot.Compare);
 
+    public int Sign => sign;
+
     public override bool KeepsValues => !slot.IsAppendOnly;
 
     public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
@@ -107,32 +112,6 @@ internal sealed class RunningExtreme(int sign, AggregateSlot slot) : RunningAggr
         var firstRow = values?.Sorted(slot.Multiset, _format, _order).Ascending.FirstOrDefault().Row;
         return firstRow?[0];
     }
-}
-
-/// <summary>Passes each distinct value to a function once.</summary>
-internal sealed class RunningDistinct(RunningAggregate function, int width, AggregateSlot slot) : RunningAggregate
-{
-    private readonly KeyCodec _format = new(slot.Codec);
-    private readonly int[] _columns = [.. Enumerable.Range(0, width)];
-
-    public override bool KeepsValues => true;
-
-    public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
-    {
-        if (arguments is [null])
-        {
-            return;
-        }
-
-        var changesDistinctValues = values.AddDistinct(
-            slot.Multiset + 1, new RowKey(arguments, _columns), _format, count);
-        if (changesDistinctValues)
-        {
-            function.Add(ref cell, arguments, Math.Sign(count), values);
-        }
-    }
-
-    public override object? Result(in AggregateCell cell, GroupValues? values) => function.Result(cell, values);
 }
 
 /// <summary>
@@ -200,6 +179,8 @@ internal sealed class RunningSingle(AggregateSlot slot) : RunningAggregate
 /// </summary>
 internal sealed class RunningFunction(Aggregate function, ValueCodec codec) : RunningAggregate
 {
+    public override bool DependsOnOrder => true;
+
     public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
     {
         var state = cell.Count == 0 ? codec.Copy(function.Initial) : cell.Value;

@@ -149,11 +149,14 @@ internal sealed class SelectStep(SelectNode select, Correlation? correlation, Vi
         var lists = sets.ConvertAll(
             set => set with { Evaluate = row => ((IEnumerable<object?>?)set.Evaluate(row))?.ToList() });
         var columns = names.Zip(calls.Select(GetFact));
-        return input.Expand(
+        var slices = calls is [var only] ? context.Dialect.FindHopSlices(only, input.Scope) : null;
+        return slices is null ? RepeatRows(input) : slices.Plan(input, RepeatRows, context);
+
+        ViewNode RepeatRows(ViewNode rows) => rows.Expand(
             $"Expand {string.Join(", ", calls.Select(call => call.Name))}",
             [.. columns],
-            calls.SelectMany(Names.GetColumnReferences).Select(input.Scope.Find),
-            row => ZipWithNulls(lists.ConvertAll(list => (List<object?>?)RowValue.Evaluate(list, row) ?? [])));
+            calls.SelectMany(Names.GetColumnReferences).Select(rows.Scope.Find),
+            row => ZipWithNulls(lists, row));
 
         ColumnFact GetFact(Call call)
         {
@@ -182,11 +185,26 @@ internal sealed class SelectStep(SelectNode select, Correlation? correlation, Vi
             row => table.Expand(row, RowProblems.Report).Select(expanded => expanded[input.Width..]));
     }
 
-    private static IEnumerable<object?[]> ZipWithNulls(List<List<object?>> sets)
+    private static IEnumerable<object?[]> ZipWithNulls(List<Compiled> lists, object?[] row)
     {
-        var rowCount = sets.Max(set => set.Count);
-        return Enumerable.Range(0, rowCount)
-            .Select(index => sets.Select(set => set.ElementAtOrDefault(index)).ToArray());
+        var sets = new List<object?>[lists.Count];
+        var rowCount = 0;
+        for (var i = 0; i < sets.Length; i++)
+        {
+            sets[i] = (List<object?>?)RowValue.Evaluate(lists[i], row) ?? [];
+            rowCount = Math.Max(rowCount, sets[i].Count);
+        }
+
+        for (var index = 0; index < rowCount; index++)
+        {
+            var values = new object?[sets.Length];
+            for (var i = 0; i < sets.Length; i++)
+            {
+                values[i] = index < sets[i].Count ? sets[i][index] : null;
+            }
+
+            yield return values;
+        }
     }
 
     private ViewNode PlanLimit(ViewNode input, int[] key, string detail)

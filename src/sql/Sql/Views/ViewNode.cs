@@ -10,7 +10,8 @@ namespace Milena.Sql.Views;
 /// other columns.
 /// </param>
 /// <param name="Rank">Set if the column is a ranking that a condition on it could turn into a top-N.</param>
-internal readonly record struct ColumnFact(long? SlackMs = null, RankColumn? Rank = null);
+/// <param name="Group">Set if the column is a key of an aggregation, or an extreme that never recedes.</param>
+internal readonly record struct ColumnFact(long? SlackMs = null, RankColumn? Rank = null, GroupColumn? Group = null);
 
 /// <summary>A set of columns whose combined values are unique among the rows.</summary>
 /// <param name="IsEnforced">
@@ -27,6 +28,8 @@ internal sealed record UniqueKey(int[] Columns, bool IsEnforced);
 internal sealed class ViewNode
 {
     private readonly bool[] _needed;
+    private readonly List<ViewNode> _readers = [];
+    private bool? _mayReorderRows;
 
     public ViewNode(string? title, IReadOnlyList<ScopeColumn> columns, params ViewNode[] inputs)
     {
@@ -39,6 +42,7 @@ internal sealed class ViewNode
         Facts = new ColumnFact[columns.Count];
         IsAppendOnly = Array.TrueForAll(inputs, input => input.IsAppendOnly);
         GrowsOverTime = Array.Exists(inputs, input => input.GrowsOverTime);
+        Array.ForEach(inputs, input => input._readers.Add(this));
     }
 
     /// <summary>The step's line in EXPLAIN; null for a step that only rearranges columns.</summary>
@@ -68,6 +72,13 @@ internal sealed class ViewNode
     /// <summary>A warning for the user, set if the step's state grows without bound.</summary>
     public string? Warning { get; init; }
 
+    /// <summary>For a step with state: whether its results are the same for any order of its input rows.</summary>
+    public bool IgnoresInputOrder { get; init; }
+
+    /// <summary>Whether the order of the step's rows has no effect on the view. Known after planning.</summary>
+    public bool MayReorderRows =>
+        _mayReorderRows ??= _readers.Count > 0 && _readers.TrueForAll(reader => reader.AcceptsAnyOrder);
+
     /// <summary>Called once when a column is marked as needed, to mark the input columns that it depends on.</summary>
     public Action<int>? OnColumnNeeded { get; init; }
 
@@ -75,6 +86,8 @@ internal sealed class ViewNode
     public required Func<ViewTopology, ViewNode, KRelation<object?[]>> Build { get; init; }
 
     public int[] NeededColumns => [.. Enumerable.Range(0, Width).Where(IsNeeded)];
+
+    private bool AcceptsAnyOrder => StateDescription is null ? MayReorderRows : IgnoresInputOrder;
 
     public bool IsNeeded(int column) => _needed[column];
 

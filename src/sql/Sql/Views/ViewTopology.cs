@@ -45,7 +45,7 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 
     /// <param name="closing">Defines when a group's state can be discarded; null to keep it forever.</param>
     public KGroupedRelation<RowKey, object?[]> GroupByKey(ViewNode node, int[] key, Closing? closing) =>
-        GetOrBuild(node).Map(row => row, CreateRowCodec(node)).GroupBy(row => new RowKey(row, key), Keys, closing?.At);
+        GetOrBuild(node).WithFormat(CreateRowCodec(node)).GroupBy(row => new RowKey(row, key), Keys, closing?.At);
 
     /// <summary>The records of a source's topic, which a topology reads only once.</summary>
     /// <returns>The records, and the position of this source's value among each record's decoded values.</returns>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Immutable;
 using Milena.Client;
 
@@ -95,6 +96,13 @@ public sealed class KRelation<T>
             hasWatermark: true);
         return new(node, _rows, isAppendOnly: true);
     }
+
+    /// <summary>The same rows, which later steps store in another format.</summary>
+    internal KRelation<T> WithFormat(ISerde<T> rows) => new(Node, rows, IsAppendOnly);
+
+    /// <summary>See <see cref="CombineRows{T}"/>.</summary>
+    internal KRelation<T> Combine(Action<T, ArrayBufferWriter<byte>> writeKey) =>
+        new(Node.AddStep<T>("COMBINE", output => new CombineRows<T>(output, writeKey)), _rows, IsAppendOnly);
 
     /// <summary>Groups the rows for an aggregation, a ranking, a window function or a join.</summary>
     /// <param name="keys">The key serde; null for the builder's default. Keys are compared by their bytes.</param>

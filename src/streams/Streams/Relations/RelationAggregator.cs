@@ -54,16 +54,27 @@ public sealed class GroupValues
     /// <exception cref="StreamsException">There are fewer copies than are removed.</exception>
     public bool AddDistinct<TValue>(int multiset, TValue value, ISerde<TValue> format, long count)
     {
+        Span<bool> isAffected = [true];
+        AddDistinct(multiset, value, format, count, isAffected);
+        return isAffected[0];
+    }
+
+    /// <summary>Changes several counting multisets that share one entry for each value.</summary>
+    /// <param name="isAffected">
+    /// A flag for each multiset: whether it gets the copies. On return, whether it has gained or lost the value.
+    /// </param>
+    internal void AddDistinct<TValue>(
+        int multisets, TValue value, ISerde<TValue> format, long count, Span<bool> isAffected)
+    {
         var key = _store.KeyBuffer;
         var bytes = _store.ValueBuffer;
         bytes.ResetWrittenCount();
         format.Write(value, bytes);
         key.ResetWrittenCount();
         key.Write(_prefix);
-        StateBytes.WriteNumber(key, multiset);
+        StateBytes.WriteNumber(key, multisets);
         RelationStore.WriteKeyPart(key, bytes.WrittenSpan);
-        var oldCount = _store.AddCount(key.WrittenSpan, count, countsCopies: !_isAppendOnly);
-        return oldCount == 0 || oldCount + count == 0;
+        AddCounts(key.WrittenSpan, count, isAffected);
     }
 
     /// <summary>A sorted multiset.</summary>
@@ -91,6 +102,39 @@ public sealed class GroupValues
         foreach (var (_, save) in _sortedMultisets.Values)
         {
             save();
+        }
+    }
+
+    /// <summary>An entry is one count for each multiset. It is removed when all are zero.</summary>
+    private void AddCounts(ReadOnlySpan<byte> key, long count, Span<bool> isAffected)
+    {
+        var isStored = _store.TryRead(key, out var stored);
+        var entry = _store.ValueBuffer;
+        entry.ResetWrittenCount();
+        var hasCopies = false;
+        for (var i = 0; i < isAffected.Length; i++)
+        {
+            var oldCount = isStored ? StateBytes.ReadNumber(ref stored) : 0;
+            var newCount = isAffected[i] ? oldCount + count : oldCount;
+            if (newCount < 0)
+            {
+                throw RelationStore.CreateMissingRowError();
+            }
+
+            isAffected[i] = (oldCount > 0) != (newCount > 0);
+            hasCopies |= newCount > 0;
+            StateBytes.WriteNumber(entry, newCount);
+        }
+
+        // Without removals, only the presence of a value matters, so a further copy needs no write.
+        var needsWrite = !_isAppendOnly || isAffected.Contains(true);
+        if (!hasCopies)
+        {
+            _store.Remove(key);
+        }
+        else if (needsWrite)
+        {
+            _store.Write(key, entry.WrittenSpan);
         }
     }
 }
