@@ -32,6 +32,10 @@ internal abstract class ByteMap
     public virtual IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from = null, byte[]? to = null) =>
         Scan(from, to).Reverse();
 
+    /// <summary>The keys of <see cref="Scan"/>, in any order.</summary>
+    public virtual IEnumerable<byte[]> ScanUnsortedKeys(byte[] from, byte[] to) =>
+        Scan(from, to).Select(entry => entry.Key);
+
     /// <summary>The entries whose keys begin with some bytes, in order.</summary>
     public IEnumerable<KeyValuePair<byte[], byte[]>> ScanPrefix(byte[] prefix)
     {

@@ -168,6 +168,21 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory, L
         return SortedScans.Merge<T, TFormat>(inMemory, onDisk, order);
     }
 
+    /// <summary>The keys of <see cref="Scan"/>, in any order. Only a merge with the disk needs them sorted.</summary>
+    public IEnumerable<byte[]> ScanUnsortedKeys(byte[] from, byte[] to)
+    {
+        lock (Lock)
+        {
+            if (_disk is null)
+            {
+                var present = GetUnsortedRange(from, to).Where(entry => entry.Value is not null);
+                return [.. present.Select(entry => entry.Key)];
+            }
+        }
+
+        return Scan(from, to).Select(entry => entry.Key);
+    }
+
     public void TrySpill() => _spills.SpillIfIdle(Lock, () =>
     {
         while (memory.IsFull && Bytes > 0)

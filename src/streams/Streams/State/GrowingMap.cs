@@ -42,6 +42,8 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
     public override IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from = null, byte[]? to = null) =>
         _entries.Scan(from, to, isBack: true);
 
+    public override IEnumerable<byte[]> ScanUnsortedKeys(byte[] from, byte[] to) => _entries.ScanUnsortedKeys(from, to);
+
     public override void BeginRestore()
     {
         _restored ??= new();
