@@ -134,12 +134,7 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
             return;
         }
 
-        var firstKey = CreateKeyPrefix(_closingSeconds.Min);
-        foreach (var closedKey in Store.ScanKeysUpTo(CreateKeyPrefix(firstOpenSecond), firstKey))
-        {
-            Store.Remove(closedKey);
-        }
-
+        Store.RemoveRange(CreateKeyPrefix(_closingSeconds.Min), CreateKeyPrefix(firstOpenSecond));
         _closingSeconds.RemoveWhere(second => second < firstOpenSecond);
         if (_lastScannedSecond < firstOpenSecond)
         {

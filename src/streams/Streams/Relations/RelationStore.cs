@@ -189,6 +189,15 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
         return oldCount;
     }
 
+    /// <summary>Removes all entries between two keys, both included.</summary>
+    public void RemoveRange(byte[] first, byte[] last)
+    {
+        foreach (var key in _entries.ScanUnsortedKeys(first, last))
+        {
+            Remove(key);
+        }
+    }
+
     /// <summary>All keys up to the given one, in order.</summary>
     /// <param name="last">Null for all.</param>
     /// <param name="first">A lower bound for the keys, which saves passing over those that were removed.</param>
