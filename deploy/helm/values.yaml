@@ -22,8 +22,8 @@ settings:
   min.insync.replicas: "2"
   offsets.topic.replication.factor: "3"
   milena.log-format: json
-  # The services run in a child process, which gets half of the memory. An image before 0.5.0 needs null here.
-  milena.services.child-process: "true"
+  # In production, run the services in a child process. It takes half of the heap, so double the memory of a cluster that already runs.
+  # milena.services.child-process: "true"
 
 # A Secret whose keys become variables of the nodes, for what must not stand in settings: MILENA_ADD_SCRAM, KAFKA_SASL_JAAS_CONFIG.
 variablesSecret: ""
