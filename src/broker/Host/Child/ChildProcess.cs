@@ -11,7 +11,7 @@ namespace Milena.Host.Child;
 /// No call blocks, whatever the child does. A child that breaks the protocol, or stops responding, is killed.
 /// Each pipe has a thread, which also closes it, because Windows has no asynchronous anonymous pipes.
 /// </remarks>
-internal sealed class ChildProcess(HeapShares heap, Action<ChildProcess, ProcessMessage> receive, TimeProvider time)
+internal sealed class ChildProcess(HeapShares? heap, Action<ChildProcess, ProcessMessage> receive, TimeProvider time)
 {
     private const int MaxQueuedMessages = 100_000;
     private const int MaxMessageBytes = 64 << 20;
@@ -133,8 +133,12 @@ internal sealed class ChildProcess(HeapShares heap, Action<ChildProcess, Process
         // With one writer, long lines of the two processes do not mix, and a Windows service logs both.
         command.RedirectStandardError = true;
         command.StandardErrorEncoding = Encoding.UTF8;
-        var (name, value) = heap.CreateChildVariable();
-        command.Environment[name] = value;
+        if (heap is not null)
+        {
+            var (name, value) = heap.CreateChildVariable();
+            command.Environment[name] = value;
+        }
+
         return command;
     }
 

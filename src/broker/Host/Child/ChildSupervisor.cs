@@ -93,7 +93,7 @@ internal sealed partial class ChildSupervisor(
     /// <exception cref="IOException">The child has ended, although the node does not stop.</exception>
     private async Task RunChildAsync(MetadataFeed feed)
     {
-        var child = new ChildProcess(node.Configuration.Heap!, Receive, node.Time);
+        var child = new ChildProcess(node.Configuration.Heap, Receive, node.Time);
         child.Send(ProcessMessage.FromJson(MessageKind.Launch, CreateLaunch()));
         feed.Attach(child.Send);
         _startError = null;

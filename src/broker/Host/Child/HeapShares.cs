@@ -13,9 +13,20 @@ internal sealed record HeapShares(long BrokerBytes, long ChildBytes)
     /// <summary>As in one process, where the default budget is a third of the heap.</summary>
     private const int HeapPerBudget = 3;
 
+    /// <summary>The heap limit from the container or the environment; 0 if this process has none.</summary>
+    public static long ReadLimitBytes() =>
+        GC.GetConfigurationVariables().GetValueOrDefault(LimitSetting) as long? ?? 0;
+
+    /// <param name="heapBytes">The node's heap limit; 0 for none.</param>
     /// <param name="budgetBytes">The value of <see cref="NodeKeys.ServiceMemory"/>; null if it is not set.</param>
-    public static HeapShares Divide(long heapBytes, long? budgetBytes)
+    /// <returns>Null without a limit, so that the services keep the budget that they have in one process.</returns>
+    public static HeapShares? Divide(long heapBytes, long? budgetBytes)
     {
+        if (heapBytes == 0)
+        {
+            return null;
+        }
+
         var quarter = heapBytes / 4;
         var childBytes = 2 * quarter;
         if (budgetBytes is { } budget)
@@ -29,18 +40,10 @@ internal sealed record HeapShares(long BrokerBytes, long ChildBytes)
     /// <summary>The environment variable that gives the child its share.</summary>
     public KeyValuePair<string, string?> CreateChildVariable() => new($"DOTNET_{LimitSetting}", $"0x{ChildBytes:X}");
 
-    /// <summary>
-    /// Lowers this process's heap limit to the broker's share. A process without a limit, as outside a container, gets
-    /// none.
-    /// </summary>
+    /// <summary>Lowers this process's heap limit to the broker's share.</summary>
     /// <exception cref="StartupException">The process already uses more than that share.</exception>
     public void LimitBroker()
     {
-        if (GC.GetConfigurationVariables().GetValueOrDefault(LimitSetting) is null or 0L)
-        {
-            return;
-        }
-
         AppContext.SetData(LimitSetting, (ulong)BrokerBytes);
         try
         {

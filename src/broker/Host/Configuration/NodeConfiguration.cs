@@ -84,7 +84,7 @@ public sealed record NodeConfiguration
         if (WantsChild(given))
         {
             Part = NodePart.Parent;
-            Heap = HeapShares.Divide(ServiceMemory.HeapBytes, ServiceMemoryBytes);
+            Heap = HeapShares.Divide(HeapShares.ReadLimitBytes(), ServiceMemoryBytes);
         }
 
         Limits = BrokerLimits.Read(settings, Heap?.BrokerBytes ?? ServiceMemory.HeapBytes);
@@ -139,7 +139,7 @@ public sealed record NodeConfiguration
 
     internal NodePart Part { get; private init; }
 
-    /// <summary>Null unless this process has a child.</summary>
+    /// <summary>Null unless this process has a child and a heap limit.</summary>
     internal HeapShares? Heap { get; private init; }
 
     /// <summary>Whether a listener that other machines can reach may accept unauthenticated clients.</summary>

@@ -23,6 +23,10 @@ public sealed class ChildPartsTests
         Assert.Equal(new HeapShares(1200 - childBytes, childBytes), HeapShares.Divide(1200, budget));
 
     [Fact]
+    public void A_node_without_a_heap_limit_keeps_its_whole_budget() =>
+        Assert.Null(HeapShares.Divide(heapBytes: 0, budgetBytes: null));
+
+    [Fact]
     public async Task A_password_and_its_tokens_end_with_their_child()
     {
         var parent = new ChildSecret();
