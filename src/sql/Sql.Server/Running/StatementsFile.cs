@@ -101,7 +101,8 @@ internal sealed partial class StatementsFile(
         {
             try
             {
-                var settings = engine.Settings.With(_settings);
+                // A file is planned again at each start, so a server's new default would change its existing queries.
+                var settings = engine.Settings.With(SqlSettings.SingleTask, null).With(_settings);
                 QueryOptions.Check(statement, settings, engine.Catalog);
                 var change = engine.Prepare(statement, settings);
                 if (change is AddQuery query)

@@ -36,7 +36,13 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
             await one.WhenCommittedAsync();
         }
 
-        await using var next = await StartAsync();
+        // The server's default for new queries must not change the tasks of a query that has state.
+        var settings = new Dictionary<string, string>(SqlInTest.Defaults.Settings)
+        {
+            ["ksql.query.single.task"] = "true",
+        };
+        var options = SqlInTest.Defaults with { QueriesFile = _file, Settings = settings };
+        await using var next = await SqlInTest.StartAsync(broker, "file_", options);
         await next.RunAsync("INSERT INTO parts VALUES ('RED');");
         await next.WhenRowsAsync("SELECT * FROM counts;", """["RED",2]""");
     }
