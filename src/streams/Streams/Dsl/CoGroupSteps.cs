@@ -47,7 +47,10 @@ internal sealed class WindowedCoGroupSteps<TKey, TResult>(
         windows.CreateStep(
             new WindowedAggregation<TKey, TValue, TResult>(
                 view, store, EmitStrategy.OnWindowUpdate,
-                (key, value, stored) => add(key, value, stored.Has ? stored.Value : initial())));
+                (key, value, stored) => add(key, value, stored.Has ? stored.Value : initial()))
+            {
+                SharesStore = true,
+            });
 }
 
 internal sealed class SessionCoGroupSteps<TKey, TResult>(
@@ -66,6 +69,9 @@ internal sealed class SessionCoGroupSteps<TKey, TResult>(
                 EmitStrategy.OnWindowUpdate,
                 () => Maybe.Of(initial()),
                 (key, value, aggregate) => add(key, value, aggregate.Value),
-                (key, aggregate, session) => merge(key, aggregate.Value, session)),
+                (key, aggregate, session) => merge(key, aggregate.Value, session))
+            {
+                SharesStore = true,
+            },
             windows);
 }

@@ -12,7 +12,11 @@ internal sealed record SessionAggregation<TKey, TValue, TResult>(
     EmitStrategy Emit,
     Func<Maybe<TResult>> Initial,
     Func<TKey, TValue, Maybe<TResult>, TResult> Add,
-    Func<TKey, Maybe<TResult>, TResult, TResult> Merge);
+    Func<TKey, Maybe<TResult>, TResult, TResult> Merge)
+{
+    /// <summary>Whether other steps write to the store too, so that it may be ahead of this step's time.</summary>
+    public bool SharesStore { get; init; }
+}
 
 /// <summary>Aggregates a stream by key and session. A record that bridges two sessions merges them.</summary>
 internal sealed class SessionAggregate<TKey, TValue, TResult>(
@@ -34,7 +38,8 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(
         _store = context.Store<SessionStore<TKey, TResult>>(aggregation.Store);
         _context = context;
         _maxTimestampMs = context.StepTimes.Restore(Name, () => _maxTimestampMs);
-        _expiredBeforeMs = _store.GetExpiredBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
+        var committedMs = aggregation.SharesStore ? context.StreamTimeMs : _maxTimestampMs;
+        _expiredBeforeMs = _store.GetExpiredBeforeMs(Math.Min(committedMs, context.Watermarks.LimitMs));
         _emittedUntilMs = context.EmittedUntilMs.GetValueOrDefault(aggregation.Store);
     }
 

@@ -7,7 +7,11 @@ internal sealed record WindowedAggregation<TKey, TValue, TResult>(
     WindowedView<TKey, TResult> View,
     string Store,
     EmitStrategy Emit,
-    Func<TKey, TValue, Maybe<TResult>, TResult> Add);
+    Func<TKey, TValue, Maybe<TResult>, TResult> Add)
+{
+    /// <summary>Whether other steps write to the store too, so that it may be ahead of this step's time.</summary>
+    public bool SharesStore { get; init; }
+}
 
 /// <summary>Aggregates the records of a stream for each key and window.</summary>
 internal abstract class WindowedAggregate<TKey, TValue, TResult>(
@@ -35,7 +39,8 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
         Store = context.Store<WindowStore<TKey, TResult>>(aggregation.Store);
         Context = context;
         _maxTimestampMs = context.StepTimes.Restore(Name, () => _maxTimestampMs);
-        _expiredBeforeMs = Store.GetExpiredBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
+        var committedMs = aggregation.SharesStore ? context.StreamTimeMs : _maxTimestampMs;
+        _expiredBeforeMs = Store.GetExpiredBeforeMs(Math.Min(committedMs, context.Watermarks.LimitMs));
         if (context.EmittedUntilMs.TryGetValue(aggregation.Store, out var closedUntilMs))
         {
             _emittedStartMs = LastStartBefore(closedUntilMs);

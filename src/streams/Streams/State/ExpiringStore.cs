@@ -28,7 +28,9 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
     /// Changes are written before the commit, so after a crash the store can be ahead. Reprocessed records may then
     /// belong to entries that have already expired. Those entries were complete, and must not restart from zero.
     /// </remarks>
-    /// <param name="committedMs">The task's time at the last commit.</param>
+    /// <param name="committedMs">
+    /// The time of the store's writers at the last commit. The task's time may be later, as with a joined table.
+    /// </param>
     public long GetExpiredBeforeMs(long committedMs) =>
         entries.ReachedMs > committedMs ? entries.FirstMs : long.MinValue;
 
