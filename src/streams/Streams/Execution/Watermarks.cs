@@ -49,8 +49,14 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
             return null;
         }
 
-        _all = [.. _all.Where(other => other.Partition != partition), new Watermark(timedTopic, partition)];
-        return _all[^1];
+        var others = Array.FindAll(_all, other => other.Partition != partition);
+        var topicTimes = others.Where(other => other.Topic.Number == timedTopic.Number).Select(other => other.TimeMs);
+        var added = new Watermark(timedTopic, partition);
+
+        // A running single task also gets a topic's new partitions. They must not open its closed windows again.
+        added.Restore(topicTimes.DefaultIfEmpty(-1).Min());
+        _all = [.. others, added];
+        return added;
     }
 
     /// <summary>
