@@ -20,10 +20,13 @@ internal sealed class Grouping
     private readonly List<string> _groupTexts;
     private readonly List<string> _callTexts;
 
+    /// <param name="written">The expressions of GROUP BY.</param>
+    /// <param name="determined">The columns of tables that are grouped by their keys. They keep their form.</param>
     /// <param name="outputs">All expressions that are evaluated for a group.</param>
     public Grouping(
         Scope input,
-        IReadOnlyList<Expression> groups,
+        IReadOnlyList<Expression> written,
+        IReadOnlyList<Expression> determined,
         IEnumerable<Expression> outputs,
         Query query,
         FunctionCatalog functions,
@@ -38,8 +41,10 @@ internal sealed class Grouping
             TimeWindows.CheckSize(Window);
         }
 
+        IReadOnlyList<Expression> groups = [.. written, .. determined];
         CompiledGroups = CompileGroups(groups);
-        Groups = [.. groups.Zip(CompiledGroups.Value, (group, compiled) => equalValues.Unify(group, compiled.Type))];
+        var unified = written.Zip(CompiledGroups.Value, (group, compiled) => equalValues.Unify(group, compiled.Type));
+        Groups = [.. unified, .. determined];
         if (!Groups.SequenceEqual(groups, ReferenceEqualityComparer.Instance))
         {
             CompiledGroups = CompileGroups(Groups);

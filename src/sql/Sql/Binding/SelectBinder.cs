@@ -168,12 +168,13 @@ internal sealed class SelectBinder(Binder binder, BindingScope scope, UsedColumn
     private Grouping BindGrouping(Scope input, Query query, SelectList list)
     {
         var groups = list.Groups.ToList();
+        var determined = new List<Expression>();
         if (Dialect.Rules.HasStandardGroups && query.GroupingSets is null)
         {
-            groups.AddRange(list.FindColumnsDeterminedByKeys());
+            determined.AddRange(list.FindColumnsDeterminedByKeys());
         }
 
-        return new Grouping(input, groups, list.AllExpressions, query, _functions, binder.Run, EqualValues);
+        return new Grouping(input, groups, determined, list.AllExpressions, query, _functions, binder.Run, EqualValues);
     }
 
     private (Expression Condition, Compiled Compiled)? BindHaving(SelectList list, Grouping? grouping)

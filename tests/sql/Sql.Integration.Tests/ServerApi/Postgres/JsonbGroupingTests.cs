@@ -27,6 +27,18 @@ public sealed class JsonbGroupingTests(WritesInTest servers)
     }
 
     [Fact]
+    public async Task A_row_that_is_grouped_by_its_key_keeps_its_own_form()
+    {
+        await using var session = await TestSession.OpenAsync(servers.FirstPort);
+        await session.AssertAsync(
+            "3", $"CREATE TABLE keyed_forms (id int PRIMARY KEY, j jsonb); INSERT INTO keyed_forms {Rows}");
+
+        await session.AssertAsync(
+            "[1|[1.50]|1 2|[1.5]|1 3|[1.500]|1]", "SELECT id, j, count(*) FROM keyed_forms GROUP BY id");
+        await session.AssertAsync("-1", "DROP TABLE keyed_forms");
+    }
+
+    [Fact]
     public async Task A_view_keeps_the_shortest_form_while_rows_come_and_go()
     {
         const string Read = "REFRESH MATERIALIZED VIEW form_counts; TABLE form_counts";
