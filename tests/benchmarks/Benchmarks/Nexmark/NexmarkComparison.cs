@@ -5,7 +5,7 @@ using Npgsql;
 namespace Milena.Benchmarks.Nexmark;
 
 /// <summary>
-/// Runs Nexmark's queries on Flink and then on Milena, checks the results, and prints what each side has used.
+/// Runs Nexmark's queries on Milena and then on Flink, checks the results, and prints what each side has used.
 /// </summary>
 internal static class NexmarkComparison
 {
@@ -39,18 +39,45 @@ internal static class NexmarkComparison
             new EventGenerator(options.SampleEvents, EventsPerSecond),
             new EventGenerator(options.Events, EventsPerSecond));
         var outcomes = options.Queries.Select(query => new QueryOutcome(query)).ToList();
-        if (hasFlink && options.Only != "milena")
+        var runsFlink = hasFlink && options.Only != "milena";
+        if (options.Only != "flink")
+        {
+            await RunMilenaAsync(options, input, outcomes, runsFlink);
+        }
+
+        if (runsFlink)
         {
             await RunFlinkAsync(options, input, outcomes);
         }
 
-        if (options.Only != "flink")
-        {
-            await RunMilenaAsync(options, input, outcomes);
-        }
-
+        outcomes.ForEach(outcome => outcome.CompareResults());
         NexmarkReport.Print(outcomes, options.Events);
         return outcomes.TrueForAll(outcome => outcome.Failures.Count == 0) ? 0 : 1;
+    }
+
+    private static async Task RunMilenaAsync(
+        NexmarkOptions options, NexmarkInput input, List<QueryOutcome> outcomes, bool runsFlink)
+    {
+        await using var milena = new MilenaRunner();
+        await milena.StartAsync(input, options.MilenaSettings);
+        await ForEachAsync("Milena", outcomes, async outcome =>
+        {
+            outcome.Milena = await milena.MeasureAsync(outcome.Query);
+            return outcome.Milena;
+        });
+
+        // The results are read last, because the node keeps copies of the tables that are read.
+        await ForEachAsync("Reading", outcomes.Where(outcome => outcome.Milena is not null), async outcome =>
+        {
+            var query = outcome.Query;
+            outcome.MilenaResult = await milena.SampleSite.ReadAsync(query, query.Name);
+            if (!runsFlink || query.FlinkOutput != FlinkOutput.Comparable)
+            {
+                outcome.PullResult = await milena.SampleSite.QueryOnceAsync(query);
+            }
+
+            return outcome.MilenaResult;
+        });
     }
 
     private static async Task RunFlinkAsync(NexmarkOptions options, NexmarkInput input, List<QueryOutcome> outcomes)
@@ -60,10 +87,13 @@ internal static class NexmarkComparison
         {
             using var flink =
                 await FlinkRunner.StartAsync(options.FlinkLibraries!, options.FlinkSettings, input, folder.FullName);
-            await ForEachAsync(
-                "Flink",
-                outcomes,
-                async outcome => (outcome.Flink, outcome.FlinkResult) = await flink.MeasureAsync(outcome.Query));
+            await ForEachAsync("Flink", outcomes, async outcome =>
+            {
+                var (usage, result) = await flink.MeasureAsync(outcome.Query);
+                outcome.Flink = usage;
+                outcome.FlinkResult = result;
+                return usage;
+            });
         }
         finally
         {
@@ -71,54 +101,27 @@ internal static class NexmarkComparison
         }
     }
 
-    private static async Task RunMilenaAsync(NexmarkOptions options, NexmarkInput input, List<QueryOutcome> outcomes)
-    {
-        await using var milena = new MilenaRunner();
-        await milena.StartAsync(input, options.MilenaSettings);
-        await ForEachAsync(
-            "Milena", outcomes, async outcome => outcome.Milena = await milena.MeasureAsync(outcome.Query));
-
-        // The checks come last, because the node keeps copies of the tables that they read.
-        await ForEachAsync(
-            "Check",
-            outcomes.Where(outcome => outcome.Milena is not null),
-            outcome => CheckAsync(milena.SampleSite, outcome));
-    }
-
-    private static async Task CheckAsync(AuctionSite site, QueryOutcome outcome)
-    {
-        var result = await site.ReadAsync(outcome.Query, outcome.Query.Name);
-        var expected = outcome.FlinkResult ?? await site.QueryOnceAsync(outcome.Query);
-        var oracle = outcome.FlinkResult is null ? "the pull query" : "Flink";
-        if (result == expected)
-        {
-            outcome.Check = $"{result.Rows} rows, equal to those of {oracle}";
-        }
-        else
-        {
-            outcome.Failures.Add($"Milena has {result}, and {oracle} has {expected}.");
-        }
-    }
-
-    /// <summary>A query that fails is reported, and the others still run.</summary>
-    private static async Task ForEachAsync(
-        string phase, IEnumerable<QueryOutcome> outcomes, Func<QueryOutcome, Task> run)
+    /// <summary>Prints what each query yields. One that fails is reported, and the others still run.</summary>
+    private static async Task ForEachAsync<T>(
+        string phase, IEnumerable<QueryOutcome> outcomes, Func<QueryOutcome, Task<T>> run)
     {
         foreach (var outcome in outcomes)
         {
             var began = Stopwatch.GetTimestamp();
+            string progress;
             try
             {
-                await run(outcome);
+                progress = $"{await run(outcome)}";
             }
             catch (Exception error)
                 when (error is InvalidOperationException or NpgsqlException or SqlClientException or TimeoutException)
             {
                 outcome.Failures.Add($"{phase}: {error.Message}");
+                progress = error.Message;
             }
 
             await Console.Error.WriteLineAsync(
-                $"{phase} {outcome.Query.Name}: {Stopwatch.GetElapsedTime(began).TotalSeconds:F1} s");
+                $"{phase} {outcome.Query.Name}: {Stopwatch.GetElapsedTime(began).TotalSeconds:F1} s; {progress}");
         }
     }
 }

@@ -30,6 +30,8 @@ internal sealed record Usage(TimeSpan Cpu, long PeakBytes)
         return new Usage(process.TotalProcessorTime - before, peakBytes);
     }
 
+    public override string ToString() => $"{Cpu.TotalSeconds:F1} CPU s, {PeakBytes >> 20} MiB at most";
+
     /// <summary>
     /// Waits until the process uses at most 10% of a core, or until <see cref="MaxIdleWait"/> passes. JIT compilation
     /// and cleanup continue after a run, and must not count towards the next run.
