@@ -60,7 +60,12 @@ internal sealed partial class PgCompiler
     public Compiled CastToKey(Compiled value, SqlType type)
     {
         value = CastTo(value, type);
-        return JsonbEquality.FindConversion(type, context) is { } toKey ? CreateStrictCall(type, value, toKey) : value;
+        if (!JsonbEquality.AppliesTo(type) || context.Session.ComparesJsonbAsText)
+        {
+            return value;
+        }
+
+        return CreateStrictCall(type, value, CallGuard.GuardConversion(type, JsonbEquality.ToKey, Growth.Parsing));
     }
 
     private static SqlException CreateUndefinedOperatorError(string sign, Compiled? left, Compiled right)

@@ -114,8 +114,7 @@ internal sealed class Binder(
         var combined = BindBranch(query.Branches[0], scope);
         foreach (var branch in query.Branches.Skip(1))
         {
-            combined = new EqualValues(this, scope).Unify(
-                SetOperationNode.Of(branch.Operator, combined, BindBranch(branch, scope), functions.Dialect));
+            combined = SetOperationNode.Of(branch.Operator, combined, BindBranch(branch, scope), functions.Dialect);
         }
 
         return ending.IsEmpty ? combined : BindEnding(combined, ending, scope);

@@ -20,18 +20,14 @@ internal sealed class Grouping
     private readonly List<string> _groupTexts;
     private readonly List<string> _callTexts;
 
-    /// <param name="written">The expressions of GROUP BY.</param>
-    /// <param name="determined">The columns of tables that are grouped by their keys. They keep their form.</param>
     /// <param name="outputs">All expressions that are evaluated for a group.</param>
     public Grouping(
         Scope input,
-        IReadOnlyList<Expression> written,
-        IReadOnlyList<Expression> determined,
+        IReadOnlyList<Expression> groups,
         IEnumerable<Expression> outputs,
         Query query,
         FunctionCatalog functions,
-        Run run,
-        EqualValues equalValues)
+        Run run)
     {
         _input = input;
         _functions = functions;
@@ -41,21 +37,13 @@ internal sealed class Grouping
             TimeWindows.CheckSize(Window);
         }
 
-        IReadOnlyList<Expression> groups = [.. written, .. determined];
-        CompiledGroups = CompileGroups(groups);
-        var unified = written.Zip(CompiledGroups.Value, (group, compiled) => equalValues.Unify(group, compiled.Type));
-        Groups = [.. unified, .. determined];
-        if (!Groups.SequenceEqual(groups, ReferenceEqualityComparer.Instance))
-        {
-            CompiledGroups = CompileGroups(Groups);
-        }
-
+        Groups = groups;
+        CompiledGroups = new(input, rows => [.. groups.Select(functions.CreateCompiler(rows).Compile)]);
         _groupTexts = [.. groups.Select(input.GetCanonicalText)];
         Sets = query.GroupingSets?.Select(ToMembershipFlags).ToArray();
         var aggregates = outputs.SelectMany(expression => expression.All).Where(functions.IsAggregate);
-        var calls = aggregates.Cast<Call>().DistinctBy(input.GetCanonicalText).ToList();
-        _callTexts = [.. calls.Select(input.GetCanonicalText)];
-        Calls = calls.ConvertAll(call => call.IsDistinct ? UnifyArguments(call, equalValues) : call);
+        Calls = [.. aggregates.Cast<Call>().DistinctBy(input.GetCanonicalText)];
+        _callTexts = [.. Calls.Select(input.GetCanonicalText)];
         CompiledCalls = new(input, rows => [.. Calls.Select(call => Aggregation.Of(call, rows, functions, run))]);
         var setOrWindowColumn = functions.Dialect.Rules.HasStandardGroups ? SetColumn : "WINDOWSTART";
         Scope = new Scope(
@@ -130,16 +118,6 @@ internal sealed class Grouping
         var callIndex = _callTexts.IndexOf(text);
         return callIndex < 0 ? null : Scope.Columns[Groups.Count + callIndex].ToReference();
     }
-
-    private Compilation<Compiled[]> CompileGroups(IReadOnlyList<Expression> groups) =>
-        new(_input, rows => [.. groups.Select(_functions.CreateCompiler(rows).Compile)]);
-
-    /// <remarks>With DISTINCT, ORDER BY must repeat arguments, so it changes with them.</remarks>
-    private Call UnifyArguments(Call call, EqualValues equalValues) => call with
-    {
-        Arguments = [.. call.Arguments.Select(argument => equalValues.Unify(argument, _input))],
-        OrderBy = [.. call.OrderBy.Select(order => order with { Value = equalValues.Unify(order.Value, _input) })],
-    };
 
     /// <summary>Compares by text, because an expression can occur several times in GROUP BY.</summary>
     private bool[] ToMembershipFlags(IReadOnlyList<int> set) =>

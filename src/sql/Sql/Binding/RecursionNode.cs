@@ -59,7 +59,7 @@ internal sealed record RecursionNode(SetOperationNode Terms, NamedQuery Previous
                 $"recursive query \"{name}\" has other column types in its non-recursive term than overall");
         }
 
-        return new RecursionNode(new EqualValues(binder, scope).Unify(terms), previousRound, outer);
+        return new RecursionNode(terms, previousRound, outer);
     }
 
     /// <summary>All decimal types are compatible, because their values have the same representation.</summary>

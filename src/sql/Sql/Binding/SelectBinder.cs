@@ -12,8 +12,6 @@ internal sealed class SelectBinder(Binder binder, BindingScope scope, UsedColumn
 {
     private readonly FunctionCatalog _functions = binder.Functions;
 
-    private EqualValues EqualValues => new(binder, scope);
-
     private IDialect Dialect => _functions.Dialect;
 
     /// <param name="input">The rows after FROM and WHERE.</param>
@@ -45,13 +43,8 @@ internal sealed class SelectBinder(Binder binder, BindingScope scope, UsedColumn
         var tableFunctions = hasOwnFunctions ? null : BindTableFunctions(list, values, columns);
         columns = tableFunctions?.Compiled.Value.Scope ?? columns;
 
-        var compiled = CompileValues(values, columns);
-        var compared = query.IsDistinct ? Enumerable.Range(0, values.Count) : distinctOn.Select(entry => entry.Column);
-        if (UnifyValues(values, compared, compiled.Value))
-        {
-            compiled = CompileValues(values, columns);
-        }
-
+        var compiled = new Compilation<Compiled[]>(
+            columns, rows => [.. values.Select(_functions.CreateCompiler(rows).Compile)]);
         sorts.ForEach(sort => CheckIsSortable(compiled.Value[sort.Column]));
         distinctOn.ForEach(entry => CheckIsSortable(compiled.Value[entry.Column]));
         var select = new SelectNode(input, NameResults(list, compiled.Value))
@@ -142,39 +135,17 @@ internal sealed class SelectBinder(Binder binder, BindingScope scope, UsedColumn
         int Identify(int column) => scope.IsMaintained ? list.FindFirstEqualColumn(column) : column;
     }
 
-    private Compilation<Compiled[]> CompileValues(List<Expression> values, Scope columns) =>
-        new(columns, rows => [.. values.Select(_functions.CreateCompiler(rows).Compile)]);
-
-    /// <returns>Whether a value was replaced.</returns>
-    private bool UnifyValues(List<Expression> values, IEnumerable<int> indexes, Compiled[] compiled)
-    {
-        var written = values.ToList();
-        foreach (var index in indexes)
-        {
-            values[index] = EqualValues.Unify(values[index], compiled[index].Type);
-        }
-
-        return !values.SequenceEqual(written, ReferenceEqualityComparer.Instance);
-    }
-
-    private Call UnifyPartitions(Call call, Scope input)
-    {
-        var partitions = call.Over!.PartitionBy.Select(value => EqualValues.Unify(value, input));
-        return call with { Over = call.Over with { PartitionBy = [.. partitions] } };
-    }
-
     private void CheckIsSortable(Compiled value) => RowSorter.CheckIsSortable(value.Type ?? SqlType.String, Dialect);
 
     private Grouping BindGrouping(Scope input, Query query, SelectList list)
     {
         var groups = list.Groups.ToList();
-        var determined = new List<Expression>();
         if (Dialect.Rules.HasStandardGroups && query.GroupingSets is null)
         {
-            determined.AddRange(list.FindColumnsDeterminedByKeys());
+            groups.AddRange(list.FindColumnsDeterminedByKeys());
         }
 
-        return new Grouping(input, groups, determined, list.AllExpressions, query, _functions, binder.Run, EqualValues);
+        return new Grouping(input, groups, list.AllExpressions, query, _functions, binder.Run);
     }
 
     private (Expression Condition, Compiled Compiled)? BindHaving(SelectList list, Grouping? grouping)
@@ -199,7 +170,6 @@ internal sealed class SelectBinder(Binder binder, BindingScope scope, UsedColumn
 
         ExpressionBinder.RejectGroupCalls(
             calls.SelectMany(call => call.Parts), "window functions and their definitions", _functions);
-        calls = calls.ConvertAll(call => UnifyPartitions(call, input));
         var compiled = new Compilation<WindowColumns>(
             input, rows => Dialect.CompileWindows(calls, rows, _functions, binder.Run));
         return new(calls, NameCallColumns(compiled.Value.Types, Prefix), compiled);

@@ -6,11 +6,7 @@ namespace Milena.Sql.Binding;
 
 /// <summary>One side of a set operation.</summary>
 /// <param name="Casts">Computes each column of the result from a row of <paramref name="Rows"/>.</param>
-internal sealed record SetOperand(LogicalNode Rows, Compiled[] Casts)
-{
-    /// <summary>Whether <see cref="Casts"/> is needed even if the types are those of the result.</summary>
-    public bool UnifiesValues { get; init; }
-}
+internal sealed record SetOperand(LogicalNode Rows, Compiled[] Casts);
 
 /// <summary>UNION, INTERSECT or EXCEPT of two queries. The result has the column names of the first.</summary>
 internal sealed record SetOperationNode(

@@ -26,8 +26,7 @@ internal static class SetOperation
     public static Relation PlanOperand(SetOperand operand, IReadOnlyList<ScopeColumn> columns, RelationPlanner planner)
     {
         var rows = planner.Plan(operand.Rows);
-        var types = operand.Rows.Selectable.Select(column => column.Type);
-        if (!operand.UnifiesValues && types.SequenceEqual(columns.Select(column => column.Type)))
+        if (operand.Rows.Selectable.Select(column => column.Type).SequenceEqual(columns.Select(column => column.Type)))
         {
             return rows;
         }
