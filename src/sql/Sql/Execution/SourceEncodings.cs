@@ -11,7 +11,6 @@ namespace Milena.Sql.Execution;
 /// <param name="replaced">The source that it replaces; null for none. Its columns keep their encodings.</param>
 internal sealed class SourceEncodings(Source source, Source? replaced, SourceProperties properties, IStreamHost host)
 {
-    private const string ValueProperty = "VALUE_ENCODINGS";
     private const string CapturedTableHint = "FORMAT='CDC' reads a captured table without guesses.";
 
     private readonly Lazy<TopicSample> _sample = new(() => host.SampleTopic(source.Topic));
@@ -21,14 +20,9 @@ internal sealed class SourceEncodings(Source source, Source? replaced, SourcePro
     public string? Warning => _warnings.Count == 0 ? null : string.Join('\n', _warnings);
 
     /// <summary>Whether the topic is named PREFIX.SCHEMA.TABLE, or the columns are those of a change.</summary>
-    private bool LooksCaptured => source.Topic.Count(letter => letter == '.') >= 2 || HasChangeColumns;
-
-    private bool HasChangeColumns =>
-        source.Values.Any(column => column is { Name: "AFTER" or "after", Type: StructType });
-
-    /// <summary>Whether more than the topic's name points to a CDC source, whose keys are objects.</summary>
-    private bool HasCapturedRecords =>
-        HasChangeColumns || _sample.Value.Records.Any(record => record.Key is [(byte)'{', ..]);
+    private bool LooksCaptured =>
+        source.Topic.Count(letter => letter == '.') >= 2
+        || source.Values.Any(column => column is { Name: "AFTER" or "after", Type: StructType });
 
     /// <exception cref="SqlException">The statement names an encoding that its column cannot have.</exception>
     public Source Apply()
@@ -37,7 +31,7 @@ internal sealed class SourceEncodings(Source source, Source? replaced, SourcePro
             "KEY_ENCODINGS", source.KeyFormat, source.Keys, record => record.Key,
             columns => (source with { Keys = columns }).CreateKeyFormat());
         var value = new RecordPart(
-            ValueProperty, source.ValueFormat, source.Values, record => record.Value,
+            "VALUE_ENCODINGS", source.ValueFormat, source.Values, record => record.Value,
             columns => (source with { Values = columns }).CreateValueFormat());
         return source with
         {
@@ -103,10 +97,7 @@ internal sealed class SourceEncodings(Source source, Source? replaced, SourcePro
         var failure = LearnFromSample(guess, part);
         WarnOfUndecidedTimes([.. guess.UndecidedTimes.Except(kept.Keys)], part, failure);
         WarnOfMixedColumns([.. guess.MixedPaths]);
-        var guessed = guess.GetEncodings()
-            .UnionBy(ListMilliseconds(guess, part), entry => entry.Key)
-            .ExceptBy(kept.Keys, entry => entry.Key)
-            .ToDictionary();
+        var guessed = guess.GetEncodings().ExceptBy(kept.Keys, entry => entry.Key).ToDictionary();
         if (guessed.Count == 0)
         {
             return kept;
@@ -126,21 +117,6 @@ internal sealed class SourceEncodings(Source source, Source? replaced, SourcePro
             $"The records of {source.Topic} do not state units and scales, so {source.Name} assumes {property}. "
                 + CapturedTableHint);
         return encodings;
-    }
-
-    /// <summary>Names the default unit of captured timestamps too, so that a later change is noticed.</summary>
-    /// <remarks>Keys are left out: with encodings, joins and aggregates would repartition them.</remarks>
-    private IEnumerable<KeyValuePair<string, string>> ListMilliseconds(EncodingGuess guess, RecordPart part)
-    {
-        if (part.Property != ValueProperty || guess.HasSeenSchema || host.HasNodesWithoutEncodings)
-        {
-            return [];
-        }
-
-        var times = guess.Candidates.Where(leaf => leaf.Type == SqlType.Timestamp).Select(leaf => leaf.Name);
-        return HasCapturedRecords
-            ? times.Except(guess.UndecidedTimes).Select(path => KeyValuePair.Create(path, Encodings.Milliseconds))
-            : [];
     }
 
     /// <returns>Why records could not be read; null if nothing failed.</returns>

@@ -9,14 +9,33 @@ namespace Milena.Sql.Integration.Tests.Captured;
 public sealed class GuessedEncodingTests(WritesInTest servers)
 {
     [Fact]
-    public async Task Microseconds_after_milliseconds_drop_their_row_with_a_warning()
+    public async Task Milliseconds_get_no_encoding_unless_a_user_names_it()
+    {
+        const string Topic = "shop.public.logins";
+        await servers.Client.Admin.CreateTopicAsync(Topic, 1);
+        await servers.SendAsync(Topic, """{"id":1}""", """{"seen":1772359200000}""");
+        await using var session = await TestSession.OpenAsync(servers.FirstPort);
+        await session.RunAsync(
+            $"CREATE STREAM plain_logins (seen TIMESTAMP) WITH (KAFKA_TOPIC='{Topic}', VALUE_FORMAT='JSON')");
+
+        // A check of units would take this number for days.
+        await servers.SendAsync(Topic, """{"id":2}""", """{"seen":5000}""");
+
+        session.Warnings.Clear();
+        await session.AssertAsync("[1970-01-01 00:00:05 2026-03-01 10:00:00]", "TABLE plain_logins");
+        Assert.Empty(session.Warnings);
+    }
+
+    [Fact]
+    public async Task Microseconds_after_named_milliseconds_drop_their_row_with_a_warning()
     {
         const string Topic = "shop.public.visits";
         await servers.Client.Admin.CreateTopicAsync(Topic, 1);
         await servers.SendAsync(Topic, """{"id":1}""", """{"seen":1772359200000}""");
         await using var session = await TestSession.OpenAsync(servers.FirstPort);
         await session.RunAsync(
-            $"CREATE STREAM visits (seen TIMESTAMP) WITH (KAFKA_TOPIC='{Topic}', VALUE_FORMAT='JSON')");
+            $"CREATE STREAM visits (seen TIMESTAMP) WITH (KAFKA_TOPIC='{Topic}', VALUE_FORMAT='JSON', "
+                + "VALUE_ENCODINGS='seen milliseconds')");
 
         await servers.SendAsync(Topic, """{"id":2}""", """{"seen":1772359200000000}""");
 

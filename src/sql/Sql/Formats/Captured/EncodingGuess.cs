@@ -32,9 +32,6 @@ internal sealed class EncodingGuess
     /// <summary>The columns and fields whose types have encodings in this format.</summary>
     public IReadOnlyList<Column> Candidates { get; } = [];
 
-    /// <summary>Whether a record of the sample has a schema that states its encodings.</summary>
-    public bool HasSeenSchema { get; private set; }
-
     /// <summary>The paths of the times for which no value has voted.</summary>
     public IEnumerable<string> UndecidedTimes => Candidates
         .Where(leaf => leaf.Type is not DecimalType && !_votesByPath.ContainsKey(leaf.Name))
@@ -60,7 +57,7 @@ internal sealed class EncodingGuess
         {
             if (format is JsonFormat { ReadsPayloads: true } && JsonWithSchema.MayMatch(bytes))
             {
-                HasSeenSchema = true;
+                // The record's own schema has the encodings.
                 foreach (var leaf in Candidates)
                 {
                     AddVote(leaf.Name, Plain);
