@@ -134,7 +134,12 @@ internal sealed partial class StatementsFile(
         }
 
         // A file saves no plans. So a view that an earlier release has started is known only by its group.
-        var earlier = WithId(query with { View = view with { Version = SavedView.FirstVersion } }, number);
+        var earlierView = view with
+        {
+            Version = SavedView.FirstVersion,
+            Query = view.Query with { ComparesJsonbAsText = true },
+        };
+        var earlier = WithId(query with { View = earlierView }, number);
         var keepsLayout = !view.IsParallel && await views.HasOffsetsAsync(GetGroup(earlier), cancellation);
         query = keepsLayout ? earlier : WithId(query, number);
         query = await host.AssignIdAndStartOffsetsAsync(query, number, cancellation);
