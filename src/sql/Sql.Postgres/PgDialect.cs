@@ -73,6 +73,8 @@ internal sealed class PgDialect(PgContext context) : IDialect
         return (_casts.CastToKey(left, commonType), _casts.CastToKey(right, commonType));
     }
 
+    public Func<object, object?>? FindKeyConversion(SqlType type) => JsonbEquality.FindConversion(type, context);
+
     public SqlType RecordTypeOf(SqlType type)
     {
         if (type == PgTypes.Varchar)

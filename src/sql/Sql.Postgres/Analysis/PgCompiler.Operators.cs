@@ -60,12 +60,7 @@ internal sealed partial class PgCompiler
     public Compiled CastToKey(Compiled value, SqlType type)
     {
         value = CastTo(value, type);
-        if (!JsonbEquality.AppliesTo(type) || context.Session.ComparesJsonbAsText)
-        {
-            return value;
-        }
-
-        return CreateStrictCall(type, value, CallGuard.GuardConversion(type, JsonbEquality.ToKey, Growth.Parsing));
+        return JsonbEquality.FindConversion(type, context) is { } toKey ? CreateStrictCall(type, value, toKey) : value;
     }
 
     private static SqlException CreateUndefinedOperatorError(string sign, Compiled? left, Compiled right)

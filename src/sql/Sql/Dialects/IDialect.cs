@@ -56,6 +56,11 @@ internal interface IDialect
     (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right);
 
     /// <summary>
+    /// Finds the conversion that makes the equal values of a type identical; null if they are so already.
+    /// </summary>
+    Func<object, object?>? FindKeyConversion(SqlType type);
+
+    /// <summary>
     /// Maps a type of this dialect to the equivalent type used for topic records. Returns the type unchanged if it has
     /// no equivalent.
     /// </summary>

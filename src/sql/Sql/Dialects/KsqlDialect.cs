@@ -53,6 +53,8 @@ internal sealed class KsqlDialect : IDialect, IViewDialect
         return (left.As(type), right.As(type));
     }
 
+    public Func<object, object?>? FindKeyConversion(SqlType type) => null;
+
     public SqlType RecordTypeOf(SqlType type) => type;
 
     public int Compare(object left, object right) => Values.Compare(left, right);

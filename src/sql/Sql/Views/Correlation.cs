@@ -95,9 +95,24 @@ internal sealed class Correlation(ViewContext context)
 
         // Group by the inner value after the comparison's cast, because the cast may make different values equal.
         var (innerKey, _) = hashKeys;
-        var groupedValue = innerKey.Type == compiledInner.Type ? innerValue : new Cast(innerValue, innerKey.Type!);
+        var castValue = innerKey.Type == compiledInner.Type ? innerValue : new Cast(innerValue, innerKey.Type!);
+        var groupedValue = ConvertToKey(castValue, innerKey.Type!);
         _conditions.Add(new Binary("=", outerValue, AddCarriedColumn(groupedValue, inner)));
         return true;
+    }
+
+    /// <summary>Makes equal values identical, such as 1.0 and 1 in jsonb, so that they form one group.</summary>
+    private Expression ConvertToKey(Expression value, SqlType type)
+    {
+        if (context.Functions.Dialect.FindKeyConversion(type) is not { } toKey)
+        {
+            return value;
+        }
+
+        return new Computed(
+            "key",
+            [value],
+            arguments => new Compiled(type, row => arguments[0].Evaluate(row) is { } found ? toKey(found) : null));
     }
 
     private ColumnReference AddCarriedColumn(Expression value, Scope inner)

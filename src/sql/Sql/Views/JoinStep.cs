@@ -241,6 +241,12 @@ internal sealed class JoinStep
         }
 
         var (leftKey, rightKey) = hashKeys;
+        if (_context.Functions.Dialect.FindKeyConversion(leftKey.Type!) is not null)
+        {
+            // Such a key differs from its value even though it has the same type.
+            return (new RowValue(leftKey, leftValue.Uses), new RowValue(rightKey, rightValue.Uses));
+        }
+
         return (leftValue.As(leftKey), rightValue.As(rightKey));
     }
 
