@@ -11,7 +11,7 @@ internal static class GuessedEncodings
         IEnumerable<Source> sources, SharedCatalog catalog) =>
         from read in sources
         from input in ListInputs(read, catalog).Prepend(read)
-        // A running query keeps the source that it was planned for, which a user may have replaced since.
+            // A running query keeps the source that it was planned for, which a user may have replaced since.
         let current = catalog.Current.Sources.GetValueOrDefault(input.Name)
         where ListPaths(input).Any() && (current is null || ListPaths(current).Any())
         select (read, input);
