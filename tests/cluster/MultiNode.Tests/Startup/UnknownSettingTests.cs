@@ -142,7 +142,10 @@ public sealed partial class UnknownSettingTests : IDisposable
     public void Shipped_config_files_and_documented_keys_and_variables_cause_no_warning()
     {
         var files = Directory.GetFiles(Checkout.PathOf("config"), "*.conf", SearchOption.AllDirectories);
-        Assert.All(files, file => Assert.Empty(Load(["--config", file]).Warnings));
+
+        // Only the program itself can start a child process. Within the test's process, that setting warns.
+        const string NoChild = "milena.services.child-process=false";
+        Assert.All(files, file => Assert.Empty(Load(["--config", file, "--set", NoChild]).Warnings));
 
         var pages = ((string[])["deploy", "docs"])
             .SelectMany(folder => Directory.GetFiles(Checkout.PathOf(folder), "*", SearchOption.AllDirectories))
