@@ -1,3 +1,5 @@
+using Milena.Platform;
+
 namespace Milena.Streams.Disk;
 
 /// <summary>One database.</summary>
@@ -83,6 +85,7 @@ internal sealed class RocksMap : IDiskMap
 
     public unsafe byte[]? Get(ReadOnlySpan<byte> key)
     {
+        NativeHeap.TrimIfDue();
         lock (_lock)
         {
             nint error = 0;
@@ -106,6 +109,7 @@ internal sealed class RocksMap : IDiskMap
 
     public void Write(IEnumerable<KeyValuePair<byte[], byte[]?>> changes)
     {
+        NativeHeap.TrimIfDue();
         long bytes;
         lock (_lock)
         {
@@ -128,6 +132,8 @@ internal sealed class RocksMap : IDiskMap
             Write(changes);
             return;
         }
+
+        NativeHeap.TrimIfDue();
 
         // A new name each time: the database may keep the file by a hard link, so it must never be written again.
         var path = Path.Combine(_path, $"sorted-{Guid.NewGuid():N}");
@@ -291,6 +297,7 @@ internal sealed class RocksMap : IDiskMap
 
     private nint OpenIterator(byte[]? first, bool isReverse)
     {
+        NativeHeap.TrimIfDue();
         lock (_lock)
         {
             var iterator = RocksApi.CreateIterator(Database, RocksOptions.ForReads);

@@ -65,6 +65,7 @@ public static class ChildCommand
         };
         var configuration = NodeConfiguration.Load(commandLine).ForChild(launch.NodeId, launch.EarlierPorts);
         FixedThreadPool.Start();
+        NativeHeap.StopKeepingLargeBlocks();
         using var telemetry = TelemetryExport.Start(configuration);
         using var logs = new StandardErrorLogs(
             configuration.Logging.Level, TimeProvider.System, configuration.Logging.Format, telemetry?.Logs);

@@ -28,6 +28,7 @@ public static class NodeRun
     {
         configuration.Heap?.LimitBroker();
         FixedThreadPool.Start();
+        NativeHeap.StopKeepingLargeBlocks();
         if (configuration is { Remote: null, Addresses.Count: > 0 })
         {
             ServicePriority.Lower();

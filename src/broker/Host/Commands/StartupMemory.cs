@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Milena.Platform;
 
 namespace Milena.Host.Commands;
 
@@ -36,15 +36,6 @@ internal static class StartupMemory
         }
 
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-        TrimNativeHeap();
-    }
-
-    /// <summary>Calls <c>malloc_trim</c> if it exists. Only glibc provides it.</summary>
-    private static unsafe void TrimNativeHeap()
-    {
-        if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))
-        {
-            _ = ((delegate* unmanaged<nuint, int>)trim)(0);
-        }
+        NativeHeap.Trim();
     }
 }
