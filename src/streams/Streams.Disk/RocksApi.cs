@@ -57,6 +57,9 @@ internal static unsafe partial class RocksApi
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_level0_file_num_compaction_trigger")]
     public static partial void SetCompactionTrigger(nint options, int runs);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_compaction_readahead_size")]
+    public static partial void SetCompactionReadahead(nint options, nuint bytes);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_keep_log_file_num")]
     public static partial void SetKeptLogFiles(nint options, nuint count);
 
@@ -89,6 +92,9 @@ internal static unsafe partial class RocksApi
 
     [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_filter_policy")]
     public static partial void SetFilter(nint tableOptions, nint filter);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_index_type")]
+    public static partial void SetIndexType(nint tableOptions, int type);
 
     [LibraryImport(Library, EntryPoint = "rocksdb_cache_create_lru")]
     public static partial nint CreateCache(nuint bytes);

@@ -39,6 +39,15 @@ internal static class RocksOptions
     /// <summary>The default is 4 MB of disk for each database, and a node may have hundreds of small ones.</summary>
     private const int ManifestPreallocationBytes = 64 << 10;
 
+    /// <summary>A merge has such a buffer for each of its sorted runs. The default is 2 MB.</summary>
+    private const int CompactionReadaheadBytes = 256 << 10;
+
+    /// <summary>
+    /// An index in blocks, which share the block cache. The default keeps each file's whole index in memory, which is
+    /// 5 MB for each GB of state.
+    /// </summary>
+    private const int PartitionedIndex = 2;
+
     private const int BloomFilterBitsPerKey = 10;
     private const int UniversalCompaction = 1;
     private const int MaxLogFileBytes = 1 << 20;
@@ -67,6 +76,7 @@ internal static class RocksOptions
         var tables = RocksApi.CreateTableOptions();
         RocksApi.SetBlockCache(tables, RocksApi.CreateCache(BlockCacheBytes));
         RocksApi.SetFilter(tables, RocksApi.CreateBloomFilter(BloomFilterBitsPerKey));
+        RocksApi.SetIndexType(tables, PartitionedIndex);
         return tables;
     }
 
@@ -77,6 +87,7 @@ internal static class RocksOptions
         RocksApi.SetTableOptions(options, Tables);
         RocksApi.SetCompactionStyle(options, UniversalCompaction);
         RocksApi.SetCompactionTrigger(options, MaxSortedRuns);
+        RocksApi.SetCompactionReadahead(options, CompactionReadaheadBytes);
         RocksApi.SetWriteBufferSize(options, WriteBufferBytes);
         RocksApi.SetMaxWriteBuffers(options, MaxWriteBuffers);
         RocksApi.SetMaxBackgroundJobs(options, MaxBackgroundJobs);
