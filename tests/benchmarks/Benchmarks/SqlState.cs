@@ -95,14 +95,18 @@ internal sealed class SqlState(NodeProcess node, int rows)
         for (var number = 0L; number < rows + (rows / RowsPerUpdate); number++)
         {
             var id = number < rows ? number * KeyStep % rows : random.Next(rows);
-            var key = new byte[sizeof(long)];
-            BinaryPrimitives.WriteInt64BigEndian(key, id);
             random.NextBytes(noise);
-            var value = $$"""{"OWNER":{{random.Next(Owners)}},"NOTE":"{{Convert.ToBase64String(noise)}}"}""";
-            await producer.PostAsync("notes", key, Encoding.UTF8.GetBytes(value));
+            await PostRowAsync(producer, id, random.Next(Owners), Convert.ToBase64String(noise));
         }
 
         await producer.FlushAsync();
+    }
+
+    private static async Task PostRowAsync(Producer producer, long id, int owner, string note)
+    {
+        var key = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(key, id);
+        await producer.PostAsync("notes", key, Encoding.UTF8.GetBytes($$"""{"OWNER":{{owner}},"NOTE":"{{note}}"}"""));
     }
 
     private async Task BuildViewAsync()
@@ -113,9 +117,13 @@ internal sealed class SqlState(NodeProcess node, int rows)
         await CheckTotalAsync("size", "sizes");
     }
 
+    /// <remarks>An INSERT would first read the whole topic, to look for its key in other partitions.</remarks>
     private async Task UpdateRowAsync()
     {
-        await QueryAsync($"INSERT INTO notes VALUES (0, 0, repeat('x', {NoteLength}))");
+        await using var client = MilenaClient.Connect(node.Address);
+        await using var producer = client.CreateProducer(new ProducerOptions());
+        await PostRowAsync(producer, id: 0, owner: 0, new string('x', NoteLength));
+        await producer.FlushAsync();
         await QueryAsync("REFRESH MATERIALIZED VIEW sizes");
         await CheckTotalAsync("size", "sizes");
     }
