@@ -13,7 +13,8 @@ internal sealed class MilenaRunner : IAsyncDisposable
 
     private const int PollsPerStateCheck = 10;
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    /// <summary>Polls cost the node CPU time, and it commits only once in four of these intervals.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
     private readonly NodeProcess _node = new();
