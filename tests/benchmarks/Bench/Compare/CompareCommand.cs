@@ -4,9 +4,7 @@ using Milena.Support;
 
 namespace Milena.Bench.Compare;
 
-/// <summary>
-/// <c>bench compare</c>: checks what it needs, measures, and writes files only if every row has succeeded.
-/// </summary>
+/// <summary><c>bench compare</c>: checks what it needs, measures, and publishes each row that has succeeded.</summary>
 internal static class CompareCommand
 {
     public static void Run(string[] arguments, CancellationToken stop)
@@ -27,7 +25,7 @@ internal static class CompareCommand
         var measurements = new Measurements();
         var table = new ComparisonTable(options, measurements, Console.Out);
         table.PrintHeader();
-        new Comparison(options, measurements, table.PrintRow, stop).MeasureRows();
+        new Comparison(options, measurements, ReportRow, stop).MeasureRows();
 
         if (options.JsonFile is not null)
         {
@@ -35,9 +33,21 @@ internal static class CompareCommand
                 options.JsonFile, JsonSerializer.Serialize(measurements.Samples, JsonSerializerOptions.Web));
         }
 
-        if (options.WritesPages)
+        if (options.WritesPages && measurements.FindColdRows() is { Count: > 0 } coldRows)
         {
-            PublishWarmRows(options, measurements);
+            throw new BenchException(
+                $"Cold rows are not written. Repeat --rows {string.Join(',', coldRows)} with a longer --warm-up.",
+                BenchException.Failed);
+        }
+
+        // A row is written at once, so that the failure of a later one does not waste it.
+        void ReportRow(string row, TimeSpan duration)
+        {
+            table.PrintRow(row, duration);
+            if (options.WritesPages && !measurements.FindColdRows().Contains(row))
+            {
+                PublishRow(options, measurements, row);
+            }
         }
     }
 
@@ -49,24 +59,12 @@ internal static class CompareCommand
         return Path.Combine(folder!, "milena");
     }
 
-    private static void PublishWarmRows(CompareOptions options, Measurements measurements)
+    private static void PublishRow(CompareOptions options, Measurements measurements, string row)
     {
-        var coldRows = measurements.FindColdRows();
-        var warmRows = options.ListRows().Except(coldRows).ToList();
-        if (warmRows.Count > 0)
-        {
-            var machine = new BenchMachine(
-                Environment.ProcessorCount, ReadProcessorName(), KafkaCluster.FindVersion(options.KafkaLibraries)!);
-            var figures = new PublishedFigures(options with { RowNames = warmRows }, machine, measurements.FindMedian);
-            Console.WriteLine($"Updated {string.Join(" and ", figures.WritePages(Checkout.Root))}.");
-        }
-
-        if (coldRows.Count > 0)
-        {
-            throw new BenchException(
-                $"Cold rows are not written. Repeat --rows {string.Join(',', coldRows)} with a longer --warm-up.",
-                BenchException.Failed);
-        }
+        var machine = new BenchMachine(
+            Environment.ProcessorCount, ReadProcessorName(), KafkaCluster.FindVersion(options.KafkaLibraries)!);
+        var figures = new PublishedFigures(options with { RowNames = [row] }, machine, measurements.FindMedian);
+        Console.WriteLine($"{row,-15} is written to {string.Join(" and ", figures.WritePages(Checkout.Root))}");
     }
 
     private static void CheckPrerequisites(CompareOptions options)

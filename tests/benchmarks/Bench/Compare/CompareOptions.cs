@@ -105,7 +105,7 @@ public sealed record CompareOptions
 
     /// <summary>The chosen systems that the row can measure, in the order of their turns.</summary>
     internal IEnumerable<string> FindSystems(Row row) =>
-        SystemNames.All.Intersect(Systems).Where(system => row.Supports(system, Nodes));
+        SystemNames.All.Intersect(Systems).Where(system => CanRun(system) && row.Supports(system, Nodes));
 
     internal int ScaleCount(long count) => (int)Math.Ceiling(count * Scale);
 
@@ -145,6 +145,9 @@ public sealed record CompareOptions
         _ => throw CreateUsageError($"Unknown option '{name}'."),
     };
 
+    // The floor has no replicas.
+    private bool CanRun(string system) => Nodes == 1 || system != SystemNames.Floor;
+
     // A part leaves out the rows that cannot run. A row that is named must run.
     private bool IsSelected(string part, Row row)
     {
@@ -165,7 +168,7 @@ public sealed record CompareOptions
                 $"The row {impossible.Name} cannot measure {string.Join(", ", Systems)} with --nodes {Nodes}.");
         }
 
-        var lacksSystem = new CompareOptions().Systems.Except(Systems).Any();
+        var lacksSystem = new CompareOptions().Systems.Except(Systems).Any(CanRun);
         if (WritesPages && (IsTrial || lacksSystem))
         {
             throw CreateUsageError(

@@ -35,7 +35,8 @@ internal sealed class Comparison(
     {
         var start = Stopwatch.GetTimestamp();
         measure();
-        reportRow(row.Name, Stopwatch.GetElapsedTime(start));
+        var duration = Stopwatch.GetElapsedTime(start);
+        RunStep($"The report of {row.Name}", () => reportRow(row.Name, duration));
     }
 
     private void MeasureOnSharedClusters(List<ClusterRow> rows, string[] settings)

@@ -42,7 +42,9 @@ internal sealed class RowRun(string system, MeasuredCluster cluster, CompareOpti
     public Dictionary<string, double> MeasureLoad(string rateUnit, Func<RawLoadResult> runLoad)
     {
         var cpuBefore = cluster.CpuSeconds;
+        var loadCpuBefore = Environment.CpuUsage.TotalTime;
         var result = runLoad();
+        var loadCpu = Environment.CpuUsage.TotalTime - loadCpuBefore;
         var cpu = TimeSpan.FromSeconds(cluster.CpuSeconds - cpuBefore);
         var amount = rateUnit == Units.Throughput ? (double)result.Bytes / Megabyte : result.Requests;
         return new()
@@ -50,6 +52,7 @@ internal sealed class RowRun(string system, MeasuredCluster cluster, CompareOpti
             [rateUnit] = amount / result.Elapsed.TotalSeconds,
             [Units.P99] = result.Latency.P99,
             [Units.CpuPerRequest] = cpu.TotalMicroseconds / result.Requests,
+            [Units.LoadCpuPerRequest] = loadCpu.TotalMicroseconds / result.Requests,
         };
     }
 }

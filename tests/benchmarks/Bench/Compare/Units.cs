@@ -13,6 +13,7 @@ internal static class Units
     public const string P99 = "p99 ms";
     public const string UndisturbedP99 = "p99 ms before";
     public const string CpuPerRequest = "CPU us/request";
+    public const string LoadCpuPerRequest = "load us/request";
     public const string Cpu = "CPU s";
     public const string IdleCpu = "idle CPU s";
     public const string Memory = "MiB";

@@ -4,7 +4,7 @@ using Confluent.Kafka;
 namespace Milena.Bench.Compare;
 
 /// <summary>
-/// The time until every partition has acknowledged a record: after their creation, and after all nodes were killed.
+/// The time until every partition has acknowledged a record: after their creation, and after the node was killed.
 /// </summary>
 /// <remarks>
 /// This benchmark uses new clusters, because data left by other benchmarks would add to memory and recovery time.
@@ -18,8 +18,6 @@ internal sealed class ManyPartitionsRow(string name) : NewClusterRow(name)
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(1);
-
-    public override bool Supports(string system, int nodes) => system != SystemNames.Floor;
 
     public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options)
     {
@@ -59,7 +57,14 @@ internal sealed class ManyPartitionsRow(string name) : NewClusterRow(name)
     {
         var partitions = topics.SelectMany(
             topic => Enumerable.Range(0, PartitionsPerTopic).Select(index => new TopicPartition(topic, index)));
-        return FirstRecords.WriteToAll(
-            cluster, [.. partitions], new ProducerConfig { LingerMs = 50, ReconnectBackoffMaxMs = 200 }, start);
+        var settings = new ProducerConfig
+        {
+            LingerMs = 50,
+            ReconnectBackoffMaxMs = 200,
+
+            // On a slow machine, Kafka reports the last topics as unknown for longer than the default of 30 s.
+            TopicMetadataPropagationMaxMs = (int)TimeSpan.FromMinutes(10).TotalMilliseconds,
+        };
+        return FirstRecords.WriteToAll(cluster, [.. partitions], settings, start);
     }
 }
