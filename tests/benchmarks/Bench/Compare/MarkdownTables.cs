@@ -11,22 +11,7 @@ internal sealed class MarkdownTables(string path)
     /// <exception cref="BenchException">
     /// The section does not have exactly one such row, or the row has too few cells.
     /// </exception>
-    public void SetCells(string section, string label, int firstColumn, params string[] values) =>
-        ChangeCells(section, label, firstColumn, values, (_, value) => value);
-
-    /// <summary>Replaces one of the two figures in cells such as <c>1,310; 2,390</c>, from column 1 on.</summary>
-    public void SetHalfCells(string section, string label, bool isFirstHalf, params string[] values) =>
-        ChangeCells(section, label, firstColumn: 1, values, (cell, value) =>
-        {
-            var halves = cell.Split(';', StringSplitOptions.TrimEntries);
-            return isFirstHalf ? $"{value}; {halves[^1]}" : $"{halves[0]}; {value}";
-        });
-
-    public void SavePage() => File.WriteAllText(path, string.Join('\n', _lines));
-
-    /// <param name="createCell">Takes the present cell and its value.</param>
-    private void ChangeCells(
-        string section, string label, int firstColumn, string[] values, Func<string, string, string> createCell)
+    public void SetCells(string section, string label, int firstColumn, params string[] values)
     {
         var matches = FindLines(section)
             .Where(index => _lines[index].StartsWith($"| {label}", StringComparison.Ordinal))
@@ -46,12 +31,13 @@ internal sealed class MarkdownTables(string path)
 
         for (var index = 0; index < values.Length; index++)
         {
-            var part = 1 + firstColumn + index;
-            parts[part] = $" {createCell(parts[part], values[index])} ";
+            parts[1 + firstColumn + index] = $" {values[index]} ";
         }
 
         _lines[row] = string.Join('|', parts);
     }
+
+    public void SavePage() => File.WriteAllText(path, string.Join('\n', _lines));
 
     private IEnumerable<int> FindLines(string section) => Enumerable.Range(0, _lines.Length)
         .SkipWhile(index => _lines[index].TrimEnd() != $"## {section}")

@@ -65,9 +65,6 @@ public sealed class PublishedFigures(
         return [Readme, Manual];
     }
 
-    private static string[] JoinCells(string[] first, string[] second) =>
-        [.. first.Zip(second, (left, right) => $"{left}; {right}")];
-
     private void FillReadme(MarkdownTables page, string row)
     {
         switch (row)
@@ -78,16 +75,20 @@ public sealed class PublishedFigures(
             case "durable":
                 page.SetCells(ReadmeSection, "the same with 1 KB", 1, FormatPair(row, Units.RequestRate));
                 break;
-            case "fetch-32k" or "fetch-1m":
-                var fetches = FormatPair(row, Units.Throughput);
-                page.SetHalfCells(ReadmeSection, "fetches", isFirstHalf: row == "fetch-32k", fetches);
+            case "fetch-32k":
+                page.SetCells(ReadmeSection, "fetches of 32 KiB", 1, FormatPair(row, Units.Throughput));
+                break;
+            case "fetch-1m":
+                page.SetCells(ReadmeSection, "fetches of 1 MiB", 1, FormatPair(row, Units.Throughput));
                 break;
             case "compaction":
                 page.SetCells(ReadmeSection, "compaction", 1, FormatPair(row, Units.Throughput));
                 break;
-            case "streams-count" or "streams-filter":
-                var speed = $"{FormatRatio(row, Units.RecordRate)}×";
-                page.SetHalfCells(ReadmeSection, "Streams", isFirstHalf: row == "streams-count", speed);
+            case "streams-count":
+                page.SetCells(ReadmeSection, "Streams counting", 1, $"{FormatRatio(row, Units.RecordRate)}×");
+                break;
+            case "streams-filter":
+                page.SetCells(ReadmeSection, "Streams filtering", 1, $"{FormatRatio(row, Units.RecordRate)}×");
                 break;
             case "partitions":
                 page.SetCells(ReadmeSection, "restart", 1, FormatPair(row, Units.Start, " s"));
@@ -175,9 +176,9 @@ public sealed class PublishedFigures(
 
     private void FillCompaction(MarkdownTables page, string row)
     {
-        var latencies = JoinCells(FormatPair(row, Units.P99, " ms"), FormatPair(row, Units.UndisturbedP99, " ms"));
         page.SetCells("Compaction", "MB/s", 1, FormatPair(row, Units.Throughput));
-        page.SetCells("Compaction", "p99", 1, latencies);
+        page.SetCells("Compaction", "p99", 1, FormatPair(row, Units.P99, " ms"));
+        page.SetCells("Compaction", "the same without", 1, FormatPair(row, Units.UndisturbedP99, " ms"));
     }
 
     private void FillPartitions(MarkdownTables page, string label, string row, string system)

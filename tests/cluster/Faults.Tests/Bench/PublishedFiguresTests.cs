@@ -44,8 +44,8 @@ public sealed class PublishedFiguresTests : IDisposable
         Assert.Equal(table, FindChangedLines(Readme));
         Assert.Equal(
             [
-                "888 | 111 |", "888 | 111 |", "888; 888 | 111; 111 |", "888 | 111 |", "8.0×; 8.0× | 1× |",
-                "888 s | 111 s |", "888 MiB | 111 MiB |",
+                "888 | 111 |", "888 | 111 |", "888 | 111 |", "888 | 111 |", "888 | 111 |", "8.0× | 1× |",
+                "8.0× | 1× |", "888 s | 111 s |", "888 MiB | 111 MiB |",
             ],
             table.Skip(1).Select(line => line.Split(" | ", 2)[1]));
     }
@@ -74,7 +74,8 @@ public sealed class PublishedFiguresTests : IDisposable
 
         WritePages(part, (_, _, _) => 777);
 
-        Assert.Contains("| fetches of 32 KiB; of 1 MiB, MB/s | 888; 777 | 111; 777 |", FindChangedLines(Readme));
+        Assert.Contains("| fetches of 32 KiB, MB/s | 888 | 111 |", FindChangedLines(Readme));
+        Assert.Contains("| fetches of 1 MiB, MB/s | 777 | 777 |", FindChangedLines(Readme));
         Assert.Equal(
             ["the same over TLS", "fetch 1 MiB, MB/s", "the same, CPU µs for each", "fetch 1 MiB over TLS, MB/s"],
             FindChangedLines(Manual).Where(line => line.Contains("777"))
