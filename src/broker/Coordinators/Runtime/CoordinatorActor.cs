@@ -18,7 +18,7 @@ namespace Milena.Coordinators.Runtime;
 /// machine, fails all waiting requests and replays the log into a new one. It does the same if a step throws, because
 /// the step may have left the state half changed.
 /// </remarks>
-public sealed class CoordinatorActor : ReceiveActor, IWithTimers
+public sealed class CoordinatorActor : UntypedActor, IWithTimers
 {
     /// <summary>One request; completed exactly once through its <see cref="CoordinatorReply"/>.</summary>
     public sealed record Serve(CoordinatorRequest Request) : INoSerializationVerificationNeeded, IAwaited
@@ -42,8 +42,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// The actor sends this message to itself when it opens a shared batch, and appends the batch on receipt. Requests
-    /// that were already in the mailbox are handled in between, and so can join the batch.
+    /// The actor sends this message to itself when it opens a shared batch while its mailbox holds more messages, and
+    /// appends the batch on receipt. Those messages are handled in between, and so can join the batch.
     /// </summary>
     private sealed record GatheringEnded : INoSerializationVerificationNeeded
     {
@@ -143,15 +143,6 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         _directory = directory;
         _timers = new CoordinatorTimers(kind.Time, Self);
         _pending = new PendingSteps(StartCall, PublishEvent);
-        Receive<Serve>(serve => OnServe(serve.Request));
-        Receive<GatheringEnded>(_ => AppendOpenBatch());
-        Receive<Appended>(OnAppended);
-        Receive<CoordinatorTimers.Due>(OnTimerDue);
-        Receive<Apply>(OnApply);
-        Receive<CallEnded>(OnCallEnded);
-        Receive<Load>(_ => StartLoading());
-        Receive<Loaded>(OnLoaded);
-        Receive<LoadFailed>(OnLoadFailed);
     }
 
     private DateTimeOffset WallTime => _kind.Time.GetUtcNow();
@@ -175,6 +166,24 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         _directory.Remove(_replica.TopicPartition, Self);
         UnloadStateMachine(State.Closed, ErrorCode.NotCoordinator);
+    }
+
+    /// <remarks>Uses a switch, because <c>Receive</c> handlers cost each message several delegate calls.</remarks>
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Serve serve: OnServe(serve.Request); break;
+            case GatheringEnded: AppendOpenBatch(); break;
+            case Appended appended: OnAppended(appended); break;
+            case CoordinatorTimers.Due due: OnTimerDue(due); break;
+            case Apply apply: OnApply(apply); break;
+            case CallEnded ended: OnCallEnded(ended); break;
+            case Load: StartLoading(); break;
+            case Loaded loaded: OnLoaded(loaded); break;
+            case LoadFailed failed: OnLoadFailed(failed); break;
+            default: Unhandled(message); break;
+        }
     }
 
     /// <remarks>
@@ -292,7 +301,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
     private void ScheduleLoad(TimeSpan delay) => Timers.StartSingleTimer(nameof(Load), new Load(), delay);
 
-    private void OnServe(CoordinatorRequest request)
+    private void OnServe(in CoordinatorRequest request)
     {
         var reply = (CoordinatorReply)request.ReplyTo;
         if (_state != State.Active)
@@ -312,7 +321,11 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
         _pending.RegisterReply(reply);
         var mayShareBatch = CoordinatesTransactions || request.Request is OffsetCommitRequest;
-        RunStep(_clock.Now, (coordinator, now, effects) => coordinator.Handle(request, now, effects), mayShareBatch);
+        // RunStep is avoided because its delegate would copy each request to the heap.
+        var monotonicTime = _clock.Now;
+        var now = BeginStep(monotonicTime);
+        _coordinator!.Handle(request, now, _effects);
+        ApplyEffects(monotonicTime, now, mayShareBatch);
     }
 
     /// <summary>
@@ -351,13 +364,18 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <param name="mayShareBatch">
-    /// True if the step's records are small, and may share a batch with those of other steps.
-    /// </param>
     private void RunStep(
         DateTimeOffset monotonicTime,
         Action<ICoordinator, DateTimeOffset, CoordinatorEffects> step,
         bool mayShareBatch = false)
+    {
+        var now = BeginStep(monotonicTime);
+        step(_coordinator!, now, _effects);
+        ApplyEffects(monotonicTime, now, mayShareBatch);
+    }
+
+    /// <returns>The step's wall-clock time.</returns>
+    private DateTimeOffset BeginStep(DateTimeOffset monotonicTime)
     {
         if (Invariant.Enabled)
         {
@@ -365,9 +383,15 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
 
         _effects.Clear();
-        var now = WallTime;
         _coordinator!.SetMonotonicTime(monotonicTime);
-        step(_coordinator, now, _effects);
+        return WallTime;
+    }
+
+    /// <param name="mayShareBatch">
+    /// True if the step's records are small, and may share a batch with those of other steps.
+    /// </param>
+    private void ApplyEffects(DateTimeOffset monotonicTime, DateTimeOffset now, bool mayShareBatch)
+    {
         _timers.Apply(_effects.Timers, monotonicTime);
         if (mayShareBatch && _effects is { Appends: true, Producer: null })
         {
@@ -379,7 +403,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
         else if (_pending.IsEmpty)
         {
-            _pending.Finish(_effects.Replies, _effects.Calls, _effects.Events);
+            _pending.Finish(_effects);
         }
         else
         {
@@ -411,13 +435,16 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
 
         var step = _pending.Add(_effects);
-        if (_openBatch is null)
+        _openBatch ??= new GatheredSteps(step, _kind.Codec, _replica.Log.Settings);
+        _openBatch.Add(step, records, now.ToUnixTimeMilliseconds());
+        if (!((ActorCell)Context).HasMessages)
         {
-            _openBatch = new GatheredSteps(step, _kind.Codec, _replica.Log.Settings);
+            AppendOpenBatch();
+        }
+        else if (step == _openBatch.FirstStep)
+        {
             Self.Tell(GatheringEnded.Instance, ActorRefs.NoSender);
         }
-
-        _openBatch.Add(step, records, now.ToUnixTimeMilliseconds());
     }
 
     private void AppendOpenBatch()
@@ -560,7 +587,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
                 _coordinator = null;
                 _effects.Clear();
                 coordinator.Unload(WallTime, _effects);
-                _pending.Respond(_effects.Replies);
+                _pending.Respond([.. _effects.Replies]);
             }
         }
         finally

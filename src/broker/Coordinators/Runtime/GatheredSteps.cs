@@ -38,6 +38,14 @@ internal sealed class GatheredSteps(long firstStep, CompressionCodec codec, LogS
 
     public void Dispose() => _builder.Dispose();
 
-    private static int EstimateBytes(List<(byte[] Key, byte[]? Value)> records) =>
-        records.Sum(record => RecordOverheadBytes + record.Key.Length + (record.Value?.Length ?? 0));
+    private static int EstimateBytes(List<(byte[] Key, byte[]? Value)> records)
+    {
+        var bytes = 0;
+        foreach (var (key, value) in records)
+        {
+            bytes += RecordOverheadBytes + key.Length + (value?.Length ?? 0);
+        }
+
+        return bytes;
+    }
 }

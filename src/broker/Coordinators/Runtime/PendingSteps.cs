@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Milena.Model;
 using Milena.Protocol;
 
@@ -83,22 +84,10 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
     }
 
     /// <summary>Sends a step's responses, starts its calls and publishes its events.</summary>
-    public void Finish(
-        IReadOnlyList<(object ReplyTo, IResponseMessage Response)> replies,
-        IReadOnlyList<object> calls,
-        IReadOnlyList<object> events)
-    {
-        Respond(replies);
-        foreach (var call in calls)
-        {
-            start(call);
-        }
-
-        foreach (var @event in events)
-        {
-            publish(@event);
-        }
-    }
+    public void Finish(CoordinatorEffects effects) => Finish(
+        CollectionsMarshal.AsSpan(effects.Replies),
+        CollectionsMarshal.AsSpan(effects.Calls),
+        CollectionsMarshal.AsSpan(effects.Events));
 
     public void FailAll(ErrorCode error)
     {
@@ -111,13 +100,30 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
         _pendingReplies.Clear();
     }
 
-    public void Respond(IReadOnlyList<(object ReplyTo, IResponseMessage Response)> replies)
+    public void Respond(ReadOnlySpan<(object ReplyTo, IResponseMessage Response)> replies)
     {
         foreach (var (replyTo, response) in replies)
         {
             var reply = (CoordinatorReply)replyTo;
             reply.Complete(response);
             _pendingReplies.Remove(reply);
+        }
+    }
+
+    private void Finish(
+        ReadOnlySpan<(object ReplyTo, IResponseMessage Response)> replies,
+        ReadOnlySpan<object> calls,
+        ReadOnlySpan<object> events)
+    {
+        Respond(replies);
+        foreach (var call in calls)
+        {
+            start(call);
+        }
+
+        foreach (var @event in events)
+        {
+            publish(@event);
         }
     }
 }
