@@ -1,4 +1,5 @@
 using Milena.Coordinators.Runtime;
+using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
@@ -24,34 +25,20 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
     protected override async ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, OffsetCommitRequest request)
     {
-        var response = new OffsetCommitResponse();
-        var resolvedTopics = new List<OffsetCommitRequest.OffsetCommitRequestTopic>();
-        foreach (var topic in request.Topics)
+        var rejectedTopics = new List<OffsetCommitResponse.OffsetCommitResponseTopic>();
+        var forwarded = ResolveTopics(context, request, rejectedTopics);
+        if (forwarded.Topics.Count == 0)
         {
-            ResolveTopic(context, topic, resolvedTopics, response);
+            return new OffsetCommitResponse { Topics = rejectedTopics };
         }
 
-        if (resolvedTopics.Count == 0)
-        {
-            return response;
-        }
-
-        var forwarded = new OffsetCommitRequest
-        {
-            GroupId = request.GroupId,
-            GenerationIdOrMemberEpoch = request.GenerationIdOrMemberEpoch,
-            MemberId = request.MemberId,
-            GroupInstanceId = request.GroupInstanceId,
-            RetentionTimeMs = request.RetentionTimeMs,
-            Topics = resolvedTopics,
-        };
         // Send the commit before the first await, so that commits reach the coordinator in request order.
         var commit = routing.RequestAsync(context, request.GroupId, forwarded);
         var areTopicIdsCurrent = true;
         var isFromOutsideGroup = request.GenerationIdOrMemberEpoch < 0;
         if (context.ApiVersion < TopicIdVersion && isFromOutsideGroup)
         {
-            areTopicIdsCurrent = await AreTopicIdsCurrentAsync(resolvedTopics);
+            areTopicIdsCurrent = await broker.TryCatchUpAsync() && AreTopicIdsCurrent(forwarded);
         }
 
         var result = await commit;
@@ -60,15 +47,8 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
             result = CoordinatorResult.Failed(ErrorCode.CoordinatorNotAvailable);
         }
 
-        if (result.Response is OffsetCommitResponse committed)
-        {
-            response.Topics.AddRange(committed.Topics);
-        }
-        else
-        {
-            response.Topics.AddRange(resolvedTopics.Select(topic => CreateTopicError(topic, result.Error)));
-        }
-
+        var response = result.Response as OffsetCommitResponse ?? CreateError(forwarded, result.Error);
+        response.Topics.InsertRange(0, rejectedTopics);
         if (response.Topics.Count > 1)
         {
             response.Topics = MergeByTopic(response.Topics);
@@ -80,65 +60,115 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
     protected override Resource ResourceOf(OffsetCommitRequest request) => Resource.Group(request.GroupId);
 
     protected override IResponseMessage Reject(OffsetCommitRequest request, short version, ErrorCode error) =>
-        new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) };
+        CreateError(request, error);
 
-    private async Task<bool> AreTopicIdsCurrentAsync(List<OffsetCommitRequest.OffsetCommitRequestTopic> topics)
+    private bool AreTopicIdsCurrent(OffsetCommitRequest request)
     {
-        if (!await broker.TryCatchUpAsync())
+        foreach (var topic in request.Topics)
         {
-            return false;
+            if (broker.Image.FindTopic(topic.Name) is { } latest && latest.Id != topic.TopicId)
+            {
+                return false;
+            }
         }
 
-        return !topics.Exists(topic => broker.Image.FindTopic(topic.Name) is { } latest && latest.Id != topic.TopicId);
+        return true;
+    }
+
+    /// <returns>The request for the coordinator: the client's own, unless a topic must be left out.</returns>
+    private OffsetCommitRequest ResolveTopics(
+        RequestContext context,
+        OffsetCommitRequest request,
+        List<OffsetCommitResponse.OffsetCommitResponseTopic> rejectedTopics)
+    {
+        var resolvedTopics = new List<OffsetCommitRequest.OffsetCommitRequestTopic>(request.Topics.Count);
+        foreach (var topic in request.Topics)
+        {
+            if (TryResolveTopic(context, topic, rejectedTopics))
+            {
+                resolvedTopics.Add(topic);
+            }
+        }
+
+        if (resolvedTopics.Count == request.Topics.Count)
+        {
+            return request;
+        }
+
+        return new OffsetCommitRequest
+        {
+            GroupId = request.GroupId,
+            GenerationIdOrMemberEpoch = request.GenerationIdOrMemberEpoch,
+            MemberId = request.MemberId,
+            GroupInstanceId = request.GroupInstanceId,
+            RetentionTimeMs = request.RetentionTimeMs,
+            Topics = resolvedTopics,
+        };
     }
 
     /// <summary>
-    /// Fills in the topic's name and id, and adds it to <paramref name="resolvedTopics"/>. Unknown or unauthorized
-    /// topics and partitions are added to <paramref name="response"/> as errors instead.
+    /// Fills in the topic's name and id. Unknown or unauthorized topics and partitions are added to
+    /// <paramref name="rejectedTopics"/> as errors instead.
     /// </summary>
-    private void ResolveTopic(
+    /// <returns>False if the topic has no partition to commit.</returns>
+    private bool TryResolveTopic(
         RequestContext context,
         OffsetCommitRequest.OffsetCommitRequestTopic topic,
-        List<OffsetCommitRequest.OffsetCommitRequestTopic> resolvedTopics,
-        OffsetCommitResponse response)
+        List<OffsetCommitResponse.OffsetCommitResponseTopic> rejectedTopics)
     {
         var byId = context.ApiVersion >= TopicIdVersion;
         var topicImage = byId ? broker.Image.FindTopic(topic.TopicId) : broker.Image.FindTopic(topic.Name);
         var isNameKnown = topicImage is not null || !byId;
         if (isNameKnown && !context.Allows(Operation.Read, Resource.Topic(topicImage?.Name ?? topic.Name)))
         {
-            response.Topics.Add(CreateTopicError(topic, ErrorCode.TopicAuthorizationFailed));
-            return;
+            rejectedTopics.Add(CreateTopicError(topic, ErrorCode.TopicAuthorizationFailed));
+            return false;
         }
 
         if (topicImage is null)
         {
             var error = byId ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition;
-            response.Topics.Add(CreateTopicError(topic, error));
-            return;
+            rejectedTopics.Add(CreateTopicError(topic, error));
+            return false;
         }
 
-        var unknownPartitions = topic.Partitions.FindAll(
-            partition => topicImage.Find(partition.PartitionIndex) is null);
-        topic.Partitions.RemoveAll(unknownPartitions.Contains);
         topic.Name = topicImage.Name;
         topic.TopicId = topicImage.Id;
-        if (unknownPartitions.Count > 0)
+        if (HasUnknownPartition(topic, topicImage))
         {
-            var unknownPart = new OffsetCommitRequest.OffsetCommitRequestTopic
-            {
-                Name = topic.Name,
-                TopicId = topic.TopicId,
-                Partitions = unknownPartitions,
-            };
-            response.Topics.Add(CreateTopicError(unknownPart, ErrorCode.UnknownTopicOrPartition));
+            var unknownPart = TakeUnknownPartitions(topic, topicImage);
+            rejectedTopics.Add(CreateTopicError(unknownPart, ErrorCode.UnknownTopicOrPartition));
         }
 
-        if (topic.Partitions.Count > 0)
-        {
-            resolvedTopics.Add(topic);
-        }
+        return topic.Partitions.Count > 0;
     }
+
+    private static bool HasUnknownPartition(OffsetCommitRequest.OffsetCommitRequestTopic topic, TopicImage topicImage)
+    {
+        foreach (var partition in topic.Partitions)
+        {
+            if (topicImage.Find(partition.PartitionIndex) is null)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static OffsetCommitRequest.OffsetCommitRequestTopic TakeUnknownPartitions(
+        OffsetCommitRequest.OffsetCommitRequestTopic topic, TopicImage topicImage)
+    {
+        var unknownPartitions = topic.Partitions.FindAll(IsUnknown);
+        topic.Partitions.RemoveAll(IsUnknown);
+        return new() { Name = topic.Name, TopicId = topic.TopicId, Partitions = unknownPartitions };
+
+        bool IsUnknown(OffsetCommitRequest.OffsetCommitRequestPartition partition) =>
+            topicImage.Find(partition.PartitionIndex) is null;
+    }
+
+    private static OffsetCommitResponse CreateError(OffsetCommitRequest request, ErrorCode error) =>
+        new() { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) };
 
     private static OffsetCommitResponse.OffsetCommitResponseTopic CreateTopicError(
         OffsetCommitRequest.OffsetCommitRequestTopic topic, ErrorCode error) => new()
