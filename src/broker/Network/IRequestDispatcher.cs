@@ -131,6 +131,12 @@ public sealed class RequestContext
     /// <summary>When the handler had the response.</summary>
     public long RespondedAt { get; set; }
 
+    /// <summary>
+    /// No earlier response is pending, so the connection awaits this one at once, and sets <see cref="RespondedAt"/>
+    /// if the handler has to wait.
+    /// </summary>
+    public bool IsAwaitedAtOnce { get; internal set; }
+
     /// <summary>When the connection took the response to send it; 0 if it did so at once.</summary>
     public long SendingAt { get; internal set; }
 

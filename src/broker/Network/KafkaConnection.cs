@@ -327,7 +327,8 @@ internal sealed class KafkaConnection : IDisposable
         context.ReceivedAt = _receivedAt;
 
         // Count the request before it starts, or the connection could be closed as idle meanwhile.
-        Interlocked.Increment(ref _inFlight);
+        var pendingCount = Interlocked.Increment(ref _inFlight);
+        context.IsAwaitedAtOnce = pendingCount == 1;
         if (request is null)
         {
             return new ValueTask<IResponseMessage?>(_dispatcher.UnsupportedApiVersions());

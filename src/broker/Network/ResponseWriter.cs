@@ -60,6 +60,7 @@ internal sealed class ResponseWriter(
                 }
                 finally
                 {
+                    RecordResponseTime(pending.Context);
                     order.OnResponse();
                 }
 
@@ -102,6 +103,16 @@ internal sealed class ResponseWriter(
                 finished(pending);
             }
         }
+    }
+
+    private void RecordResponseTime(RequestContext request)
+    {
+        if (request.RespondedAt != 0)
+        {
+            return;
+        }
+
+        request.RespondedAt = request.SendingAt != 0 ? request.SendingAt : client.Time.GetTimestamp();
     }
 
     private bool ShouldFlush(in PendingResponse current, ChannelReader<PendingResponse> responses) =>

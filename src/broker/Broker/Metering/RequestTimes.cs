@@ -75,13 +75,14 @@ public sealed class RequestTimes(TimeProvider time)
     internal static ValueTask<IResponseMessage?> Measure(RequestContext context, ValueTask<IResponseMessage?> response)
     {
         context.WaitingAt = context.Connection.Time.GetTimestamp();
-        if (!response.IsCompletedSuccessfully)
+        if (response.IsCompletedSuccessfully)
         {
-            return MeasureAsync(context, response);
+            OnResponse(context, context.WaitingAt);
+            return response;
         }
 
-        OnResponse(context, context.WaitingAt);
-        return response;
+        // A second await costs a turn of the event loop, and its state stays on the heap while a fetch waits.
+        return context.IsAwaitedAtOnce ? response : MeasureAsync(context, response);
     }
 
     /// <summary>Starts measuring a request. Call it just before the handler.</summary>
