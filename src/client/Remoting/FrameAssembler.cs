@@ -14,7 +14,9 @@ namespace Milena.Remoting;
 /// </param>
 internal sealed class FrameAssembler(Action<byte[], int> completed)
 {
-    private const int MaxInitialBufferBytes = 1024 * 1024;
+    /// <summary>A full fetch of one partition is 1 MiB plus headers. Growing would copy all of it once more.</summary>
+    private const int MaxInitialBufferBytes = 2 * 1024 * 1024;
+
     private const long GrowthFactor = 4;
 
     private readonly byte[] _lengthPrefix = new byte[sizeof(int)];
