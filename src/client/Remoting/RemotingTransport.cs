@@ -222,12 +222,11 @@ public sealed class RemotingTransport : ITransport
     {
         try
         {
-            return ActorSystem.Create(
-                ClientSystemName, CreateConfig($"akka.remote.dot-netty.tcp.hostname = \"{local}\""));
+            return ActorSystem.Create(ClientSystemName, CreateConfig(ClientTcpTransport.CreateSettings(local)));
         }
         catch (Exception e)
             when (e is SocketException or Akka.Remote.Transport.InvalidAssociationException or ConfigurationException
-                || e.InnerException is SocketException)
+                || e.GetBaseException() is SocketException)
         {
             throw new IOException(
                 $"This machine accepts no connections on {local}, which nodes need to respond: {e.Message}", e);
@@ -252,12 +251,7 @@ public sealed class RemotingTransport : ITransport
             retry-gate-closed-for = 100ms
             # As on nodes: each side writes over the connection that it opened itself.
             use-passive-connections = off
-            dot-netty.tcp {
-              port = 0
-              connection-timeout = 5s
-              send-buffer-size = 1m
-              receive-buffer-size = 1m
-            }
+            dot-netty.tcp.connection-timeout = 5s
           }
         }
         """;

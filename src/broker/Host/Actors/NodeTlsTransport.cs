@@ -29,12 +29,8 @@ internal sealed class NodeTlsTransport(ActorSystem system, Config config) : TlsT
 {
     public const string ClassName = "Milena.Host.NodeTlsTransport, Milena.Host";
 
-    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(20);
-
     private readonly NodeTlsSetup _node = system.Settings.Setup.Get<NodeTlsSetup>().Value;
     private readonly TimeSpan _handshakeTimeout = system.Settings.Config.GetTimeSpan("akka.remote.handshake-timeout");
-    private readonly TaskCompletionSource<IAssociationEventListener> _akka =
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Address? _localAddress;
 
     protected override Address LocalAddress => _localAddress!;
@@ -46,11 +42,10 @@ internal sealed class NodeTlsTransport(ActorSystem system, Config config) : TlsT
         var publicPort = Config.GetInt("public-port");
         _localAddress = CreateAddress(
             FindSetting("public-hostname") ?? host, publicPort > 0 ? publicPort : sockets.EndPoint.Port);
-        StartLoop(() => AcceptConnectionsAsync(sockets));
-        return (_localAddress, _akka);
+        return (_localAddress, StartAccepting(sockets, ServeConnectionAsync));
     }
 
-    protected override Task<Stream> SecureOutgoingAsync(Stream plain, string host, CancellationToken cancellation) =>
+    protected override Task<Stream> PrepareOutgoingAsync(Stream plain, string host, CancellationToken cancellation) =>
         _node.Tls.ConnectToAkkaAsync(plain, host, cancellation);
 
     /// <summary>Takes the last IPv4 address, to which nodes of 0.4.0 and earlier connect.</summary>
@@ -70,28 +65,6 @@ internal sealed class NodeTlsTransport(ActorSystem system, Config config) : TlsT
 
     private Address CreateAddress(string host, int port) =>
         NodeAddress.Of(host, port).WithProtocol(Scheme).WithSystem(System.Name);
-
-    private async Task AcceptConnectionsAsync(ListeningSockets sockets)
-    {
-        using (sockets)
-        {
-            var akka = await _akka.Task.WaitAsync(Stopping);
-            while (true)
-            {
-                try
-                {
-                    await DescriptorReserve.RestoreAsync(DescriptorReserve.Minimum, Stopping);
-                    var socket = await sockets.AcceptAsync(Stopping);
-                    StartLoop(() => ServeConnectionAsync(socket, akka));
-                }
-                catch (SocketException)
-                {
-                    // The peer gave up before it was accepted, or file descriptors ran out. Both pass.
-                    await Task.Delay(PauseAfterFailure, Stopping);
-                }
-            }
-        }
-    }
 
     private async Task ServeConnectionAsync(Socket socket, IAssociationEventListener akka)
     {

@@ -31,7 +31,8 @@ internal sealed class ClientTlsTransport(ActorSystem system, Config config) : Tl
     public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen() =>
         Task.FromResult((LocalAddress, new TaskCompletionSource<IAssociationEventListener>()));
 
-    protected override async Task<Stream> SecureOutgoingAsync(Stream plain, string host, CancellationToken cancellation)
+    protected override async Task<Stream> PrepareOutgoingAsync(
+        Stream plain, string host, CancellationToken cancellation)
     {
         await GreetNodeAsync(plain, cancellation).ConfigureAwait(false);
         return await _security.SecureAsync(plain, host, cancellation).ConfigureAwait(false);

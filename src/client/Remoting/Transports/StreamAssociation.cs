@@ -4,7 +4,7 @@ using Google.Protobuf;
 
 namespace Milena.Remoting;
 
-/// <summary>One connection of a <see cref="TlsTransport"/>, as Akka sees it.</summary>
+/// <summary>One connection of a <see cref="StreamTransport"/>, as Akka sees it.</summary>
 /// <param name="isOutgoing">Whether this side has opened the connection, and so begins Akka's handshake.</param>
 internal sealed class StreamAssociation(Address local, Address remote, FrameStream frames, bool isOutgoing)
     : AssociationHandle(local, remote)

@@ -46,7 +46,7 @@ internal sealed class FrameStream
             throw new IOException($"A frame of {length} bytes is outside the limit of {_maxFrameBytes}.");
         }
 
-        var frame = new byte[length];
+        var frame = GC.AllocateUninitializedArray<byte>(length);
         await _stream.ReadExactlyAsync(frame, cancellation).ConfigureAwait(false);
         return frame;
     }
