@@ -14,9 +14,13 @@ internal static class EncryptionGuard
 {
     /// <param name="request">As the client sent it.</param>
     /// <param name="version">The version that the registration finds or adds.</param>
+    /// <param name="isNew">
+    /// Only a new version is compared field by field, so that the producers of an older one can still restart after
+    /// one more field has got a tag.
+    /// </param>
     /// <exception cref="Http.RejectedException">The version encrypts less than the newest one.</exception>
     public static SchemaVersion RequireEncryptionKept(
-        SchemaReader reader, RegistryState state, SchemaRequest request, SchemaVersion version)
+        SchemaReader reader, RegistryState state, SchemaRequest request, SchemaVersion version, bool isNew = false)
     {
         var isFromAdministrator = request.RuleSet is not null || request.Id >= 0;
         if (isFromAdministrator)
@@ -24,7 +28,7 @@ internal static class EncryptionGuard
             return version;
         }
 
-        if (FindLostEncryption(reader, state, version) is { } problem)
+        if (FindLostEncryption(reader, state, version, comparesFields: isNew) is { } problem)
         {
             throw RegistryErrors.InvalidRules(
                 $"{problem}, so its records would be written in clear. Write with the newest version "
@@ -35,7 +39,8 @@ internal static class EncryptionGuard
     }
 
     /// <returns>A clause that says what a version encrypts less than its subject's newest; null if nothing.</returns>
-    public static string? FindLostEncryption(SchemaReader reader, RegistryState state, SchemaVersion version)
+    public static string? FindLostEncryption(
+        SchemaReader reader, RegistryState state, SchemaVersion version, bool comparesFields = true)
     {
         var latest = state.LiveVersionsOf(version.Subject).LastOrDefault();
         if (latest?.RuleSet is null || latest.Version == version.Version)
@@ -49,8 +54,15 @@ internal static class EncryptionGuard
             return null;
         }
 
-        var problem = latestRules.FindLostEncryption(
-            reader.Read(state, latest), SchemaRules.Of(version.Metadata, version.RuleSet), reader.Read(state, version));
+        var latestSchema = reader.Read(state, latest);
+        var schema = reader.Read(state, version);
+        var rules = SchemaRules.Of(version.Metadata, version.RuleSet);
+        var problem = latestRules.FindLostEncryption(latestSchema, rules, schema);
+        if (comparesFields && rules is not null)
+        {
+            problem ??= FindUntaggedField(latestSchema, latestRules, schema, rules);
+        }
+
         if (problem is null)
         {
             return null;
@@ -70,4 +82,28 @@ internal static class EncryptionGuard
                 + "Correct the tag, or remove the rule.");
         }
     }
+
+    /// <returns>A clause that names a field which only the latest version encrypts; null if there is none.</returns>
+    private static string? FindUntaggedField(
+        ParsedSchema latest, SchemaRules latestRules, ParsedSchema schema, SchemaRules rules)
+    {
+        var encryptsAllFields = rules.Encrypting.Any(rule => rule.Tags.Count == 0);
+        if (encryptsAllFields)
+        {
+            return null;
+        }
+
+        // Records of different namespaces may share a name. Then all of their fields of that name must be encrypted.
+        var encryptedNames = FieldTags.List(latest, latestRules)
+            .GroupBy(field => field.Name)
+            .Where(fields => fields.All(field => HasEncryptedTag(field, latestRules)))
+            .Select(fields => fields.Key)
+            .ToHashSet();
+        var untagged = FieldTags.List(schema, rules)
+            .Find(field => encryptedNames.Contains(field.Name) && !HasEncryptedTag(field, rules));
+        return untagged is null ? null : $"lacks the tag of the field '{untagged.Name}'";
+    }
+
+    private static bool HasEncryptedTag(FieldTags field, SchemaRules rules) =>
+        rules.Encrypting.Any(rule => rule.Tags.Any(field.Tags.Contains));
 }

@@ -112,7 +112,7 @@ internal sealed class Registration(
                 $"Subject {subject} gets no further version: the highest id or version number is taken.");
         }
 
-        EncryptionGuard.RequireEncryptionKept(reader, state, originalRequest, schema);
+        EncryptionGuard.RequireEncryptionKept(reader, state, originalRequest, schema, isNew: true);
         return new WriteDecision<SchemaVersion>(schema, CreateRegistrationRecords(state, schema));
     }
 

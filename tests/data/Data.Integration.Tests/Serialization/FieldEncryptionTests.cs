@@ -457,6 +457,44 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         await _server.RegisterAsync("users-value", RegistryInTest.Record("User", "Mail:string", "Age:int"));
     }
 
+    [Theory]
+    [InlineData("AVRO", """
+        {"type":"record","name":"User","fields":[{"name":"mail","type":"string","confluent:tags":["PII"]},
+        {"name":"friend","type":["null","User"]},
+        {"name":"OTHER","type":"string"},{"name":"phone","type":"string","confluent:tags":["TAG"]}]}
+        """)]
+    [InlineData("JSON", """
+        {"type":"object","properties":{"mail":{"type":"string","confluent:tags":["PII"]},"OTHER":{"type":"string"},
+        "home":{"type":"object","properties":{"phone":{"type":"string","confluent:tags":["TAG"]}}}}}
+        """)]
+    [InlineData("PROTOBUF", """
+        syntax = "proto3"; package shop; import "confluent/meta.proto";
+        message User {
+          message Home { string phone = 1 [(confluent.field_meta) = { tags: ["TAG"] }]; }
+          string mail = 1 [(confluent.field_meta) = { tags: ["PII"] }]; string OTHER = 2; Home home = 3; }
+        """)]
+    public async Task A_new_version_must_keep_the_tag_of_each_field(string format, string template)
+    {
+        await _server.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
+        var tagged = template.Replace("TAG", "PII", StringComparison.Ordinal);
+        var misspelled = template.Replace("TAG", "PIII", StringComparison.Ordinal);
+        await RegisterAsync("users", tagged, CreateRule(), format);
+
+        Assert.Matches("42210.*lacks the tag of the field .*phone", await RegisterWithoutRulesAsync(misspelled));
+
+        var otherChange = tagged.Replace("OTHER", "town", StringComparison.Ordinal);
+        Assert.Contains("\"id\"", await RegisterWithoutRulesAsync(otherChange), StringComparison.Ordinal);
+        // A version with rules of its own may give a field up.
+        await RegisterAsync("users", misspelled, CreateRule(), format);
+
+        async Task<string> RegisterWithoutRulesAsync(string schema)
+        {
+            var body = RegistryInTest.Body(schema);
+            body["schemaType"] = format;
+            return (await _server.PostAsync("/subjects/users-value/versions", body)).Text;
+        }
+    }
+
     [Fact]
     public async Task Keys_outlive_their_registry_and_are_deleted_in_two_steps()
     {
