@@ -74,8 +74,11 @@ internal sealed class UserClusterSession : IAsyncDisposable
     }
 
     /// <inheritdoc cref="ClusterMonitor.GetHealthAsync"/>
-    public Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation) =>
-        (Clients.Judge ?? _monitor.GetHealthAsync)(timeout, cancellation);
+    public async Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        var report = await (Clients.Judge ?? _monitor.GetHealthAsync)(timeout, cancellation);
+        return Clients.Masks is null ? report : ErrorMasks.HideInAlerts(report);
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -3,11 +3,15 @@ using System.Net.Http.Json;
 using System.Text;
 using Microsoft.Playwright;
 using Milena.Client.Sql;
+using Milena.Connect.Modules;
 using Milena.Data.Modules;
 using Milena.Operations.Connectors;
+using Milena.Operations.Diagnostics;
 using Milena.Operations.Modules.Consoles;
 using Milena.Operations.Records.Masking;
 using Milena.Operations.Services;
+using Milena.Operations.Sql;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.WebConsole;
 using Milena.WebConsole.Hosting;
@@ -94,6 +98,53 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
         await AssertRejectedAsync<ServiceException>(
             () => new ConnectorAdministration(session.Http, console.Connect)
                 .PreviewAsync("any", new Dictionary<string, string?>()));
+    }
+
+    [Fact]
+    public async Task Errors_of_connectors_and_queries_are_hidden_in_statuses_and_alerts()
+    {
+        const string Hidden = "masked for you";
+        using var files = new TestCertificates();
+        await using var node = await ServiceNode.StartAsync(
+            [ConnectModule.Port, SqlModule.Port], "group.initial.rebalance.delay.ms=0");
+        var clients = new ClusterClients(node.Client, Registry: null, node.Connect, node.Sql);
+        await using var session =
+            new UserClusterSession(clients with { Masks = new MaskRules(["PII"], []) }, ownsClient: false);
+        using var http = new HttpClient { Timeout = Wait.Timeout };
+        using var sql = new SqlClient(node.Sql.AbsoluteUri);
+        await sql.ExecuteAsync("""
+            CREATE STREAM cards (n INT) WITH (KAFKA_TOPIC='cards', VALUE_FORMAT='JSON', PARTITIONS=1);
+            SET 'ksql.fail.on.deserialization.error'='true';
+            CREATE STREAM copies AS SELECT * FROM cards;
+            """);
+        var settings = new Dictionary<string, string>
+        {
+            ["connector.class"] = "FileStreamSink",
+            ["topics"] = "cards",
+            ["file"] = Path.Combine(files.Folder, "cards"),
+            ["trace"] = "a setting",
+        };
+        (await http.PutAsJsonAsync(new Uri(node.Connect, "connectors/cards/config"), settings))
+            .EnsureSuccessStatusCode();
+        await node.Client.SendAsync<string, string>("cards", null, "no JSON");
+
+        var connectors = new ConnectorAdministration(session.Http, node.Connect);
+        var listed = await Wait.UntilAsync(() => connectors.ListAsync(), all => all is [{ IsFailed: true }]);
+        var details = await connectors.GetAsync("cards");
+        var described = await session.OpenSql()!.ExecuteAsync("DESCRIBE CONNECTOR `cards`;");
+        var queries = await Wait.UntilAsync(
+            () => SqlCatalog.LoadQueriesAsync(session.OpenSql()!), all => all is [{ Failure: not null }]);
+        var health = await Wait.UntilAsync(
+            () => session.GetHealthAsync(Wait.Timeout, Wait.Token()), report => report.Alerts.Any(IsOfConnector));
+
+        Assert.Contains(Hidden, listed[0].Reason, StringComparison.Ordinal);
+        Assert.DoesNotContain("Tolerance", details.Status.Reason ?? "", StringComparison.Ordinal);
+        Assert.DoesNotContain("Tolerance", $"{described[0].Json}", StringComparison.Ordinal);
+        Assert.Contains(Hidden, queries[0].Failure!.Message, StringComparison.Ordinal);
+        Assert.Contains(Hidden, health.Alerts.First(IsOfConnector).Finding.Problem, StringComparison.Ordinal);
+        Assert.Equal("a setting", details.Settings["trace"]);
+
+        static bool IsOfConnector(Alert alert) => alert.Id == "FailedConnectors cards";
     }
 
     [Fact]
