@@ -21,6 +21,7 @@ internal sealed class ConnectService(
     private MilenaClient? _client;
     private Task _leaving = Task.CompletedTask;
     private TimeSpan? _leaveTimeout;
+    private Func<IEnumerable<string>>? _listUnownedConnectors;
 
     public override string Name => "connect";
 
@@ -45,6 +46,10 @@ internal sealed class ConnectService(
     /// </summary>
     protected override bool LoadsAtStart => settings.Worker.Count > 0 || settings.Hub.Key is not null;
 
+    /// <summary>Does not load the worker's assembly on a node that has never started it.</summary>
+    public string? FormatUnownedConnectors() =>
+        _listUnownedConnectors is { } list ? string.Join('\n', list()) : null;
+
     protected override async Task StartServerAsync(IPEndPoint listen)
     {
         // Connect filters its own log, because users change its levels while the node runs.
@@ -62,6 +67,7 @@ internal sealed class ConnectService(
         {
             Server.Open(_client, schemas.Cached(), Node.Cluster.System, Node.Time);
             _leaveTimeout = Server.LeaveTimeout;
+            _listUnownedConnectors = Server.ListUnownedConnectors;
         }
         catch (ConfigException e)
         {

@@ -96,6 +96,22 @@ public sealed class ConnectServer : IAsyncDisposable
         _opened.SetResult(worker);
     }
 
+    /// <summary>
+    /// Lists the connectors that keep the worker's permissions although it applies those of owners. A mirror's copy
+    /// does not count until it is taken over.
+    /// </summary>
+    public IEnumerable<string> ListUnownedConnectors()
+    {
+        if (_options.GetUserPermissions is null || !_opened.Task.IsCompletedSuccessfully)
+        {
+            return [];
+        }
+
+        return OpenWorker.Store.Connectors.Values
+            .Where(connector => connector.Owner is null && !connector.Settings.ContainsKey(MirroredConnectors.Token))
+            .Select(connector => connector.Name);
+    }
+
     /// <summary>Creates a connector, as <c>POST /connectors</c> does with this body.</summary>
     /// <exception cref="Api.ConfigException">The connector exists, or its settings are wrong.</exception>
     public async Task CreateConnectorAsync(JsonElement body, CancellationToken cancellation = default)
