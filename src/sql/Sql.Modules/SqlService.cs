@@ -20,6 +20,7 @@ internal sealed class SqlService(
     private Task? _shutdown;
     private Func<long>? _countLostLogEntries;
     private Func<string?>? _findHeldStatement;
+    private Func<IEnumerable<string>>? _listUnownedQueries;
 
     public override string Name => "sql";
 
@@ -58,6 +59,9 @@ internal sealed class SqlService(
     /// <inheritdoc cref="CountLostLogEntries"/>
     public string? FindHeldStatement() => _findHeldStatement?.Invoke();
 
+    /// <inheritdoc cref="CountLostLogEntries"/>
+    public string? FormatUnownedQueries() => _listUnownedQueries is { } list ? string.Join('\n', list()) : null;
+
     public override Task StartAsync(CancellationToken stopping)
     {
         // Validate the settings even if SQL is disabled, because mirrors also use them.
@@ -78,6 +82,7 @@ internal sealed class SqlService(
         Server.Open(_client, schemas.Current(), schemas.Current);
         _countLostLogEntries = Server.CountLostLogEntries;
         _findHeldStatement = Server.FindHeldStatement;
+        _listUnownedQueries = Server.ListUnownedQueries;
     }
 
     /// <summary>

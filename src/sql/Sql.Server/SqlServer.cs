@@ -91,6 +91,13 @@ public sealed partial class SqlServer : IAsyncDisposable
     public string? FindHeldStatement() =>
         _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result.HeldStatement?.ToString() : null;
 
+    /// <summary>Lists the running queries that have no owner, if the server applies the owners' permissions.</summary>
+    public IEnumerable<string> ListUnownedQueries()
+    {
+        var appliesOwners = _options.GetUserPermissions is not null;
+        return appliesOwners && _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result.ListUnownedQueries() : [];
+    }
+
     /// <summary>
     /// Adds the listener of another protocol. The server stops it together with the HTTP interface, before the queries.
     /// </summary>

@@ -12,8 +12,8 @@ namespace Milena.Sql.Server.Running;
 internal sealed class QueryOwners(Func<Requester, HttpCaller>? getPermissions)
 {
     /// <summary>
-    /// Makes the user the owner of a new query. RESUME passes a query on only if its owner can no longer run it and the
-    /// user can, so that the query keeps its state when its owner leaves.
+    /// Makes the user the owner of a new query. RESUME passes a query on only if the user can run it, and it has no
+    /// owner who can, so that the query keeps its state when its owner leaves.
     /// </summary>
     public Change AssignOwner(Change change, HttpCaller? user, Catalog catalog)
     {
@@ -50,8 +50,11 @@ internal sealed class QueryOwners(Func<Requester, HttpCaller>? getPermissions)
             + $"Topic:{topic}. Grant it, or let a user who has it run: PAUSE {query.Id}; RESUME {query.Id};";
     }
 
-    private bool MayTakeOver(HttpCaller user, Plan query) =>
-        FindDenial(query) is not null && FindMissingPermission(user, query) is null;
+    private bool MayTakeOver(HttpCaller user, Plan query)
+    {
+        var lacksOwner = query.Owner is null && getPermissions is not null;
+        return (lacksOwner || FindDenial(query) is not null) && FindMissingPermission(user, query) is null;
+    }
 
     private static (Operation Operation, string Topic)? FindMissingPermission(HttpCaller user, Plan query)
     {
