@@ -104,7 +104,7 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
         Authorizer = NodeAuthorizer.Of(configuration, Metadata, _ldap);
         var logins = LoginMechanisms.ForServices(configuration, Metadata, Authorizer, _ldap, time, log);
         _childSecret = configuration.Part == NodePart.Parent ? new ChildSecret() : null;
-        _securityReporter = new SecurityReporter(configuration, Metadata, logins, _ldap?.Groups is not null);
+        _securityReporter = new SecurityReporter(configuration, Metadata, logins, _ldap?.Groups);
         Http = new NodeHttp(configuration, logins, Authorizer, _audit, time, log, _childSecret);
     }
 

@@ -87,6 +87,7 @@ public sealed record NodeConfiguration
             Heap = HeapShares.Divide(HeapShares.ReadLimitBytes(), ServiceMemoryBytes);
         }
 
+        LacksChildProcess = !settings.ContainsKey(NodeKeys.ChildProcess) && ChildProgram.CanStart;
         Limits = BrokerLimits.Read(settings, Heap?.BrokerBytes ?? ServiceMemory.HeapBytes);
         _moduleSettings = [.. modules.Select(module => module.ReadSettings(given)).OfType<object>()];
         Warnings = given.Warnings;
@@ -138,6 +139,9 @@ public sealed record NodeConfiguration
     internal CommandLine CommandLine { get; }
 
     internal NodePart Part { get; private init; }
+
+    /// <summary>Whether this program can start a child process, and no setting decides on that.</summary>
+    public bool LacksChildProcess { get; }
 
     /// <summary>Null unless this process has a child and a heap limit.</summary>
     internal HeapShares? Heap { get; private init; }

@@ -25,7 +25,11 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
     /// <summary>The cached groups of each user, and the state of their refresh.</summary>
     /// <param name="ByUser">Null while the groups are not known.</param>
     /// <param name="FailingSince">The timestamp of the first failure since the groups were read; null for none.</param>
-    private sealed record Reading(Dictionary<string, string[]>? ByUser, long? FailingSince);
+    private sealed record Reading(Dictionary<string, string[]>? ByUser, long? FailingSince)
+    {
+        /// <summary>Why the last attempt has failed; null if it has not.</summary>
+        public string? Failure { get; init; }
+    }
 
     public string Name => "ldap-groups";
 
@@ -38,6 +42,10 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
 
         return groupsByUser.GetValueOrDefault(user) ?? [];
     }
+
+    /// <inheritdoc cref="Security.SecurityGaps.LdapProblem"/>
+    public string? FindProblem() =>
+        _lastReading.Failure is { } reason ? $"{reason.TrimEnd('.')}. {DescribeEffectOfFailure()}." : null;
 
     /// <summary>Succeeds even if LDAP is unavailable, because brokers and super users do not depend on it.</summary>
     public async Task StartAsync(CancellationToken stopping)
@@ -130,15 +138,18 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
 
     private void RecordFailure(string reason)
     {
-        _lastReading = _lastReading with { FailingSince = _lastReading.FailingSince ?? time.GetTimestamp() };
-        var effect = "The groups from before count until ldap.retry.timeout.ms is over";
-        if (FindValidGroups() is null)
+        _lastReading = _lastReading with
         {
-            effect = "No group of it gives a permission, and ACLs that deny a group hold for all users";
-        }
-
+            FailingSince = _lastReading.FailingSince ?? time.GetTimestamp(),
+            Failure = reason,
+        };
+        var effect = DescribeEffectOfFailure();
         LogStateChange(effect + reason, () => AreNotRead(log, reason, effect));
     }
+
+    private string DescribeEffectOfFailure() => FindValidGroups() is null
+        ? "No group of it gives a permission, and ACLs that deny a group hold for all users"
+        : "The groups from before count until ldap.retry.timeout.ms is over";
 
     /// <summary>Writes a log entry only if the state differs from the one that was logged last.</summary>
     private void LogStateChange(string state, Action write)

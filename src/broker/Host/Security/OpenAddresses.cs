@@ -24,6 +24,30 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         CheckServicePorts(certificates);
     }
 
+    /// <summary>Whether other machines reach the Akka or quorum port of a broker without a certificate.</summary>
+    public static bool HasOpenClusterPorts(NodeConfiguration configuration)
+    {
+        if (configuration.ClusterTls)
+        {
+            return false;
+        }
+
+        return IsReachableRemotely(configuration.ClusterListen)
+            || (configuration.QuorumListen is { } quorum && IsReachableRemotely(quorum));
+    }
+
+    /// <summary>Finds the HTTP services that nothing guards against DNS rebinding.</summary>
+    public static List<string> FindServicesWithoutHostCheck(NodeConfiguration configuration)
+    {
+        if (configuration.Http is not { Authentication: [], HasTls: false, AllowedHosts: [] })
+        {
+            return [];
+        }
+
+        var reachable = configuration.OpenPorts.Where(open => open.Port.IsHttp && IsReachableRemotely(open.Address));
+        return [.. reachable.Select(open => open.Port.Name)];
+    }
+
     private void CheckClusterAddresses()
     {
         var hasPlainCluster = configuration is { Remote: null, ClusterTls: false };

@@ -1,17 +1,23 @@
 using Milena.Host.Configuration;
+using Milena.Host.Ldap;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Security;
 using Milena.Security.Rules;
+using Milena.Settings;
 
 namespace Milena.Host;
 
 /// <summary>Describes a broker's security setup to the clients that may describe the cluster.</summary>
-/// <param name="hasDirectory">Whether the broker reads groups from a user directory.</param>
+/// <param name="groups">Null unless the broker reads groups from a user directory.</param>
 internal sealed class SecurityReporter(
-    NodeConfiguration configuration, MetadataStore metadata, LoginMechanisms logins, bool hasDirectory)
+    NodeConfiguration configuration, MetadataStore metadata, LoginMechanisms logins, LdapGroups? groups)
 {
     private readonly ScheduleTopics _schedules = new();
+
+    // These two resolve host names, which a report must not wait for.
+    private readonly bool _hasOpenClusterPorts = OpenAddresses.HasOpenClusterPorts(configuration);
+    private readonly List<string> _servicesWithoutHostCheck = OpenAddresses.FindServicesWithoutHostCheck(configuration);
 
     private string[] SuperUsers =>
         AccessPolicy.SuperUsersIn(configuration.Kafka.GetString(AccessPolicy.SuperUsersSetting));
@@ -24,15 +30,19 @@ internal sealed class SecurityReporter(
             ProtectedNames = StrictSecurity.FindProtectedTopics(configuration)?.Configured.ToList(),
             ScheduleTargets = _schedules.TargetsIn(metadata.Current),
             LocalUsers = [.. logins.LocalUsers],
-            HasDirectory = hasDirectory,
+            HasDirectory = groups is not null,
         };
     }
 
     public SecurityGaps FindGaps()
     {
-        var gaps = new SecurityGaps { IgnoredClassSettings = StrictSecurity.FindIgnoredClassSettings(configuration) };
-        var isSecured = NodeAuthorizer.IsEnabled(configuration.Kafka)
-            || configuration.Listeners.Any(listener => listener.HasSasl);
+        var gaps = new SecurityGaps
+        {
+            IgnoredClassSettings = StrictSecurity.FindIgnoredClassSettings(configuration),
+            ServicesWithoutHostCheck = _servicesWithoutHostCheck,
+            LdapProblem = groups?.FindProblem(),
+        };
+        var isSecured = NodeAuthorizer.IsEnabled(configuration.Kafka) || configuration.Listeners.Any(RequiresLogin);
         if (!isSecured)
         {
             return gaps;
@@ -42,14 +52,37 @@ internal sealed class SecurityReporter(
         {
             IsLenient = !configuration.IsStrict,
             OpenServices = StrictSecurity.FindOpenServices(configuration),
+            HasOpenClusterPorts = _hasOpenClusterPorts,
             OpenDirectories = [.. DataDirectories.AllPathsOf(configuration).Where(PrivateDirectories.IsOpenToAll)],
             ExternalSuperUsers = AcceptsExternalNames() ? FindSuperUsersWithoutPassword() : [],
         };
     }
 
+    /// <summary>A user with this ACL can grant itself every other permission.</summary>
+    private static bool AllowsAlteringCluster(AccessRule rule) => rule is
+    {
+        ResourceType: ResourceType.Cluster,
+        Operation: Operation.Alter or Operation.All,
+        Permission: RulePermission.Allow,
+    };
+
+    private bool RequiresLogin(Listener listener)
+    {
+        const string ClientAuth = "ssl.client.auth";
+        var clientAuth = configuration.Kafka.FindSet(ListenerSettings.NameOf(listener.Name, ClientAuth))
+            ?? configuration.Kafka.FindSet(ClientAuth);
+        return listener.HasSasl || (listener.HasTls && clientAuth == "required");
+    }
+
     private List<string> FindSuperUsersWithoutPassword()
     {
-        var users = SuperUsers.Select(Principal.Parse).Where(principal => principal == Principal.User(principal.Name));
+        var administrators = metadata.Current.Access.Rules.Values
+            .Where(rule => AllowsAlteringCluster(rule) && rule.Principal != AccessRule.Everyone)
+            .Select(rule => rule.Principal)
+            .Order(StringComparer.Ordinal);
+        var users = SuperUsers.Union(administrators)
+            .Select(Principal.Parse)
+            .Where(principal => principal == Principal.User(principal.Name));
         return [.. users.Select(user => user.Name).Where(name => !logins.IsLocalUser(name))];
     }
 

@@ -45,6 +45,7 @@ public sealed class MonitoringModule : NodeModule
         {
             FindSecurityGaps = broker.FindSecurityGaps,
             Child = node.Child,
+            LacksChildProcess = node.Configuration.LacksChildProcess,
         });
         var alerts = node.Add(new AlertsService(settings, node, node.Time, node.Log));
         if (node.Configuration.HasMetrics)

@@ -36,6 +36,9 @@ internal sealed class NodeReporter(
     /// <inheritdoc cref="NodeContext.Child"/>
     public required ChildServices? Child { get; init; }
 
+    /// <inheritdoc cref="NodeReport.LacksChildProcess"/>
+    public required bool LacksChildProcess { get; init; }
+
     public async Task<string> WriteAsync(string name) => name switch
     {
         NodeReports.Connectors => await WriteConnectorsAsync(),
@@ -111,9 +114,12 @@ internal sealed class NodeReporter(
             Limits = limits,
             Process = usage.ReadProcess(),
             SecurityGaps = FindSecurityGaps(),
+            UnownedConnectors = work.ListUnownedConnectors(),
+            UnownedQueries = work.ListUnownedQueries(),
             LostLogEntries = losses.Find(),
             HeldStatement = work.FindHeldStatement(),
             ChildProcess = Child?.SummarizeFailures() is { } failures ? ToChildProcessFacts(failures) : null,
+            LacksChildProcess = LacksChildProcess,
         };
     }
 

@@ -31,6 +31,12 @@ internal sealed class WorkService : INodeService
     /// <inheritdoc cref="NodeReport.HeldStatement"/>
     public string? FindHeldStatement() => _node.ReadNote(SqlModule.HeldStatementNote);
 
+    /// <inheritdoc cref="NodeReport.UnownedConnectors"/>
+    public string[] ListUnownedConnectors() => ReadNoteLines(ConnectModule.UnownedConnectorsNote);
+
+    /// <inheritdoc cref="NodeReport.UnownedQueries"/>
+    public string[] ListUnownedQueries() => ReadNoteLines(SqlModule.UnownedQueriesNote);
+
     public Task StartAsync(CancellationToken stopping) => Task.CompletedTask;
 
     public Task StopAsync()
@@ -38,6 +44,9 @@ internal sealed class WorkService : INodeService
         _disposeHandler?.Invoke();
         return Task.CompletedTask;
     }
+
+    private string[] ReadNoteLines(string name) =>
+        _node.ReadNote(name)?.Split('\n', StringSplitOptions.RemoveEmptyEntries) ?? [];
 
     private WorkReader CreateReader()
     {

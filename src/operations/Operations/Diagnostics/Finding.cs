@@ -114,6 +114,7 @@ public static class Checks
         new FailedChildProcesses(),
         new ExpiringCertificates(),
         new UnusableCertificates(),
+        new UnreadableLdapGroups(),
         new LateGroups(),
         new UnwrittenDeadLetters(),
         new OverdueSchedules(),
@@ -127,6 +128,7 @@ public static class Checks
     [
         new OpenListeners(),
         new SecuritySetup(),
+        new UnownedWork(),
         new FileSystems(),
         new SharedNodeTrust(),
         new UnfinishedAuthorityChange(),
@@ -139,6 +141,7 @@ public static class Checks
         new ExpiringKeyHistories(),
         new MixedVersions(),
         new FreeMemory(),
+        new SharedProcesses(),
         new MissingReports(),
         new AbandonedGroups(),
         new AutomaticTopics(),

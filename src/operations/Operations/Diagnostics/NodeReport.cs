@@ -82,6 +82,9 @@ public sealed record NodeReport
     /// <summary>Null unless the node runs its services in a child process that has failed.</summary>
     public ChildProcessFacts? ChildProcess { get; init; }
 
+    /// <summary>Whether the node could run its services in a child process, and no setting decides on that.</summary>
+    public bool LacksChildProcess { get; init; }
+
     /// <summary>For each log that has lately lost entries, such as the audit log, its total of losses.</summary>
     public IReadOnlyDictionary<string, long> LostLogEntries { get; init; } = new Dictionary<string, long>();
 
@@ -111,6 +114,12 @@ public sealed record NodeReport
 
     /// <summary>Null if the node is too old to report them.</summary>
     public Security.SecurityGaps? SecurityGaps { get; init; }
+
+    /// <summary>The connectors without an owner; empty without the strict rules.</summary>
+    public IReadOnlyList<string> UnownedConnectors { get; init; } = [];
+
+    /// <summary>The running queries without an owner; empty without the strict rules.</summary>
+    public IReadOnlyList<string> UnownedQueries { get; init; } = [];
 
     /// <summary>Serializes a report of any kind to JSON.</summary>
     public static string Write<T>(T report) => JsonSerializer.Serialize(report, Json);

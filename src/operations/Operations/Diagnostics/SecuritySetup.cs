@@ -32,6 +32,26 @@ internal sealed class SecuritySetup : ICheck
                 "Set milena.http.authentication=basic, or switch them off with --roles.");
         }
 
+        if (gaps.HasOpenClusterPorts)
+        {
+            yield return (
+                Danger.Warning,
+                "Any machine that reaches the Akka or quorum port can act as a node, and read all records and the "
+                    + "users' credentials, although the broker has logins or ACLs.",
+                "Set milena.cluster-tls=true on all nodes (docs/operate/security.md). "
+                    + "Until then, let only nodes reach those ports.");
+        }
+
+        if (gaps.ServicesWithoutHostCheck.Count > 0)
+        {
+            yield return (
+                Danger.Warning,
+                "A web page can use these services through a browser that reaches them (DNS rebinding): "
+                    + $"{string.Join(", ", gaps.ServicesWithoutHostCheck)}.",
+                "Set milena.http.allowed-hosts to localhost and the names that browsers use, "
+                    + "or set milena.http.authentication=basic.");
+        }
+
         if (gaps.IgnoredClassSettings.Count > 0)
         {
             yield return (
@@ -52,8 +72,9 @@ internal sealed class SecuritySetup : ICheck
         {
             yield return (
                 Danger.Notice,
-                "These super users have no password in the cluster, so an account of that name at the identity provider or in LDAP "
-                    + $"may do everything: {Checks.Names(gaps.ExternalSuperUsers)}.",
+                "These super users, or users with Alter on the cluster, have no password in the cluster, so an account "
+                    + "of that name at the identity provider or in LDAP may do everything: "
+                    + $"{Checks.Names(gaps.ExternalSuperUsers)}.",
                 "If that is not intended, reserve the name: milena user set NAME");
         }
     }

@@ -111,13 +111,20 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         var groups =
             CreateDirectory($"ldap.java.naming.provider.url={server.Url}", "ldap.retry.timeout.ms=60000").Groups!;
         Assert.True(await groups.ReadAsync(CancellationToken.None));
+        Assert.Null(groups.FindProblem());
         server.Stop();
         Assert.False(await groups.ReadAsync(CancellationToken.None));
+        Assert.Contains("The groups from before count", groups.FindProblem(), StringComparison.Ordinal);
         _time.Advance(TimeSpan.FromSeconds(59));
         Assert.False(await groups.ReadAsync(CancellationToken.None));
         Assert.Contains("guests", groups.Of("bob")!);
         _time.Advance(TimeSpan.FromSeconds(1));
         Assert.Null(groups.Of("bob"));
+        Assert.Contains("No group of it gives a permission", groups.FindProblem(), StringComparison.Ordinal);
+
+        server.Start(("guests", ["bob"]));
+        Assert.True(await groups.ReadAsync(CancellationToken.None));
+        Assert.Null(groups.FindProblem());
     }
 
     [SkippableFact]

@@ -60,6 +60,41 @@ public sealed class StrictSecurityTests : IDisposable
         Assert.False(FindGaps().IsLenient);
     }
 
+    [Theory]
+    [InlineData("listener.name.plaintext.ssl.client.auth=required", true)]
+    [InlineData("ssl.client.auth=required", true)]
+    [InlineData("ssl.client.auth=requested", false)]
+    public void A_listener_that_requires_certificates_makes_a_node_secured(string setting, bool isSecured)
+    {
+        var gaps = FindGaps("listener.security.protocol.map=PLAINTEXT:SSL", setting);
+
+        Assert.Equal(isSecured, gaps.OpenServices.Count > 0);
+    }
+
+    [Theory]
+    [InlineData("milena.cluster-listen=192.0.2.1:4053")]
+    [InlineData("milena.quorum-listen=192.0.2.1:4054")]
+    public void The_ports_between_secured_nodes_are_reported_without_TLS(string address)
+    {
+        Assert.True(FindGaps(Authorizer, Strict, Logins, address).HasOpenClusterPorts);
+        Assert.False(FindGaps(Authorizer, address, "milena.cluster-tls=true").HasOpenClusterPorts);
+        Assert.False(FindGaps(Authorizer).HasOpenClusterPorts);
+        Assert.False(FindGaps(address).HasOpenClusterPorts);
+    }
+
+    [Theory]
+    [InlineData("milena.http.allowed-hosts=localhost")]
+    [InlineData("milena.http.tls=true")]
+    [InlineData(Logins)]
+    public void A_service_that_is_open_to_DNS_rebinding_is_reported(string remedy)
+    {
+        const string AllAddresses = "milena.connect.listen=0.0.0.0:8083";
+
+        Assert.Equal(["connectors"], FindGaps(AllAddresses).ServicesWithoutHostCheck);
+        Assert.Empty(FindGaps(AllAddresses, remedy).ServicesWithoutHostCheck);
+        Assert.Empty(FindGaps().ServicesWithoutHostCheck);
+    }
+
     [Fact]
     public void Super_users_without_a_password_are_reported_if_tokens_can_name_them()
     {
@@ -193,7 +228,7 @@ public sealed class StrictSecurityTests : IDisposable
     {
         var configuration = Load(settings);
         var logins = CreateLogins(configuration);
-        return new SecurityReporter(configuration, new MetadataStore(), logins, hasDirectory: false).FindGaps();
+        return new SecurityReporter(configuration, new MetadataStore(), logins, groups: null).FindGaps();
     }
 
     private NodeConfiguration Load(params string[] settings)

@@ -26,6 +26,17 @@ public sealed class SecuritySetupTests
             finding => Assert.EndsWith("chmod o-rwx '/var/lib/my data'", finding.Remedy, StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Open_ports_between_nodes_and_services_without_a_host_check_are_named()
+    {
+        var gaps = new SecurityGaps { HasOpenClusterPorts = true, ServicesWithoutHostCheck = ["connectors"] };
+
+        Assert.Collection(
+            new SecuritySetup().Check(new Facts { Brokers = [CreateBroker(1, gaps)] }),
+            finding => Assert.Contains("milena.cluster-tls=true", finding.Remedy, StringComparison.Ordinal),
+            finding => Assert.Contains("(DNS rebinding): connectors.", finding.Problem, StringComparison.Ordinal));
+    }
+
     private static BrokerFacts CreateBroker(int id, SecurityGaps? gaps) =>
         new(id) { Report = new NodeReport { SecurityGaps = gaps } };
 }

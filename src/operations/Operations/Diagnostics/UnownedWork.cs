@@ -1,0 +1,45 @@
+namespace Milena.Operations.Diagnostics;
+
+/// <summary>
+/// Finds the connectors and queries that keep their service's permissions under the strict rules. Without those rules
+/// all do, which <see cref="SecuritySetup"/> reports.
+/// </summary>
+internal sealed class UnownedWork : ICheck
+{
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        var connectors = CollectNames(facts, report => report.UnownedConnectors);
+        if (connectors is [var connector, ..])
+        {
+            yield return new Finding(
+                Danger.Notice,
+                "These connectors have no owner, so they may use every topic that Service:connect may: "
+                    + $"{Checks.Names(connectors)}.",
+                "As the user who is to own it, store each one's settings again: milena connect apply "
+                    + $"--set {Checks.QuoteForShell($"name={connector}")} {Checks.QuoteForShell(connector)}");
+        }
+
+        var queries = CollectNames(facts, report => report.UnownedQueries);
+        if (queries is [var query, ..])
+        {
+            yield return new Finding(
+                Danger.Notice,
+                $"These queries have no owner, so they run whatever the users' ACLs say: {Checks.Names(queries)}.",
+                "As the user who is to own it, and may read its sources and write its sink, pause and resume each: "
+                    + $"milena sql -e {Checks.QuoteForShell($"PAUSE {query}; RESUME {query};")}");
+        }
+    }
+
+    private static List<string> CollectNames(Facts facts, Func<NodeReport, IReadOnlyList<string>> readNames) =>
+    [
+        .. facts.Brokers.Where(HasAcls)
+            .Select(broker => broker.Report)
+            .OfType<NodeReport>()
+            .SelectMany(readNames)
+            .Distinct()
+            .Order(StringComparer.Ordinal),
+    ];
+
+    private static bool HasAcls(BrokerFacts broker) =>
+        broker.Settings.GetValueOrDefault("authorizer.class.name") is { Length: > 0 };
+}
