@@ -69,18 +69,18 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
     }
 
     [SkippableTheory]
-    [InlineData("TRUNCATE p", true)]
-    [InlineData("DROP TABLE p", true)]
-    [InlineData("RENAME TABLE p TO q", true)]
-    [InlineData("CREATE OR REPLACE TABLE p (id INT)", true)]
-    [InlineData("ALTER TABLE p DROP PARTITION low", true)]
-    [InlineData("ALTER TABLE p TRUNCATE PARTITION low", true)]
-    [InlineData("ALTER TABLE p CONVERT PARTITION low TO TABLE q", true)]
-    [InlineData("ALTER TABLE p ADD PRIMARY KEY (id)", true)]
-    [InlineData("ALTER IGNORE TABLE p ADD UNIQUE (id)", true)]
-    [InlineData("ALTER TABLE p ADD n INT", false)]
+    [InlineData("TRUNCATE p", "alert")]
+    [InlineData("DROP TABLE p", "alert")]
+    [InlineData("RENAME TABLE p TO q", "alert")]
+    [InlineData("CREATE OR REPLACE TABLE p (id INT)", "notice")]
+    [InlineData("ALTER TABLE p DROP PARTITION low", "alert")]
+    [InlineData("ALTER TABLE p TRUNCATE PARTITION low", "alert")]
+    [InlineData("ALTER TABLE p CONVERT PARTITION low TO TABLE q", "alert")]
+    [InlineData("ALTER TABLE p ADD PRIMARY KEY (id)", "notice")]
+    [InlineData("ALTER IGNORE TABLE p ADD UNIQUE (id)", "notice")]
+    [InlineData("ALTER TABLE p ADD n INT", "nothing")]
     public async Task DDL_that_changes_rows_without_emitting_records_is_reported_in_the_status(
-        string statement, bool warns)
+        string statement, string report)
     {
         await using var db = new CapturedServer(servers.Create("mariadb"));
         db.Run(
@@ -90,8 +90,10 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
         db.Run(statement, "INSERT INTO t VALUES (1, 'a')");
 
         await db.ExpectAsync("c 1|a");
-        Assert.Equal(
-            warns, db.Notes.GetValueOrDefault("definitions", "")!.Contains($"{db.Name}.p", StringComparison.Ordinal));
+        Assert.Equal(report == "alert", NamesTable(db.Failures.GetValueOrDefault("removed rows")));
+        Assert.Equal(report == "notice", NamesTable(db.Notes.GetValueOrDefault("definitions")));
+
+        bool NamesTable(string? note) => note?.Contains($"{db.Name}.p", StringComparison.Ordinal) == true;
     }
 
     [SkippableTheory]

@@ -213,10 +213,12 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
             database, new KillDriver(database, new Random(1), isExactlyOnce: true), "t");
     }
 
-    [SkippableFact]
-    public async Task A_table_that_may_have_been_unlogged_is_reported()
+    [SkippableTheory]
+    [InlineData("t", "rewritten tables")]
+    [InlineData("d,t", "logging")]
+    public async Task A_table_that_may_have_been_unlogged_is_reported(string skipped, string keylessSubject)
     {
-        await using var database = new CapturedDatabase(servers);
+        await using var database = new CapturedDatabase(servers, ("skipped.operations", skipped));
         database.Run(
             "CREATE TABLE narrow (id INT PRIMARY KEY); INSERT INTO narrow VALUES (0)", "CREATE TABLE keyless (a TEXT)");
         database.Run("CREATE TABLE packed (id INT PRIMARY KEY, a TEXT)", "CREATE TABLE untouched (id INT)");
@@ -239,7 +241,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
 
         // The table "emptied" can be named too, if another database takes a file number during its truncation.
         Assert.EndsWith("public.narrow.", database.Failures["rewritten tables"], StringComparison.Ordinal);
-        Assert.EndsWith("Tables: public.keyless.", database.Notes["logging"], StringComparison.Ordinal);
+        Assert.Contains("public.keyless", database.Notes[keylessSubject], StringComparison.Ordinal);
     }
 
     [SkippableFact]
@@ -289,7 +291,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     }
 
     [SkippableFact]
-    public async Task The_status_names_tables_that_have_lost_rows_without_records()
+    public async Task An_alert_names_tables_that_have_lost_rows_without_records()
     {
         await using var database = new CapturedDatabase(servers);
         var driver = await StartAsync(
@@ -299,9 +301,10 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
 
         database.Run("TRUNCATE t");
         await driver.PollUntilAsync(
-            () => database.Notes.GetValueOrDefault("definitions")?.EndsWith("Tables: public.t.") == true);
+            () => database.Failures.GetValueOrDefault("removed rows")?.EndsWith("Tables: public.t.") == true);
         database.Run("DROP TABLE p1");
-        await driver.PollUntilAsync(() => database.Notes["definitions"]!.EndsWith("Tables: public.t, public.later."));
+        await driver.PollUntilAsync(
+            () => database.Failures["removed rows"]!.EndsWith("Tables: public.t, public.later."));
 
         Assert.Empty(driver.Records);
     }

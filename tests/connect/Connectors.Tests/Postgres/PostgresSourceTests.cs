@@ -190,6 +190,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         await shop.StartAsync();
         var failure = await Assert.ThrowsAsync<ConnectException>(() => shop.ReadAsync(1));
         Assert.Contains("has gone on without this connector", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("If pg_upgrade has moved the slot", failure.Message, StringComparison.Ordinal);
     }
 
     [SkippableFact]

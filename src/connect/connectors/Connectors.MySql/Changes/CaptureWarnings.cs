@@ -1,10 +1,11 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>Warns in the status when the topics may differ from the tables. The task keeps running.</summary>
-internal sealed class CaptureWarnings(ISourceTaskContext context)
+internal sealed class CaptureWarnings(ChangeSettings settings, ISourceTaskContext context)
 {
     private readonly NameList _dateColumns = new();
     private readonly NameList _changedTables = new();
+    private readonly RemovedRowNotes _removedRows = new(settings, context);
 
     public void WarnOfInvalidDate(string column, string date)
     {
@@ -17,9 +18,12 @@ internal sealed class CaptureWarnings(ISourceTaskContext context)
         }
     }
 
+    public void WarnOfRemovedRows(IEnumerable<TableName> tables) =>
+        _removedRows.Report([.. tables.Select(table => table.ToString())]);
+
     public void WarnOfChangesWithoutRecords(IEnumerable<TableName> tables, BinlogPosition end) => context.ReportStatus(
         "definitions",
-        $"Statements such as DROP, RENAME, TRUNCATE or ALTER may have removed, added or converted rows without records, last before {end}. "
+        $"Statements such as ALTER may have removed, added or converted rows without records, last before {end}. "
         + $"Tables: {_changedTables.Add(tables.Select(table => table.ToString()))}.");
 
     public void WarnOfLoggedStatement(BinlogPosition end) => context.ReportStatus(

@@ -12,7 +12,7 @@ internal sealed class ChangeSource(
     : IChangeSource
 {
     private readonly Envelope _envelope = new(settings);
-    private readonly CaptureWarnings _warnings = new(context);
+    private readonly CaptureWarnings _warnings = new(settings, context);
     private Position? _position = position;
     private ChangeStream? _stream;
     private Position? _lastIdlePosition;

@@ -217,12 +217,26 @@ internal sealed class ChangeStream(
         }
         else if (statement.Kind == StatementKind.Truncate || statement.RewritesRows)
         {
-            var tables = history.Names.Where(statement.Touches).ToList();
-            var isReadAgain = settings.SyncsTables && !statement.DropsTables && !statement.RenamesTable;
-            if (tables.Count > 0 && !isReadAgain)
-            {
-                warnings.WarnOfChangesWithoutRecords(tables, logEvent.End);
-            }
+            ReportChangesWithoutRecords(statement, logEvent.End);
+        }
+    }
+
+    private void ReportChangesWithoutRecords(Statement statement, BinlogPosition end)
+    {
+        var tables = history.Names.Where(statement.Touches).ToList();
+        var isReadAgain = settings.SyncsTables && !statement.DropsTables && !statement.RenamesTable;
+        if (tables.Count == 0 || isReadAgain)
+        {
+            return;
+        }
+
+        if (statement.RemovesRows)
+        {
+            warnings.WarnOfRemovedRows(tables);
+        }
+        else
+        {
+            warnings.WarnOfChangesWithoutRecords(tables, end);
         }
     }
 

@@ -116,6 +116,14 @@ internal sealed class Statement
             || _tokens.Exists(token => token.Text.Equals("PRIMARY", StringComparison.OrdinalIgnoreCase)),
     };
 
+    /// <summary>Whether the statement is known to take all rows of a table or partition away from its name.</summary>
+    public bool RemovesRows => !IsUnknown && GetWord(0) switch
+    {
+        "TRUNCATE" or "RENAME" => true,
+        "ALTER" => RenamesTable || HasWord("DROP", "PARTITION") || HasWord("TRUNCATE", "PARTITION"),
+        _ => DropsTables,
+    };
+
     /// <summary>
     /// Whether the statement is logged instead of its rows. Row-based logging writes <c>CREATE TABLE</c> without its
     /// query.

@@ -16,7 +16,7 @@ internal sealed class ChangeSource(
     private readonly TableCatalog _catalog = new(server, settings);
     private readonly Envelope _envelope = new(settings);
     private readonly UnreadTables _unreadTables = new(server, settings, context);
-    private readonly RemovedRowNotes _removedRowNotes = new(context);
+    private readonly RemovedRowNotes _removedRowNotes = new(settings, context);
     private Position? _position = position;
     private LogicalReplicationConnection? _replication;
     private ChangeStream? _stream;
@@ -304,7 +304,8 @@ internal sealed class ChangeSource(
         if (from.LeadsSlot && slot.Confirmed > from.Commit)
         {
             return $"the replication slot {settings.Slot} has gone on without this connector: another one has read it, or it was recreated. "
-                + $"Each connector needs a {CaptureConfig.Slot} of its own";
+                + $"Each connector needs a {CaptureConfig.Slot} of its own. If pg_upgrade has moved the slot, nothing "
+                + "is missed: stop the connector, set its offset to {\"lsn\": 1}, and resume it";
         }
 
         return null;
