@@ -3,6 +3,12 @@ namespace Milena.Connect.Api;
 /// <summary>Reads records from an external system. Its methods are called one at a time.</summary>
 public abstract class SourceTask : IAsyncDisposable
 {
+    /// <summary>
+    /// How long a healthy <see cref="PollAsync"/> takes at most. The worker reads it after <see cref="StartAsync"/>. A
+    /// longer poll is not cancelled, but raises an alert until it returns. Null, or more than 30 days, means no limit.
+    /// </summary>
+    public virtual TimeSpan? MaxPollTime => null;
+
     /// <summary>Called once, before the task is asked for records. An exception fails the task.</summary>
     public abstract Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation);
 

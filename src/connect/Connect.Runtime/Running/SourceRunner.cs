@@ -11,6 +11,9 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     /// <summary>How often a paused source is notified of records that have arrived.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>Timers cannot wait much longer.</summary>
+    private static readonly TimeSpan MaxWatchedPollTime = TimeSpan.FromDays(30);
+
     private readonly ConfigValues _config;
     private readonly RecordConverters _converters;
     private readonly TransformChain _transforms;
@@ -20,6 +23,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     private readonly TopicRefreshes _refreshes;
     private readonly bool _waitsForAllReplicas;
     private string? _usedTopic;
+    private TimeSpan? _maxPollTime;
 
     /// <param name="configureProducer">Adjusts the producer options that result from the connector's settings.</param>
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
@@ -76,8 +80,11 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         await base.DisposeAsync();
     }
 
-    protected Task StartPluginAsync(CancellationToken cancellation) =>
-        CallPluginAsync(() => new ValueTask(Plugin.StartAsync(this, _config, cancellation)));
+    protected async Task StartPluginAsync(CancellationToken cancellation)
+    {
+        await CallPluginAsync(() => new ValueTask(Plugin.StartAsync(this, _config, cancellation)));
+        _maxPollTime = Plugin.MaxPollTime;
+    }
 
     /// <summary>Completes when the source is not paused.</summary>
     protected async Task WaitWhilePausedAsync(CancellationToken cancellation)
@@ -103,6 +110,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
 
         try
         {
+            using var watch = WatchPoll();
             var startedAt = Setup.Parts.Time.GetTimestamp();
             var records = await CallPluginAsync(() => Plugin.PollAsync(cancellation)) ?? [];
             _retries.ResetFailures();
@@ -201,6 +209,18 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
 
     protected static string Describe(SourceRecord record) =>
         $"topic='{record.Topic}', sourcePartition={SourceMap.ToCanonicalText(record.SourcePartition)}, sourceOffset={SourceMap.ToCanonicalText(record.SourceOffset)}";
+
+    /// <returns>Null if the plug-in has no limit: its poll may wait for records for ever.</returns>
+    private IDisposable? WatchPoll()
+    {
+        if (_maxPollTime is not { } limit || limit <= TimeSpan.Zero || limit > MaxWatchedPollTime)
+        {
+            return null;
+        }
+
+        const string Reason = "A read of the source has not returned. Check the files or the server that it reads.";
+        return WatchForStall(FailureTracker.Polls, Reason, limit);
+    }
 
     private async Task RunRefreshStepAsync(string topic, RefreshStep step, CancellationToken cancellation)
     {

@@ -167,11 +167,12 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     }
 
     /// <summary>
-    /// Shows the reason in the task's status, which raises an alert, unless the result is disposed within a minute.
+    /// Shows the reason in the task's status, which raises an alert, unless the result is disposed in time.
     /// </summary>
-    protected IDisposable WatchForStall(string subject, string reason)
+    /// <param name="timeout">Null for a minute.</param>
+    protected IDisposable WatchForStall(string subject, string reason, TimeSpan? timeout = null)
     {
-        SetFailure(subject, reason, MaxStall);
+        SetFailure(subject, reason, timeout ?? MaxStall);
         return new StallWatch(this, subject);
     }
 

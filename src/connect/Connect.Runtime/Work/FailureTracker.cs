@@ -40,6 +40,9 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
     /// <summary>The subject for a batch or plug-in call that takes too long.</summary>
     public const string Hangs = "\0hangs";
 
+    /// <summary>The subject for a poll that takes longer than its source allows.</summary>
+    public const string Polls = "\0polls";
+
     /// <summary>The subject of records that the brokers have not acknowledged.</summary>
     public const string Writes = "\0writes";
 
@@ -158,7 +161,7 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
         }
 
         // Restarts and hanging calls sort last, because any other failure of the current run is more informative.
-        var (subject, failure) = oldestFirst.OrderBy(pair => pair.Key is Restarts or Hangs).First();
+        var (subject, failure) = oldestFirst.OrderBy(pair => pair.Key is Restarts or Hangs or Polls).First();
         var since = oldestFirst[0].Value.Since;
         publisher.SetRetrying(job, new Retrying(since, failure.Reason, HasFailed: subject == Restarts));
     }

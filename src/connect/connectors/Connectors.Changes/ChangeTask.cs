@@ -40,6 +40,8 @@ internal abstract class ChangeTask : SourceTask
     private bool _isDisconnected = true;
     private bool _hasFailedHeartbeat;
 
+    public override TimeSpan? MaxPollTime => TimeSpan.FromMinutes(5);
+
     /// <summary>The time between storing offsets.</summary>
     protected virtual TimeSpan StoreInterval => MinStoreInterval;
 

@@ -30,6 +30,24 @@ public sealed class HangingPluginTests(ShortTimeoutWorker connect) : IClassFixtu
     }
 
     [Fact]
+    public async Task A_poll_that_exceeds_the_limit_of_its_source_is_reported_until_it_returns()
+    {
+        var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        CountingSource.MaxPollTimes["slow-0"] = TimeSpan.FromMilliseconds(500);
+        CountingSource.PollHooks["slow-0"] = () => released.Task.Wait(Wait.Timeout);
+        await connect.CreateAsync("slow", ("connector.class", Source), ("topic", "slow"), ("count", "1"));
+        await WhenReportedAsync(true);
+
+        released.SetResult();
+
+        await WhenReportedAsync(false);
+        await connect.DoAsync("DELETE", "/connectors/slow");
+
+        Task WhenReportedAsync(bool isReported) => connect.WhenStatusAsync(
+            "slow", status => status.GetRawText().Contains("has not returned", StringComparison.Ordinal) == isReported);
+    }
+
+    [Fact]
     public async Task A_plug_in_is_called_on_a_service_thread()
     {
         var thread = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);

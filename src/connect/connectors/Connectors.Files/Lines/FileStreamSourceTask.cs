@@ -25,6 +25,8 @@ internal sealed class FileStreamSourceTask : SourceTask
     /// </summary>
     private (long Position, string? Print) _progress;
 
+    public override TimeSpan? MaxPollTime => TimeSpan.FromMinutes(5);
+
     public override async Task StartAsync(
         ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {

@@ -31,6 +31,9 @@ public sealed class CountingSource : SourceConnector
     /// <summary>Called before each poll of a task, by connector and index.</summary>
     public static ConcurrentDictionary<string, Action> PollHooks { get; } = [];
 
+    /// <summary>The <see cref="SourceTask.MaxPollTime"/> of a task, by connector and index.</summary>
+    public static ConcurrentDictionary<string, TimeSpan?> MaxPollTimes { get; } = [];
+
     /// <summary>For each task, the last number whose delivery was acknowledged.</summary>
     public static ConcurrentDictionary<string, long> Arrived { get; } = [];
 
@@ -98,6 +101,8 @@ public sealed class CountingSource : SourceConnector
         private long _last;
         private bool _hasEnded;
         private Dictionary<string, object?> _partition = [];
+
+        public override TimeSpan? MaxPollTime => MaxPollTimes.GetValueOrDefault(_name);
 
         public override async Task StartAsync(
             ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
