@@ -53,6 +53,26 @@ public sealed class ExactlyOnceSupportTests
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_file_that_is_read_again_is_reported_if_a_crash_may_have_left_it(bool isThereAtStart)
+    {
+        await using var source = await FolderSource.Of<SpoolDirLineDelimitedSourceConnector>().StartAsync();
+        var path = source.Write("day.txt", "a\nb\n");
+        await source.ReadAsync(2);
+        await source.RestartAsync();
+        if (!isThereAtStart)
+        {
+            Assert.Empty(await source.PollAsync());
+        }
+
+        File.Move(Path.Combine(source.Input, "finished", "day.txt"), path);
+
+        Assert.Equal(["a", "b"], Rows.Of(await source.ReadAsync(2)));
+        Assert.Equal(isThereAtStart, source.Reported.ContainsKey("repeated files"));
+    }
+
+    [Theory]
     [InlineData(typeof(ClickHouseSinkConnector), "hostname=h exactlyOnce=true", true)]
     [InlineData(typeof(ClickHouseSinkConnector), "hostname=h", false)]
     [InlineData(typeof(JdbcSinkConnector), "connection.url=jdbc:sqlite:/x milena.exactly.once=true", true)]

@@ -40,11 +40,15 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     private string? _reportedRejectedFile;
     private bool _errorFolderMayHaveFiles = true;
     private bool _isCleanupPrepared;
+    private long _listingCount;
     private long _sentCount;
     private long _arrivedCount;
 
     /// <summary>The clock by which the age of files is judged.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
+
+    /// <summary>A poll may check a whole large file before it returns the first record.</summary>
+    public override TimeSpan? MaxPollTime => TimeSpan.FromMinutes(15) + _settings.EmptyWait;
 
     private DateTime Now => Time.GetUtcNow().UtcDateTime;
 
@@ -128,6 +132,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
 
             ReportRejectedFiles();
             var files = _folder.List();
+            _listingCount++;
             _states.RetainOnly(files);
             var now = Now;
             foreach (var file in files.Where(
@@ -239,6 +244,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             // If finished files are moved or deleted, a file with the name of a finished one is a new file.
             if (offset is { IsFinished: true } && _settings.Cleanup != CleanupPolicy.NONE)
             {
+                ReportIfLeftBehind(file, offset);
                 offset = null;
             }
 
@@ -290,11 +296,29 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             return false;
         }
 
-        return offset is { IsFinished: true }
-            && offset.Length == file.Found.Length
-            && offset.Modified == file.ModifiedMs
-            && offset.Print == file.ComputeFingerprint(offset.Length);
+        return WasReadInFull(file, offset);
     }
+
+    /// <summary>
+    /// A finished file that is in the folder at the task's start was probably left by a crash. One that appears later
+    /// was put back by a user, who wants it read again.
+    /// </summary>
+    private void ReportIfLeftBehind(OpenedFile file, FileOffset offset)
+    {
+        if (_listingCount == 1 && WasReadInFull(file, offset))
+        {
+            _context.ReportDataLoss(
+                "repeated files",
+                $"{file.Name} is read a second time, because an earlier task may have ended before it put the file "
+                + "away. On an exactly-once worker, exactly.once.support=required prevents that.");
+        }
+    }
+
+    private static bool WasReadInFull(OpenedFile file, FileOffset? offset) =>
+        offset is { IsFinished: true }
+        && offset.Length == file.Found.Length
+        && offset.Modified == file.ModifiedMs
+        && offset.Print == file.ComputeFingerprint(offset.Length);
 
     /// <summary>Applies the stored offset to a newly opened file, if it belongs to that file.</summary>
     /// <returns>How many records to skip.</returns>
