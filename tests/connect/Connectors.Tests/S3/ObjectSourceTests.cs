@@ -133,6 +133,29 @@ public sealed class ObjectSourceTests(TestStores stores)
         Assert.Equal([11], await source.ReadIdsAsync());
     }
 
+    [Theory]
+    [InlineData("JsonFormat", 2, false)]
+    [InlineData("JsonFormat", 10, true)]
+    [InlineData("ByteArrayFormat", 2, true)]
+    public async Task Overlapping_objects_are_reported_if_their_shared_records_cannot_be_counted(
+        string format, int secondOffset, bool isReported)
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        foreach (var offset in new[] { 0, secondOffset, secondOffset + 1 })
+        {
+            await WriteAsync(
+                store,
+                [Records.Of(offset, Schema.String, "a"), Records.Of(offset + 1, Schema.String, "b")],
+                ("format.class", format));
+        }
+
+        var source = new TestSource(store);
+
+        await source.ReadAsync();
+
+        Assert.Equal(isReported, source.Reported.ContainsKey("overlap of orders"));
+    }
+
     [Fact]
     public async Task An_object_missing_from_one_listing_is_still_read_in_order()
     {

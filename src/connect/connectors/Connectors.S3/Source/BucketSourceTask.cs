@@ -9,6 +9,7 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
     private ConfigValues _config = null!;
     private Bucket? _bucket;
     private ReadPlan _plan = null!;
+    private OverlapCheck _overlaps = null!;
     private Queue<SinkObject> _pendingObjects = [];
     private IAsyncEnumerator<SourceRecord>? _records;
     private bool _isIdle;
@@ -19,6 +20,7 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
         _context = context;
         _config = config;
         _plan = new ReadPlan(_bucket, context, config);
+        _overlaps = new OverlapCheck(context);
         return Task.CompletedTask;
     }
 
@@ -104,6 +106,7 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
         var partition = ReadPosition.CreateSourcePartition(stored.Series);
         var position = _plan.Positions[stored.Series];
         var recordOffset = stored.Offset;
+        _overlaps.Check(stored, position);
 
         // In the bytes format, a value that contains the separator is read as several records. The previous object's
         // record count is therefore unreliable, and must not be used to skip records of this object.
