@@ -13,6 +13,9 @@ internal sealed class OpenObject(
     private readonly List<Part> _parts =
         [.. parts.Select(part => new Part(part, part.Format.Begin(), new StagedBytes(area)))];
 
+    /// <summary>The name without suffix and extension.</summary>
+    public string Name => name;
+
     /// <summary>The topic of its records, after the transforms.</summary>
     public string Topic => topic;
 

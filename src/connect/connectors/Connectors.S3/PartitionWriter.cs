@@ -19,6 +19,7 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     private readonly ArrayBufferWriter<byte> _scratch = new();
     private readonly CompletionRules _rules = sink.Rules;
     private readonly PartitionFeed? _icebergFeed = sink.Tables is { } tables ? new(tables) : null;
+    private readonly OverwriteCheck _overwrites = new(sink);
     private string? _lastFolder;
     private DateTimeOffset _startedAt;
     private DateTimeOffset _scheduledRotation;
@@ -211,6 +212,7 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
             _scheduledRotation = _rules.GetNextScheduledTime(now);
             _firstOffset = record.Origin.Offset;
             _startedAt = place.Time;
+            _overwrites.NoteObject(open, record, now);
         }
 
         _openObjects[place.Folder] = open;
@@ -230,6 +232,10 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
             if (_icebergFeed is not null)
             {
                 await _icebergFeed.AddColumnsAsync(_openObjects.Values, cancellation);
+            }
+            else
+            {
+                await _overwrites.CheckAsync(cancellation);
             }
 
             foreach (var group in _openObjects.Values.Where(openObject => openObject.Bytes <= MaxSmallObjectBytes)

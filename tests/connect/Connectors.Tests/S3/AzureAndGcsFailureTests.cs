@@ -106,7 +106,9 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
             azure, ("azblob.account.key", Secret), ("azblob.retry.retries", "0"), ("flush.size", "1"));
         await using var sink = await TestSink.StartUncheckedAsync(config, new AzureKind());
 
-        Assert.Equal(expected, (await Record.ExceptionAsync(() => sink.PutAsync(Records.Plain(0))))?.GetType());
+        // For a timestamp in the future, the sink lists no objects before the upload.
+        var record = Records.Plain(0) with { Timestamp = Records.Noon.AddDays(1) };
+        Assert.Equal(expected, (await Record.ExceptionAsync(() => sink.PutAsync(record)))?.GetType());
         var put = azure.Requests.First();
         Assert.Equal(
             "/milena/default/topics/orders/partition=0/orders+0+0000000000.json", Uri.UnescapeDataString(put.Path));

@@ -20,7 +20,8 @@ internal sealed class GcsMock
 
     private const int PartUnit = 256 << 10;
 
-    private static readonly DateTimeOffset StartTime = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);
+    /// <summary>In the future, so that no object seems older than the records in it.</summary>
+    private static readonly DateTimeOffset StartTime = new(2100, 5, 1, 12, 0, 0, TimeSpan.Zero);
     private static readonly RSA Key = RSA.Create(2048);
 
     private readonly SortedDictionary<string, (byte[] Bytes, long Generation)> _objects = new(StringComparer.Ordinal);

@@ -46,6 +46,24 @@ public sealed class ObjectSinkTests(TestStores stores)
         Assert.Equal(Enumerable.Range(0, 50), await bucket.NumbersAsync());
     }
 
+    [Theory]
+    [InlineData(2000, false)]
+    [InlineData(2200, true)]
+    [InlineData(2400, false)]
+    public async Task Overwriting_an_object_that_is_older_than_its_new_record_is_reported(int year, bool isReported)
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        await using var first = await store.StartSinkAsync(("flush.size", "1"));
+        await first.PutAsync(Records.Range(0, 1));
+        await using var second = await store.StartSinkAsync(("flush.size", "1"));
+        second.Clock.SetUtcNow(new DateTimeOffset(2300, 1, 1, 0, 0, 0, TimeSpan.Zero));
+        var produced = new DateTimeOffset(year, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+        await second.PutAsync(Records.Of(offset: 0, Schema.String, "new", produced));
+
+        Assert.Equal(isReported, second.Reported.ContainsKey("objects of orders"));
+    }
+
     [SkippableFact]
     public async Task Uploads_include_the_configured_ACL_encryption_and_tags()
     {
