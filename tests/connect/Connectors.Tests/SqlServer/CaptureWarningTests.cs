@@ -30,11 +30,27 @@ public sealed class CaptureWarningTests
         await db.StartWithTableAsync();
 
         db.Commit("ALTER TABLE dbo.t ADD b int");
-        await db.ReadNothingUntilAsync(() => db.Notes.GetValueOrDefault("columns") is not null);
+        await db.ReadNothingUntilAsync(() => db.Failures.GetValueOrDefault("new columns") is not null);
         Assert.EndsWith("dbo.t.b.", db.Notes["columns"]);
+        Assert.EndsWith("dbo.t.b.", db.Failures["new columns"]);
 
         db.Enable("t", "wider");
-        await db.ReadNothingUntilAsync(() => db.Notes["columns"] is null);
+        await db.ReadNothingUntilAsync(() => db.Failures["new columns"] is null);
+        Assert.Null(db.Notes["columns"]);
+    }
+
+    [Fact]
+    public async Task A_column_that_is_not_captured_at_the_start_raises_no_alert()
+    {
+        await using var db = new CapturedTables();
+        await db.StartWithTableAsync();
+        await db.DisposeAsync();
+        db.Commit("ALTER TABLE dbo.t ADD b int");
+
+        await db.StartAsync();
+
+        await db.ReadNothingUntilAsync(() => db.Notes.GetValueOrDefault("columns") is not null);
+        Assert.False(db.Failures.ContainsKey("new columns"));
     }
 
     [Fact]

@@ -10,6 +10,10 @@ internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
 
     private readonly Dictionary<string, string> _namesById = [];
     private readonly NameList _droppedTables = new();
+
+    /// <summary>The columns that each capture instance lacked when it was first seen, perhaps on purpose.</summary>
+    private readonly Dictionary<int, List<string>> _omittedColumnsById = [];
+    private string? _newColumnsSentence;
     private List<CaptureInstance>? _checkedInstances;
     private Lsn? _end;
     private long _advancedAt;
@@ -62,13 +66,34 @@ internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
         }
 
         var columns = new List<string>();
+        var newColumns = new List<string>();
         foreach (var instance in newest)
         {
-            columns.AddRange(await catalog.ListUncapturedColumnsAsync(instance, cancellation));
+            var uncaptured = (await catalog.ListUncapturedColumnsAsync(instance, cancellation)).ToList();
+            _omittedColumnsById.TryAdd(instance.Id, uncaptured);
+            columns.AddRange(uncaptured);
+            newColumns.AddRange(uncaptured.Except(_omittedColumnsById[instance.Id]));
         }
 
         _checkedInstances = newest;
         var sentence = $"These columns need a new capture instance to be read: {new NameList().Add(columns)}.";
         context.ReportStatus("columns", columns.Count == 0 ? null : sentence);
+        ReportNewColumns(newColumns);
+    }
+
+    private void ReportNewColumns(List<string> columns)
+    {
+        string? sentence = null;
+        if (columns.Count > 0)
+        {
+            sentence = "The values of new columns are lost until their table has a new capture instance: "
+                + $"{new NameList().Add(columns)}.";
+        }
+
+        if (sentence != _newColumnsSentence)
+        {
+            _newColumnsSentence = sentence;
+            context.ReportDataLoss("new columns", sentence);
+        }
     }
 }
