@@ -210,6 +210,7 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
             // Create the config topic last, because other workers check only whether this one exists.
             await Task.WhenAll(offsets.OpenAsync(_stopping.Token), topics.Statuses.OpenAsync(_stopping.Token));
             await topics.Configs.OpenAsync(_stopping.Token);
+            await ConfigTopicSync.EnableAsync(client.Admin, options.ConfigTopic, logger, _stopping.Token);
             _configs.IsLive = true;
             return topics;
         }

@@ -61,6 +61,27 @@ public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Equal(["a", "b"], _applied);
     }
 
+    [Theory]
+    [InlineData(null, "1")]
+    [InlineData("100", "100")]
+    public async Task A_config_topic_of_any_name_is_synced_unless_it_has_its_own_setting(string? own, string expected)
+    {
+        var configs = new Dictionary<string, string> { ["cleanup.policy"] = "compact" };
+        if (own is not null)
+        {
+            configs["flush.messages"] = own;
+        }
+
+        await Client.Admin.CreateTopicAsync(_name, partitions: 1, configs: configs);
+        var options = new ConnectOptions { ConfigTopic = _name };
+        await using var store = new ConnectStore(Client, options, new CapturedLogs());
+
+        await store.WriteConfigsAsync([], _timeout);
+
+        var described = await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(_name));
+        Assert.Equal(expected, described["flush.messages"].Value);
+    }
+
     private async Task<CompactedTopic> OpenAsync()
     {
         var topic =
