@@ -15,7 +15,7 @@ namespace Milena.Operations.Modules.Monitoring;
 /// <remarks>
 /// Every node runs the checks, so that all consoles show the same alerts and another node can take over. Only the
 /// quorum's leader sends the cluster's alerts. Each node sends its own alert when the quorum has no leader.
-/// A node without a broker checks only connectors and queries.
+/// A node without a broker checks only connectors, queries and its own logs.
 /// </remarks>
 public sealed class AlertsService(AlertSettings settings, NodeContext node, TimeProvider time, ILogger log)
     : INodeService, IHealthCheck
@@ -29,6 +29,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Time
     private readonly CancellationTokenSource _stopping = new();
     private readonly AlertTracker _clusterAlerts = new(settings.Hold, time);
     private readonly AlertTracker _nodeAlerts = new(settings.Hold, time);
+    private readonly RecentLosses _losses = new(node.All<LossyLog>, time);
     private AlertWebhook? _webhook;
     private Task _watching = Task.CompletedTask;
     private MilenaClient? _client;
@@ -47,7 +48,12 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Time
         get
         {
             var lacksLeader = node.OwnBroker is { HasLeaderContact: false };
-            _nodeAlerts.Enter(new Facts { QuorumLeader = lacksLeader ? -1 : null });
+            _nodeAlerts.Enter(new Facts
+            {
+                QuorumLeader = lacksLeader ? -1 : null,
+                // A broker's losses are in its report, and so among the cluster's alerts.
+                LostLogEntries = node.OwnBroker is null ? _losses.Find() : [],
+            });
             return _nodeAlerts.Present;
         }
     }

@@ -6,7 +6,7 @@ using Milena.Host.Modules;
 namespace Milena.Operations.Modules.Monitoring;
 
 /// <summary>Alerts, the reports behind <c>milena doctor</c>, and the metrics of the whole cluster.</summary>
-/// <remarks>A node without the broker role has only the alerts and metrics of its connectors and queries.</remarks>
+/// <remarks>A node without the broker role has only the alerts and metrics of its services.</remarks>
 public sealed class MonitoringModule : NodeModule
 {
     public override IReadOnlyList<string> Keys => AlertSettings.Keys;
@@ -22,6 +22,11 @@ public sealed class MonitoringModule : NodeModule
             return;
         }
 
+        if (node.Http.Security?.Audit is { } audit)
+        {
+            node.Add(new LossyLog("audit log", () => audit.Dropped));
+        }
+
         var work = node.Add(new WorkService(node));
         node.Add(new WorkMetrics(node.Cluster, work));
         if (node.Broker is not { } broker)
@@ -29,11 +34,6 @@ public sealed class MonitoringModule : NodeModule
             var workAlerts = node.Add(new AlertsService(settings, node, node.Time, node.Log));
             node.Add(new AlertMetrics(node.Cluster, workAlerts));
             return;
-        }
-
-        if (node.Http.Security?.Audit is { } audit)
-        {
-            node.Add(new LossyLog("audit log", () => audit.Dropped));
         }
 
         var usage = node.Add(new UsageRecorder(broker.Replicas.Traffic.All, node.Log));

@@ -49,6 +49,9 @@ public sealed record Facts
     /// <summary>As <see cref="NodeReport.HeldStatement"/>, for a node without a broker that checks itself.</summary>
     public string? HeldStatement { get; init; }
 
+    /// <summary>As <see cref="NodeReport.LostLogEntries"/>, for a node without a broker that checks itself.</summary>
+    public IReadOnlyDictionary<string, long> LostLogEntries { get; init; } = new Dictionary<string, long>();
+
     public Listing<MirrorStatus> Mirrors { get; init; } = new([]);
 
     public LagLimits Limits { get; init; } = LagLimits.Default;
