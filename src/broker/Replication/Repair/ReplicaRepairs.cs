@@ -78,6 +78,8 @@ public sealed class ReplicaRepairs : IDisposable
 
     public LogScrubber Scrubber { get; }
 
+    public IReadOnlySet<TopicPartition> PartitionsAcceptingAnyLoss => _settings.AcceptsLoss;
+
     /// <summary>How many segments were replaced since the start.</summary>
     public long Repaired => Interlocked.Read(ref _repairedSegmentCount);
 

@@ -96,6 +96,8 @@ internal sealed class NodeReporter(
             FullDirectories = [.. replicas.FindFullDirectories()],
             Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(ToDamageFacts)],
             AcceptsLossByRange = true,
+            PartitionsAcceptingAnyLoss =
+                [.. replicas.Repairs.PartitionsAcceptingAnyLoss.Select(partition => partition.ToString())],
             StalledSchedules =
             [
                 .. (scheduler?.ReadUnpausedStatus() ?? [])

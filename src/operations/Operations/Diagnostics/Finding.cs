@@ -138,6 +138,7 @@ public static class Checks
         new SingleCopies(),
         new NoBrokerToSpare(),
         new UncleanElections(),
+        new UnlimitedLossAcceptance(),
         new ExpiringKeyHistories(),
         new MixedVersions(),
         new FreeMemory(),

@@ -73,6 +73,9 @@ public sealed record NodeReport
     /// <summary>Whether <c>milena.repair.accept-loss</c> takes offsets; false if the node is too old.</summary>
     public bool AcceptsLossByRange { get; init; }
 
+    /// <summary>The partitions that this setting names without offsets, in the form <c>topic-0</c>.</summary>
+    public IReadOnlyList<string> PartitionsAcceptingAnyLoss { get; init; } = [];
+
     /// <summary>One example for each affected share group.</summary>
     public IReadOnlyList<DeadLetterFacts> UnwrittenDeadLetters { get; init; } = [];
 
