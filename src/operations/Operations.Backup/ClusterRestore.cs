@@ -91,6 +91,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         RestoreResult CreateResult(long recordCount)
         {
             NoteNewOffsets(plans, notes);
+            notes.AddRange(plans.Select(plan => plan.MisplacedKeys.CreateNote()).OfType<string>());
             notes.AddRange(options.TopicsOnly ? [] : manifest.Missing);
             return new RestoreResult(plans.Count, recordCount, groups.RestoredCount, notes);
         }

@@ -34,6 +34,11 @@ internal sealed class PartitionRestore(MilenaClient client, TopicRestorePlan pla
         await foreach (var record in records.Where(record => record.Offset >= start).ConfigureAwait(false))
         {
             count++;
+            if (plan.IsIndexed)
+            {
+                plan.MisplacedKeys.CheckRecord(number, record);
+            }
+
             if (record.Offset >= _existingEnd)
             {
                 await writer.AddAsync(record, cancellation).ConfigureAwait(false);

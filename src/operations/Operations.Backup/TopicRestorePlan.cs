@@ -15,6 +15,9 @@ internal sealed record TopicRestorePlan(BackupTopic Saved, ExistingTopic? Existi
     /// <summary>Whether the topic has a key index, both in the backup and in the cluster.</summary>
     public bool IsIndexed { get; init; }
 
+    /// <summary>Counts during the restore of an indexed topic, whose keys the brokers do not check.</summary>
+    public MisplacedKeys MisplacedKeys { get; } = new(Saved);
+
     public bool KeepsOffsets { get; init; }
 
     /// <summary>Whether the topic has the role <see cref="SiteRole.Restoring"/> until it is complete.</summary>

@@ -308,7 +308,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     }
 
     [Fact]
-    public async Task An_indexed_topic_that_holds_a_misplaced_key_is_restored_whole()
+    public async Task An_indexed_topic_that_holds_a_misplaced_key_is_restored_whole_and_reported()
     {
         var partition = new TopicPartition("stray-key-restored", 1 - Murmur2Hash.PartitionOf("alice"u8, Partitions));
         await Source.Admin.CreateTopicAsync(partition.Topic, Partitions, configs: CreateKeyIndexSettings());
@@ -317,9 +317,13 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         await writer.SkipToAsync(2, Wait.Token());
         await BackUpAsync(partition.Topic);
 
-        await RestoreAsync(Target, All);
+        var result = await RestoreAsync(Target, All);
 
         Assert.Equal(1, BatchAt(clusters.Target, partition, 0).RecordCount);
+        Assert.Contains(
+            $"1, such as the one at offset 0 of partition {partition.Partition}.",
+            Assert.Single(result.Notes),
+            StringComparison.Ordinal);
     }
 
     [Fact]
