@@ -24,7 +24,8 @@ internal sealed class AbandonedRetriesCheck : IConsumerCheck
             if (await HasWaitingRetriesAsync(consumer, topic, offsets, cancellation).ConfigureAwait(false))
             {
                 yield return $"Failed records wait in the topic '{topic}', which is not among the RetryTopics. "
-                    + "Add it again until the group has no lag in it, or these records are lost.";
+                    + "Add it again until the group has no lag in it, or these records are lost. "
+                    + "To give them up, delete the group's offsets in that topic.";
             }
         }
     }

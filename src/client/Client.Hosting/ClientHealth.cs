@@ -31,9 +31,9 @@ public static class ClientHealth
 
     /// <summary>
     /// Reports the worst of the hosted consumers, with group and reason. Unhealthy: a consumer has ended, cannot read,
-    /// or reaches no broker. Degraded: it has not joined its group yet, lacks a topic or repeats a failed record, or a
-    /// handler, a rebalance or the failure to fetch a partition has lasted for longer than
-    /// <see cref="ConsumerOptions.MaxPollInterval"/>. The check sends no request.
+    /// or reaches no broker. Degraded: it has not joined its group yet, lacks a topic, repeats a failed record or has
+    /// records in a retry topic that it no longer lists, or a handler, a rebalance or the failure to fetch a partition
+    /// has lasted for longer than <see cref="ConsumerOptions.MaxPollInterval"/>. The check sends no request.
     /// </summary>
     /// <param name="group">
     /// Null for the consumers of all groups. The check is unhealthy if it finds no consumer.

@@ -43,31 +43,6 @@ internal sealed partial class ConsumerStartup(
         return false;
     }
 
-    /// <summary>Runs each <see cref="IConsumerCheck"/>, and logs what it finds.</summary>
-    /// <param name="joined">Completes when the consumer has joined its group, so that the cluster is reachable.</param>
-    public async Task LogWarningsAsync(Task joined, CancellationToken stopping)
-    {
-        foreach (var check in services.GetServices<IConsumerCheck>().Append(new AbandonedRetriesCheck()))
-        {
-            try
-            {
-                await joined.WaitAsync(stopping).ConfigureAwait(false);
-                await foreach (var warning in check.FindWarningsAsync(consumer, stopping).ConfigureAwait(false))
-                {
-                    AtRisk(logger, consumer.Group, warning);
-                }
-            }
-            catch (Exception) when (stopping.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (ClientException e)
-            {
-                NotChecked(logger, consumer.Group, e.Message);
-            }
-        }
-    }
-
     /// <summary>
     /// Reading or preparing a missing topic fixes its settings. So the host's other services, such as a journal, get
     /// the time to create it with theirs.
@@ -102,10 +77,4 @@ internal sealed partial class ConsumerStartup(
         Level = LogLevel.Warning,
         Message = "Group {Group}: the topics cannot be prepared, and the consumer tries again: {Reason}")]
     private static partial void NotPrepared(ILogger logger, string group, string reason);
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Group {Group}: {Warning}")]
-    private static partial void AtRisk(ILogger logger, string group, string warning);
-
-    [LoggerMessage(Level = LogLevel.Information, Message = "Group {Group}: a check of its topics is skipped: {Reason}")]
-    private static partial void NotChecked(ILogger logger, string group, string reason);
 }

@@ -57,6 +57,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
     private IHostedConsumer[] _allConsumers = [];
     private volatile Consumer<byte[], byte[]>? _consumer;
     private volatile HandlerRunner? _handlers;
+    private volatile ConsumerRisks? _risks;
     private volatile string? _readError;
 
     /// <exception cref="NotSupportedException">There is no serde for the keys or the values.</exception>
@@ -91,7 +92,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
                 return (HealthStatus.Degraded, reason);
             }
 
-            return (HealthStatus.Healthy, "It reads.");
+            return (HealthStatus.Healthy, string.Join(' ', ["It reads.", .. _risks?.Warnings ?? []]));
         }
     }
 
@@ -116,11 +117,11 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         var startup = new ConsumerStartup(setup, _services, _time, _logger);
         if (await startup.TryPrepareTopicsAsync(stoppingToken).ConfigureAwait(false))
         {
-            await ConsumeAsync(startup, stoppingToken).ConfigureAwait(false);
+            await ConsumeAsync(setup, stoppingToken).ConfigureAwait(false);
         }
     }
 
-    private async Task ConsumeAsync(ConsumerStartup startup, CancellationToken stoppingToken)
+    private async Task ConsumeAsync(ConsumerSetup setup, CancellationToken stoppingToken)
     {
         string[] retryTopics = [.. _options.RetryTopics.Select(topic => topic.Name)];
         // Cancelled if no broker is reachable during shutdown, so that the final commit and sends do not delay it.
@@ -160,7 +161,9 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         var workers = Enumerable.Range(0, _options.Workers)
             .Select(_ => Task.Run(() => worker.RunAsync(_backlog, ending), CancellationToken.None))
             .ToList();
-        var checks = startup.LogWarningsAsync(_joined.Task, ending.Token);
+        var risks = new ConsumerRisks(setup, _services.GetServices<IConsumerCheck>(), _time, _logger);
+        _risks = risks;
+        var checks = risks.WatchAsync(_joined.Task, ending.Token);
         try
         {
             await ReadIntoBacklogAsync(consumer, failedRecords, ending.Token).ConfigureAwait(false);
@@ -207,7 +210,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
             return $"{stuck.Partition}, offset {stuck.Consumed.Offset}: the record fails, and is repeated.";
         }
 
-        return _handlers?.SlowHandlerDescription ?? _consumer?.StallReason;
+        return _handlers?.SlowHandlerDescription ?? _consumer?.StallReason ?? _risks?.PendingLoss;
     }
 
     private void CancelIfClusterUnreachable(CancellationTokenSource abortOnOutage)

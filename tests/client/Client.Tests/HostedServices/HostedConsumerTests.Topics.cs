@@ -1,7 +1,9 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Client.Hosting;
 using Milena.Model;
 using Milena.Support;
@@ -104,8 +106,22 @@ public sealed partial class HostedConsumerTests
         }
 
         var logs = new CapturedLogs();
-        using var host = await StartIdleConsumerAsync("roomy", options with { RetryTopics = [] }, logs);
+        var clock = new FakeTimeProvider();
+        using var host = await StartAsync(services => services.AddSingleton<ILoggerFactory>(logs)
+            .AddSingleton<TimeProvider>(clock)
+            .AddMilenaClient(Address, client => client with { Time = TimeProvider.System })
+            .AddHealthChecks().AddMilenaConsumers().Services.AddMilenaConsumer<string, int>(
+                "roomy", "roomy", (_, _, _) => Task.CompletedTask, options with { RetryTopics = [] }));
         await logs.WhenLoggedAsync("Failed records wait in the topic 'roomy-retry'");
+        await WaitForHealthAsync(host, HealthStatus.Degraded, "'roomy-retry'");
+
+        await Observer.Admin.DeleteGroupOffsetsAsync("roomy", [new TopicPartition("roomy-retry", 0)], Deadline);
+        await Wait.UntilAsync(async () =>
+        {
+            clock.Advance(TimeSpan.FromSeconds(30));
+            var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline);
+            return report.Status == HealthStatus.Healthy;
+        });
         await host.StopAsync(Deadline);
     }
 

@@ -1,5 +1,6 @@
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Milena.Client.EntityFrameworkCore;
@@ -17,7 +18,8 @@ public abstract partial class OutboxAndInboxTests
             Name, partitions: 1, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
         await StoreInOutboxAsync(("alice", "apples"));
         var logs = new CapturedLogs();
-        using var host = await StartSellingAsync(services => services.AddSingleton<ILoggerFactory>(logs));
+        using var host = await StartSellingAsync(
+            services => services.AddSingleton<ILoggerFactory>(logs).AddHealthChecks().AddMilenaConsumers());
         await WaitForOutboxCountAsync(0);
         var original = Assert.Single(await ReadAsync());
 
@@ -29,6 +31,13 @@ public abstract partial class OutboxAndInboxTests
         await WhenCommittedAsync(Name, 4);
         Assert.Equal(["apples", "follow-up"], await ListSoldItemsAsync());
         await logs.WhenLoggedAsync("keeps records for longer than the inbox's Retention");
+        await Wait.UntilAsync(async () =>
+        {
+            var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+            var entry = report.Entries["milena-consumers"];
+            return entry.Status == HealthStatus.Healthy
+                && entry.Description!.Contains("the inbox's Retention", StringComparison.Ordinal);
+        });
         await host.StopAsync();
     }
 
