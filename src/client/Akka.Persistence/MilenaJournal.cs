@@ -21,6 +21,11 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     /// </summary>
     private readonly AsyncLocal<Caller?> _caller = new();
 
+    /// <summary>Also degraded after a call that may have given an actor a wrong state, or may later.</summary>
+    public override async Task<PersistenceHealthCheckResult> CheckHealthAsync(
+        CancellationToken cancellationToken = default) =>
+        _store.Options.Warnings.AddRisksTo(await base.CheckHealthAsync(cancellationToken).ConfigureAwait(false));
+
     /// <inheritdoc/>
     public override Task<long> ReadHighestSequenceNrAsync(
         string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
@@ -119,6 +124,12 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     protected override Task DeleteMessagesToAsync(
         string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
     {
+        // The deletion mark can only note a snapshot of its own section.
+        if (_store.FindInOtherSections(_caller.Value?.Actor, persistenceId).Any(other => other.UsesSnapshots))
+        {
+            _store.Options.Warnings.ReportDeletionAcrossSections(persistenceId);
+        }
+
         var actor = GetCallingActor(persistenceId);
         return _store.GetSession(actor).Writer.DeleteAsync(actor, toSequenceNr, cancellationToken);
     }

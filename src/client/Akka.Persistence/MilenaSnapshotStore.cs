@@ -17,6 +17,11 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
     /// </summary>
     private readonly ConditionalWeakTable<SnapshotMetadata, SaveSnapshotFailure> _failedSaves = [];
 
+    /// <summary>Also degraded after a call that may have given an actor a wrong state, or may later.</summary>
+    public override async Task<PersistenceHealthCheckResult> CheckHealthAsync(
+        CancellationToken cancellationToken = default) =>
+        _store.Options.Warnings.AddRisksTo(await base.CheckHealthAsync(cancellationToken).ConfigureAwait(false));
+
     /// <inheritdoc/>
     protected override bool ReceivePluginInternal(object message)
     {
@@ -54,6 +59,7 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
                 $"Event {metadata.SequenceNr} of '{metadata.PersistenceId}' was rejected. A snapshot can be saved after the next stored event."));
         }
 
+        actor.HasSavedSnapshot = true;
         return _store.GetSession(actor).Snapshots.SaveAsync(actor, metadata, snapshot, cancellationToken);
     }
 

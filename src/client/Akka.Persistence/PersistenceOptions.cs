@@ -48,6 +48,12 @@ public sealed class PersistenceOptions
     /// </summary>
     public bool TrustOldDeletions { get; set; }
 
+    /// <summary>
+    /// Whether it is intended that an actor recovers as new after retention or DeleteRecords has removed all its
+    /// events. Otherwise the log and the health check warn of it (<c>accept-removed-events</c>).
+    /// </summary>
+    public bool AcceptRemovedEvents { get; set; }
+
     /// <summary>Whether the application has added types, and has not said what reads the other ones.</summary>
     internal bool IsAkkaSerializationImplicit => _akkaSerialization is null && _byType.Count > 0;
 

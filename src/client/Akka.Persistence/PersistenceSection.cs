@@ -100,6 +100,9 @@ internal static class PersistenceSection
             case "trust-old-deletions":
                 options.TrustOldDeletions = value.GetBoolean();
                 break;
+            case "accept-removed-events":
+                options.AcceptRemovedEvents = value.GetBoolean();
+                break;
             case "json-types":
                 AddJsonTypes(value, options);
                 break;

@@ -83,6 +83,9 @@ internal sealed class Application(IHost host, string topic) : IAsyncDisposable
         return warnings;
     }
 
+    public Task<PersistenceHealthCheckResult> CheckJournalAsync(string plugin = MilenaPersistence.JournalId) =>
+        global::Akka.Persistence.Persistence.Instance.Apply(System).CheckJournalHealthAsync(plugin, Wait.Token());
+
     public Task<Incarnation> RecoverAsync(string persistenceId, Recovery? recovery = null) =>
         Incarnation.StartAsync(System, persistenceId, recovery);
 

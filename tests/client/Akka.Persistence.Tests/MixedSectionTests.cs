@@ -56,6 +56,23 @@ public sealed class MixedSectionTests(MilenaFixture milena)
         Assert.Equal("one", (await RecoverAsync(second)).Snapshot?.Snapshot);
     }
 
+    [Fact]
+    public async Task Deleting_the_events_behind_a_snapshot_degrades_the_health_of_the_journal()
+    {
+        await using var app = await StartAsync(milena.Broker.Client);
+        var writer = await RecoverAsync(app);
+        await writer.PersistEachAsync(new Booked(1), new Booked(2));
+        await writer.DeleteEventsAsync(1);
+        await writer.SaveSnapshotAsync(new Booked(3));
+        Assert.Equal(PersistenceHealthStatus.Healthy, (await app.CheckJournalAsync("audit-journal")).Status);
+
+        await writer.DeleteEventsAsync(2);
+
+        var health = await app.CheckJournalAsync("audit-journal");
+        Assert.Equal(PersistenceHealthStatus.Degraded, health.Status);
+        Assert.Contains("'a' deletes events", health.Description, StringComparison.Ordinal);
+    }
+
     private static Task<Incarnation> RecoverAsync(Application app) =>
         Incarnation.StartAsync(app.System, "a", plugin: "audit-journal");
 

@@ -1,5 +1,6 @@
 using System.Runtime.Serialization;
 using System.Text.Json.Serialization;
+using Akka.Persistence;
 using Milena.Client;
 using Milena.Model;
 using Milena.Testing;
@@ -20,6 +21,9 @@ public sealed class WarningTests(MilenaFixture milena)
         await Client.Admin.DeleteRecordsAsync(new TopicPartition(app.Topic, 0), 1);
 
         Assert.Contains("'a' has no events", await RecoverWithWarningAsync(app), StringComparison.Ordinal);
+        await using var accepting =
+            await Application.StartAsync(Client, app.Topic, hocon: "milena.persistence.accept-removed-events = on");
+        await RecoverHealthyAsync(accepting);
     }
 
     [Fact]
@@ -32,6 +36,8 @@ public sealed class WarningTests(MilenaFixture milena)
 
         Assert.Contains("$.amount", await RecoverWithWarningAsync(renamed), StringComparison.Ordinal);
         await Assert.ThrowsAsync<SerializationException>(() => strict.RecoverAsync("a"));
+        await using var retired = await StartAsync(old.Topic, options => options.AddJson<Retired>("paid"));
+        await RecoverHealthyAsync(retired);
     }
 
     [Fact]
@@ -41,19 +47,36 @@ public sealed class WarningTests(MilenaFixture milena)
         await app.WriteAsync("a", new Renamed(1));
 
         Assert.Contains("akka-serialization", await RecoverWithWarningAsync(app), StringComparison.Ordinal);
+        await using var trusting = await StartAsync(app.Topic, options => options.AkkaSerialization = true);
+        await RecoverHealthyAsync(trusting);
     }
 
     private static async Task<string> RecoverWithWarningAsync(Application app)
     {
         var warnings = app.RecordWarnings();
         await app.RecoverAsync("a");
-        return (await warnings.WhenCountAsync(1))[0];
+        var warning = (await warnings.WhenCountAsync(1))[0];
+        var health = await app.CheckJournalAsync();
+        Assert.Equal((PersistenceHealthStatus.Degraded, warning), (health.Status, health.Description));
+        return warning;
+    }
+
+    private static async Task RecoverHealthyAsync(Application app)
+    {
+        await app.RecoverAsync("a");
+        Assert.Equal(PersistenceHealthStatus.Healthy, (await app.CheckJournalAsync()).Status);
     }
 
     private Task<Application> StartAsync(string? topic, Action<PersistenceOptions>? configure) =>
         Application.StartAsync(Client, topic, configure, hocon: Application.LogsWarnings);
 
     private sealed record Renamed(int Cents);
+
+    private sealed record Retired
+    {
+        [JsonIgnore]
+        public int Amount { get; init; }
+    }
 
     [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
     private sealed record Strict(int Cents);

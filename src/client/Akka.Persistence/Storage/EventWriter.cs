@@ -10,7 +10,7 @@ namespace Milena.Akka.Persistence.Storage;
 /// If two incarnations (instances) of a persistent actor run at once, only one of them can write.
 /// </summary>
 internal sealed class EventWriter(
-    Topics topics, Payloads payloads, Deletions deletions, Snapshots snapshots, StoreWarnings warnings)
+    Topics topics, Payloads payloads, Deletions deletions, Snapshots snapshots, PersistenceOptions options)
 {
     private const int MaxCachedHeads = 100_000;
 
@@ -46,9 +46,9 @@ internal sealed class EventWriter(
             var deleted = deletedTo
                 ?? await deletions.ReadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
             var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
-            if (head.MayBeRemoved)
+            if (head.MayBeRemoved && !options.AcceptRemovedEvents)
             {
-                warnings.ReportMissingEvents(topics.Events, actor.PersistenceId);
+                options.Warnings.ReportMissingEvents(topics.Events, actor.PersistenceId);
             }
 
             var highest = Math.Max(head.SequenceNr, deleted);

@@ -42,6 +42,10 @@ internal sealed class Incarnation(string persistenceId)
     /// </summary>
     public long? NewestSnapshotAtLoad { get; set; }
 
+    public bool HasSavedSnapshot { get; set; }
+
+    public bool UsesSnapshots => HasSavedSnapshot || NewestSnapshotAtLoad > 0;
+
     public bool WasRejected(long sequenceNr) => sequenceNr > StoredTo && sequenceNr > RecoveredTo;
 }
 

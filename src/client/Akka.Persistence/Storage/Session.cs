@@ -13,7 +13,7 @@ internal sealed class Session
         Deletions = deletions;
         Reader = new EventReader(topics, deletions);
         Snapshots = new Snapshots(topics, payloads, deletions, options);
-        Writer = new EventWriter(topics, payloads, deletions, Snapshots, options.Warnings);
+        Writer = new EventWriter(topics, payloads, deletions, Snapshots, options);
     }
 
     public Topics Topics { get; }
