@@ -32,6 +32,9 @@ public sealed class RegistryMirror
     /// </summary>
     private const int IdGap = 10_000;
 
+    /// <summary>A local id is reported once the source's own ids have come this close to it.</summary>
+    private const int IdWarningDistance = IdGap / 10;
+
     private static readonly string[] EncryptionRuleTypes = ["ENCRYPT", "ENCRYPT_PAYLOAD", "ENCRYPT_BY_OWNER"];
 
     private readonly RegistryLog _log;
@@ -421,8 +424,9 @@ public sealed class RegistryMirror
     {
         var highestSourceIds = versions.GroupBy(version => SubjectName.ContextOf(version.Subject))
             .ToDictionary(group => group.Key, group => group.Max(version => version.Id));
+        var sourceIds = versions.Select(GetContextId).ToHashSet();
         var idsAtRisk = _log.State.ById
-            .Where(pair => pair.Key.Id < FirstLocalId)
+            .Where(pair => pair.Key.Id < FirstLocalId || IsSourceCountingUpTo(pair.Key))
             .Where(pair => pair.Key.Id > highestSourceIds.GetValueOrDefault(pair.Key.Context));
         foreach (var context in idsAtRisk.GroupBy(pair => pair.Key.Context))
         {
@@ -430,6 +434,13 @@ public sealed class RegistryMirror
             yield return new(
                 versionsWithId[0].Subject,
                 $"It has the id {id.Id}, which the source does not have, and may still give to another schema.");
+        }
+
+        // A source with a slot of its own assigns no consecutive ids, and so skips the local ones.
+        bool IsSourceCountingUpTo(ContextId local)
+        {
+            var highest = highestSourceIds.GetValueOrDefault(local.Context);
+            return local.Id - highest <= IdWarningDistance && sourceIds.Contains(local with { Id = highest - 1 });
         }
     }
 

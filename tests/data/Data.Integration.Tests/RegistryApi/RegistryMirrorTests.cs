@@ -171,6 +171,29 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         Assert.Equal("BACKWARD", (string?)(await _target.GetAsync("/config")).Json["compatibilityLevel"]);
     }
 
+    [Fact]
+    public async Task A_local_id_is_reported_when_the_source_counts_up_to_it()
+    {
+        GetOrCreateMirror();
+        await _target.RegisterAsync("mine", "\"int\"");
+        var localId = (int)(await _target.GetAsync("/subjects/mine/versions/1")).Json["id"]!;
+        await _source.PutAsync("/mode", new JsonObject { ["mode"] = "IMPORT" });
+
+        await ImportAtSourceAsync("near", localId - 10);
+        Assert.Empty(await CopyAsync());
+
+        await ImportAtSourceAsync("next", localId - 9);
+        Assert.Contains($"It has the id {localId},", Assert.Single(await CopyAsync()).Text, StringComparison.Ordinal);
+
+        async Task ImportAtSourceAsync(string subject, int id)
+        {
+            var body = Body(Record(subject, "a:int"));
+            body["id"] = id;
+            body["version"] = 1;
+            Assert.Equal(200, (await _source.PostAsync($"/subjects/{subject}/versions", body)).Status);
+        }
+    }
+
     public async Task InitializeAsync()
     {
         _source = await StartAsync(milena.Broker);
