@@ -65,6 +65,10 @@ internal static class ConsumeCommand
         {
             Description = "write each value as it is, and nothing else",
         };
+        var readCommitted = new Option<bool>("--read-committed")
+        {
+            Description = "leave out the records of aborted transactions, and read no further than an open one",
+        };
         var registry = RecordOptions.Registry();
         return new ClusterCommand("consume", "read the records of a topic, without a group", async session =>
         {
@@ -74,6 +78,7 @@ internal static class ConsumeCommand
             var query = WithStartPosition(new RecordQuery(session.Get(topic)), session.Get(from)) with
             {
                 Partitions = session.Get(partitions),
+                ReadCommitted = session.Get(readCommitted),
                 Filter = new RecordFilter(
                     session.Get(key), session.Get(value), session.Get(header), ParseCondition(session.Get(where)))
                 {
@@ -123,7 +128,7 @@ internal static class ConsumeCommand
         }, "Nothing is committed, and no group notices.")
         {
             topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly,
-            registry,
+            readCommitted, registry,
         };
     }
 

@@ -30,6 +30,9 @@ public sealed record RecordQuery(string Topic)
 
     public RecordFilter Filter { get; init; } = RecordFilter.None;
 
+    /// <summary>Whether aborted records are left out, and a partition ends at its first open transaction.</summary>
+    public bool ReadCommitted { get; init; }
+
     /// <summary>The format of keys. <see cref="PartFormat.Automatic"/> detects it for each record.</summary>
     public PartFormat KeyFormat { get; init; }
 

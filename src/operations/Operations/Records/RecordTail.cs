@@ -52,8 +52,7 @@ public sealed class RecordTail : IAsyncDisposable
     {
         for (var waited = TimeSpan.Zero; waited < MaxWait; waited += PollInterval)
         {
-            var ends =
-                await _reader.ReadEndOffsetsAsync(_query.Topic, _positions.Keys, cancellation).ConfigureAwait(false);
+            var ends = await _reader.ReadEndOffsetsAsync(_query, _positions.Keys, cancellation).ConfigureAwait(false);
             var advancedEnds = ends.Where(end => end.Value > _positions[end.Key]).ToDictionary();
             if (advancedEnds.Count > 0)
             {

@@ -45,7 +45,7 @@ public sealed class TopicReader(
     {
         var bounds = await FindSearchBoundsAsync(query, cancellation).ConfigureAwait(false);
         RecordPage page;
-        await using (var windows = new WindowReader(client, query.Topic, bounds.Ranges.Count))
+        await using (var windows = new WindowReader(client, query.Topic, bounds.Ranges.Count, query.ReadCommitted))
         {
             using var reservation = Memory?.Open("The search");
             var search = new RecordSearch(query, bounds, windows, _decoder, progress, reservation);
@@ -85,7 +85,8 @@ public sealed class TopicReader(
         }
 
         var recordsLeft = query.MaxRecords;
-        await using var windows = new WindowReader(client, query.Topic, bounds.Count, reportsDeleted: true);
+        await using var windows =
+            new WindowReader(client, query.Topic, bounds.Count, query.ReadCommitted, reportsDeleted: true);
         var ranges = new Dictionary<int, (long From, long To)>();
         foreach (var (partition, bound) in bounds)
         {
@@ -124,7 +125,7 @@ public sealed class TopicReader(
             query with { Start = RecordStart.Newest, From = null, Filter = RecordFilter.None }, cancellation)
             .ConfigureAwait(false);
         return new RecordTail(
-            this, new WindowReader(client, query.Topic, bounds.Count), _decoder, query,
+            this, new WindowReader(client, query.Topic, bounds.Count, query.ReadCommitted), _decoder, query,
             bounds.ToDictionary(bound => bound.Key, bound => bound.Value.To));
     }
 
@@ -150,8 +151,8 @@ public sealed class TopicReader(
 
     /// <summary>The end offset of each partition that responds.</summary>
     internal async Task<IReadOnlyDictionary<int, long>> ReadEndOffsetsAsync(
-        string topic, IReadOnlyCollection<int> partitions, CancellationToken cancellation) =>
-        (await ListOffsetsAsync(topic, partitions, OffsetSpec.Latest, cancellation).ConfigureAwait(false))
+        RecordQuery query, IReadOnlyCollection<int> partitions, CancellationToken cancellation) =>
+        (await ListOffsetsAsync(query, partitions, OffsetSpec.Latest, cancellation).ConfigureAwait(false))
             .ToDictionary(pair => pair.Key, pair => pair.Value ?? 0);
 
     private async Task<SearchBounds> FindSearchBoundsAsync(RecordQuery query, CancellationToken cancellation)
@@ -249,7 +250,7 @@ public sealed class TopicReader(
         async Task<IReadOnlyDictionary<int, long?>?> RequestOffsetsAsync(OffsetSpec? spec) =>
             spec is null
                 ? null
-                : await ListOffsetsAsync(query.Topic, partitions, spec.Value, cancellation).ConfigureAwait(false);
+                : await ListOffsetsAsync(query, partitions, spec.Value, cancellation).ConfigureAwait(false);
     }
 
     private static OffsetSpec? ToOffsetSpec(DateTimeOffset? time) => time is null ? null : OffsetSpec.At(time.Value);
@@ -258,11 +259,12 @@ public sealed class TopicReader(
     /// Omits partitions that do not respond. An offset is null if no record has the requested time or a later one.
     /// </returns>
     private async Task<IReadOnlyDictionary<int, long?>> ListOffsetsAsync(
-        string topic, IReadOnlyCollection<int> partitions, OffsetSpec spec, CancellationToken cancellation)
+        RecordQuery query, IReadOnlyCollection<int> partitions, OffsetSpec spec, CancellationToken cancellation)
     {
         var found = await client.Admin.ListOffsetsAsync(
-            partitions.ToDictionary(partition => new TopicPartition(topic, partition), _ => spec),
-            cancellation: cancellation).ConfigureAwait(false);
+            partitions.ToDictionary(partition => new TopicPartition(query.Topic, partition), _ => spec),
+            query.ReadCommitted,
+            cancellation).ConfigureAwait(false);
         return found.Values.ToDictionary(pair => pair.Key.Partition, pair => pair.Value.Offset);
     }
 }

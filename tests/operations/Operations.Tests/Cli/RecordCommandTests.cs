@@ -33,6 +33,30 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
     }
 
     [Fact]
+    public async Task Aborted_and_open_transactions_are_left_out_on_request()
+    {
+        var topic = NewName("committed");
+        await Client.Admin.CreateTopicAsync(topic, partitions: 1);
+        await using var producer = Client.CreateProducer(
+            new() { TransactionalId = topic, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await Client.SendAsync(topic, "key", "plain");
+        await using (await producer.BeginTransactionAsync())
+        {
+            await producer.SendAsync(topic, key: null, "aborted"u8.ToArray());
+        }
+
+        await using var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync(topic, key: null, "open"u8.ToArray());
+
+        Assert.Equal("plain\naborted\nopen\n", await ConsumeAsync("--from", "earliest"));
+        Assert.Equal("plain\n", await ConsumeAsync("--from", "earliest", "--read-committed"));
+        Assert.Equal("plain\n", await ConsumeAsync("--last", "1", "--read-committed"));
+
+        async Task<string> ConsumeAsync(params string[] options) =>
+            (await RunAsync(["consume", topic, "--values-only", .. options])).Succeeded();
+    }
+
+    [Fact]
     public async Task Lines_of_a_file_become_records_and_the_last_ones_are_read_again()
     {
         var topic = NewName("lines");
