@@ -213,7 +213,8 @@ internal sealed class MirroredPartition(
             return new Report(SourceEnd: -1, HeardAt: null, CaughtUpAt: null, Error: null);
         }
 
-        return isFetching ? earlier._report with { Error = null } : earlier._report;
+        // An operator acknowledges a notice by pausing the mirror.
+        return isFetching ? earlier._report with { Error = null } : earlier._report with { Notice = null };
     }
 
     private static (long At, TimeSpan For)? InheritKeySafety(MirroredPartition? earlier, bool isFetching)

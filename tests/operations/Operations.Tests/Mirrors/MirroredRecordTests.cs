@@ -127,6 +127,10 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         var notices = (await TargetAdmin.DescribeMirrorsAsync("passed"))[0].Topics.OrderBy(topic => topic.Name)
             .Select(topic => topic.Partitions[0].Notice);
         Assert.Equal(["The source has deleted the offsets 1 to 3 before they were copied.", null], notices);
+
+        await clusters.PauseAsync("passed");
+        await Wait.UntilAsync(async () => (await TargetAdmin.DescribeMirrorsAsync("passed"))[0].Topics
+            .All(topic => topic.Partitions is [{ Notice: null }]));
         await TargetAdmin.StopMirrorAsync("passed", deleteTopics: true);
     }
 
