@@ -199,6 +199,11 @@ internal sealed partial class QueryGuard(
             throw RecoveryPlanner.CreateStopError(query, loss);
         }
 
+        if (await check.FindTakeoverLossAsync(cancellation) is { } takeoverLoss)
+        {
+            throw RecoveryPlanner.CreateStopError(query, takeoverLoss);
+        }
+
         if (!check.HasOffsets)
         {
             // The group may be gone because another node has begun a rebuild.

@@ -410,6 +410,38 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
         await sql.WhenHasRowAsync("SELECT shop FROM totals;", "[\"new\"]");
     }
 
+    [Theory]
+    [InlineData("REBUILD")]
+    [InlineData("KEEP STATE")]
+    public async Task A_table_from_ksqlDB_keeps_totals_whose_records_are_gone_until_a_user_decides(string choice)
+    {
+        await using var sql = await CreateAsync("");
+        await SellAsync("a", "a", "a");
+        await Admin.DeleteRecordsAsync(new TopicPartition(Input, 0), 2);
+        await TakeOverTotalsAsync(sql, countOfA: 3);
+
+        await ExpectFailureAsync(sql, "lower totals would overwrite ksqlDB's");
+        Assert.Equal(["""["a",3]"""], await sql.QueryAsync("SELECT * FROM totals;"));
+
+        var query = await FindQueryAsync(sql);
+        await sql.RunAsync($"RESUME `{query.Id}` {choice};");
+        await sql.WhenAsync(() => FindQueryAsync(sql), resumed => resumed is { Logs: not null, Rebuild: null });
+        _counts["a"] = 1;
+        await AssertTotalsAsync(sql);
+    }
+
+    [Fact]
+    public async Task A_table_from_ksqlDB_counts_on_if_all_records_remain()
+    {
+        await using var sql = await CreateAsync("");
+        await SellAsync("a", "a");
+        await TakeOverTotalsAsync(sql, countOfA: 2);
+
+        await SellAsync("a");
+
+        await AssertTotalsAsync(sql);
+    }
+
     private static async Task<Plan> FindQueryAsync(SqlInTest sql) =>
         (await sql.NodeAsync()).Engine.Queries.Single(query => query.Sink.Name == "TOTALS");
 
@@ -446,6 +478,19 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
             {statements}
             """);
         return sql;
+    }
+
+    /// <summary>Writes a result and its statement as ksqlDB does: without a saved plan.</summary>
+    private async Task TakeOverTotalsAsync(SqlInTest sql, int countOfA)
+    {
+        await Admin.CreateTopicAsync(
+            Output, 1, null, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        await broker.Client.SendAsync(Output, "a", $$"""{"N":{{countOfA}}}""");
+        var statement = Table.Replace("totals", $"totals WITH (KAFKA_TOPIC='{Output}')", StringComparison.Ordinal);
+        var node = await sql.NodeAsync();
+        await broker.Client.SendAsync(
+            node.Options.CommandTopic, "table/`TOTALS`/create", $$"""{"statement":"{{statement}}"}""");
+        Assert.True(await node.HasAppliedAsync(1, CancellationToken.None));
     }
 
     private async Task<Plan> PauseAsync(SqlInTest sql)
