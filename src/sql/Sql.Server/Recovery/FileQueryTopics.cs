@@ -1,21 +1,31 @@
 using System.Collections.Concurrent;
+using System.Text;
 using Microsoft.Extensions.Logging;
+using Milena.Model;
 using Milena.Sql.Server.Running;
+using Milena.Streams;
 
 namespace Milena.Sql.Server.Recovery;
 
-/// <summary>Notices recreated topics for one query of a file, which can remember their ids only in memory.</summary>
+/// <summary>Notices recreated topics for one query of a file, which commits their ids with its offsets.</summary>
 internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger)
 {
+    private const string EntryPrefix = "logs=";
+
     private readonly ConcurrentDictionary<string, Guid> _logIds = new();
 
-    /// <returns>Null if all topics are those that the first call saw.</returns>
+    /// <summary>The entry of an offset's metadata with the ids of the checked topics; null if there are none.</summary>
+    public string? CommitEntry => _logIds.IsEmpty
+        ? null
+        : EntryPrefix + string.Join(',', _logIds.Select(log => FormatKey(log.Key) + Uuid.ToText(log.Value)));
+
+    /// <returns>Null if all topics are those that the first call saw, and that the offsets name.</returns>
     public SqlException? FindRecreationError(StateCheck check)
     {
         foreach (var log in ListWatchedLogs(check))
         {
             var firstId = _logIds.GetOrAdd(log.Name, log.History.LogId);
-            if (!log.History.Continues(firstId))
+            if (!ListCommittedIds(check, log.Name).Append(firstId).All(log.History.Continues))
             {
                 var mismatch = new Mismatch($"the topic {log.Name} was created again");
                 return FileQueryRecovery.CreateStopError(check.Query, mismatch, options);
@@ -25,7 +35,7 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
         return null;
     }
 
-    /// <summary>A topic that was recreated before the server started looks like one that is still unused.</summary>
+    /// <summary>Offsets of release 0.4.0 name no ids, so a recreated topic looks like an unused one.</summary>
     public async Task WarnOfUnusedTopicsAsync(StateCheck check, CancellationToken cancellation)
     {
         if (!check.HasOffsets)
@@ -35,9 +45,28 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
 
         foreach (var log in ListWatchedLogs(check))
         {
-            if (!await check.HasUsedAsync(log, cancellation))
+            if (!ListCommittedIds(check, log.Name).Any() && !await check.HasUsedAsync(log, cancellation))
             {
                 MayBeRecreated(logger, check.Query.Id, log.Name, FileQueryRecovery.DescribeReset(check.Query, options));
+            }
+        }
+    }
+
+    /// <summary>A hash stands for the topic's name, because the metadata of an offset is small.</summary>
+    private static string FormatKey(string topic) =>
+        $"{unchecked((ulong)Murmur3.Hash(Encoding.UTF8.GetBytes(topic))):x}:";
+
+    private static IEnumerable<Guid> ListCommittedIds(StateCheck check, string topic)
+    {
+        var key = FormatKey(topic);
+        var items = check.Offsets.SelectMany(offset => offset.Metadata.Split(' '))
+            .Where(entry => entry.StartsWith(EntryPrefix, StringComparison.Ordinal))
+            .SelectMany(entry => entry[EntryPrefix.Length..].Split(','));
+        foreach (var item in items)
+        {
+            if (item.StartsWith(key, StringComparison.Ordinal) && Uuid.TryParse(item.AsSpan(key.Length), out var id))
+            {
+                yield return id;
             }
         }
     }

@@ -43,6 +43,9 @@ internal sealed partial class QueryGuard(
     /// <summary>Why the query waits or lacks results; null if it does not.</summary>
     public WorkHealth? Health => _hold ?? (IsRebuilding ? WorkHealth.Rebuilding : null);
 
+    /// <inheritdoc cref="FileQueryTopics.CommitEntry"/>
+    public string? CommitEntry => _fileTopics?.CommitEntry;
+
     private bool IsRebuilding => catalog.Queries.Any(plan => plan.Id == query.Id && plan.Rebuild is not null);
 
     /// <exception cref="SqlException">The query needs a user's decision.</exception>

@@ -32,6 +32,8 @@ internal sealed class StateCheck(
 
     public bool HasOffsets => committed.Count > 0;
 
+    public IEnumerable<CommittedOffset> Offsets => committed.Values;
+
     public DropTotals Drops => DropTotals.Read(committed, query);
 
     public MarkedLog? Sink => logs.GetValueOrDefault(query.Sink.Topic);

@@ -169,6 +169,7 @@ internal sealed partial class PersistentQuery(
             FirstOffsets = FindStartOffsetsAsync,
             Consumer = baseOptions.Consumer with { OnSkipped = guard.CheckSkip },
             TopicsCommittedPastMarkers = guard.FindGaplessTopics(),
+            CommitEntry = guard.CommitEntry,
             Placement = MisplacedKeys.Evidence,
             AwaitedTables = AwaitedTables.Find(plan),
         };

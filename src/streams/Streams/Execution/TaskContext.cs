@@ -140,6 +140,9 @@ internal sealed class TaskContext(
     /// <summary>Null unless the host has set <see cref="StreamsOptions.CreateNote"/>.</summary>
     public ITaskNote? Note { get; init; }
 
+    /// <inheritdoc cref="StreamsOptions.CommitEntry"/>
+    public string? CommitEntry { get; init; }
+
     /// <summary><see cref="StreamsOptions.MaxTimeAhead"/>; null for no limit.</summary>
     public long? MaxTimeAheadMs { get; init; }
 

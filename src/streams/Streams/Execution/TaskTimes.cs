@@ -55,7 +55,13 @@ internal static class TaskTimes
         var rows = context.RowTimes.ListReachedTimes(partition)
             .Select(step => FormatEntry(step.Key + RowsSuffix, step.Value));
         var writers = context.Watermarks.All.SelectMany(FormatWriterTimes);
-        foreach (var entry in steps.Concat(stores).Concat(rows).Concat(writers))
+        var entries = steps.Concat(stores).Concat(rows).Concat(writers);
+        if (context.CommitEntry is { } hostEntry && IsFirstPartition(context, partition))
+        {
+            entries = entries.Append(hostEntry);
+        }
+
+        foreach (var entry in entries)
         {
             if (text.Length + 1 + entry.Length <= MaxLength)
             {

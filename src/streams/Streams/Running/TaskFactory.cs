@@ -18,6 +18,7 @@ internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<st
             IsAtLeastOnce = !setup.Options.ExactlyOnce,
             CanUndo = setup.Options.CommitsAtFailure,
             Note = setup.Options.CreateNote?.Invoke(id),
+            CommitEntry = setup.Options.CommitEntry,
             MaxTimeAheadMs = (long?)setup.Options.MaxTimeAhead?.TotalMilliseconds,
         };
         var errors = new ErrorHandling(

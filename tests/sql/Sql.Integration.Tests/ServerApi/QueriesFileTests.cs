@@ -93,6 +93,28 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
     }
 
     [Fact]
+    public async Task A_query_stops_if_its_topic_was_created_again_while_the_server_was_down()
+    {
+        await File.WriteAllTextAsync(_file, Statements.Replace("file_", "replaced_", StringComparison.Ordinal));
+        var options = SqlInTest.Defaults with { QueriesFile = _file };
+        await using (var first = await SqlInTest.StartAsync(broker, "replaced_", options))
+        {
+            await first.RunAsync("INSERT INTO parts VALUES ('RED');");
+            await first.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+            await first.WhenCommittedAsync();
+        }
+
+        await broker.Client.Admin.DeleteTopicAsync("replaced_counts");
+        await broker.Client.Admin.EnsureTopicsAsync([new NewTopic("replaced_counts", 2)]);
+
+        await using var sql = await SqlInTest.StartAsync(broker, "replaced_", options);
+        var node = await sql.NodeAsync();
+        await sql.WhenAsync(
+            () => Task.FromResult(string.Concat(node.Failures.Values.Select(failure => failure.ErrorMessage))),
+            errors => errors.Contains("replaced_counts was created again", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task An_invalid_statement_is_reported_with_its_file_and_line()
     {
         await File.WriteAllTextAsync(
