@@ -54,8 +54,28 @@ public sealed class ApplicationWarningTests(BrokerFixture milena) : IClassFixtur
         await app.WhenAsync(() => app.Warnings.Count > 0);
         Assert.Contains("counts-changelog grows", Assert.Single(app.Warnings), StringComparison.Ordinal);
 
-        await CountWithPolicyAsync("compact,delete", daysAgo: [2]);
+        await CountWithPolicyAsync("compact,delete", daysAgo: []);
         await app.WhenAsync(() => app.Warnings.Count == 0);
+    }
+
+    [Fact]
+    public async Task A_time_far_in_the_future_is_a_warning_once_it_makes_a_current_record_late()
+    {
+        (await Client.Admin.CreateTopicsAsync([new NewTopic(_id, 1)])).ThrowIfFailed();
+        var input = _builder.Stream<string, string>(
+            _id, timestamps: (record, _) => record.Timestamp.AddDays(int.Parse(record.Value, provider: null)));
+        input.GroupByKey().WindowedBy(TimeWindows.Tumbling(TimeSpan.FromHours(1))).Count("counts");
+        await using var app = _builder.Start(Client, _id);
+        await Client.SendAsync(_id, "tea", "0");
+        await Client.SendAsync(_id, "tea", "-30");
+        await app.WhenAsync(() => app.Dropped.Count > 0);
+        Assert.Empty(app.Warnings);
+
+        await Client.SendAsync(_id, "tea", "30");
+        await Client.SendAsync(_id, "tea", "0");
+
+        await app.WhenAsync(() => app.Warnings.Count > 0);
+        Assert.Contains("a time far in the future", Assert.Single(app.Warnings), StringComparison.Ordinal);
     }
 
     [Fact]

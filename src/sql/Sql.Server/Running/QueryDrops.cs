@@ -136,17 +136,8 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     }
 
     /// <summary>Names the true cause if a record is late only because another one lies far in the future.</summary>
-    private static string FindRootReason(string reason)
-    {
-        if (reason is not (DroppedRecords.WindowClosed or DroppedRecords.PartnersExpired)
-            || TaskContext.Current is not { } task)
-        {
-            return reason;
-        }
-
-        var isBehindFuture = FutureTimes.IsFarAhead(task.StreamTimeMs) && !FutureTimes.IsFarAhead(task.RecordTimeMs);
-        return isBehindFuture ? DroppedRecords.BehindFutureTime : reason;
-    }
+    private static string FindRootReason(string reason) =>
+        TaskContext.Current?.IsCausedByFutureTime(reason) == true ? DroppedRecords.BehindFutureTime : reason;
 
     /// <summary>A failed expression is null in ksqlDB's dialect, and an error in PostgreSQL's.</summary>
     private void NoteProblem(RowProblem problem)

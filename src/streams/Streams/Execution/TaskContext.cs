@@ -186,10 +186,24 @@ internal sealed class TaskContext(
     }
 
     /// <summary>Counts a dropped record.</summary>
-    public void Drop(string reason) => dropped.CountDrop(reason, Source);
+    public void Drop(string reason)
+    {
+        dropped.CountDrop(reason, Source);
+        WarnOfFutureTime(reason);
+    }
 
     /// <inheritdoc cref="DroppedRecords.ReportLoss"/>
-    public void ReportLoss(string reason) => dropped.ReportLoss(reason, Source);
+    public void ReportLoss(string reason)
+    {
+        dropped.ReportLoss(reason, Source);
+        WarnOfFutureTime(reason);
+    }
+
+    /// <summary>Whether the current record is dropped only because another one lies far in the future.</summary>
+    public bool IsCausedByFutureTime(string reason) =>
+        reason is DroppedRecords.WindowClosed or DroppedRecords.PartnersExpired
+        && FutureTimes.IsFarAhead(StreamTimeMs)
+        && !FutureTimes.IsFarAhead(RecordTimeMs);
 
     public void Add(string name, IStateStore store) => _stores.Add(name, store);
 
@@ -204,4 +218,17 @@ internal sealed class TaskContext(
             var other => throw new StreamsException(
                 $"The state store '{name}' is a {other.GetType().Name} and no {typeof(T).Name}."),
         };
+
+    private void WarnOfFutureTime(string reason)
+    {
+        // A host that keeps a note reports the drops itself, with its own advice.
+        if (Note is null && IsCausedByFutureTime(reason))
+        {
+            Warnings?.RaiseWarning(
+                WarningKind.FutureTime,
+                subject: "",
+                "Current records are dropped as late, because a time far in the future has closed their windows. Set "
+                    + "MaxTimeAhead, or correct the time with a TimestampExtractor. Then reset the application.");
+        }
+    }
 }

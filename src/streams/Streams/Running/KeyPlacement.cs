@@ -51,7 +51,8 @@ internal sealed class KeyPlacement(ApplicationSetup setup)
             if (topics.FirstOrDefault(_misplacedTopics.Contains) is { } topic)
             {
                 setup.Warnings.RaiseWarning(
-                    $"lookup {store}",
+                    WarningKind.MissedLookups,
+                    store,
                     $"With several instances, lookups in the store '{store}' miss keys, because the topic {topic} is "
                         + $"not partitioned by murmur2. {Advice}");
             }
@@ -95,11 +96,12 @@ internal sealed class KeyPlacement(ApplicationSetup setup)
             var subject = $"join {index}";
             if (misplaced is null || regular is null)
             {
-                setup.Warnings.ClearWarning(subject);
+                setup.Warnings.ClearWarning(WarningKind.MissedJoins, subject);
                 continue;
             }
 
             setup.Warnings.RaiseWarning(
+                WarningKind.MissedJoins,
                 subject,
                 $"A join misses matches, because the topic {regular} is partitioned by murmur2, and {misplaced} is "
                     + $"not. {Advice}");

@@ -15,6 +15,9 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
         [.. setup.Topology.InternalTopics.Keys.Select(setup.Names.ResolveTopic)];
     private readonly Dictionary<TopicPartition, long?> _processedOffsets = [];
     private readonly Dictionary<TopicPartition, OffsetSpec> _firstNeededChangelogTimes = [];
+
+    /// <summary>Only a running purge changes it.</summary>
+    private readonly HashSet<TopicPartition> _deniedPartitions = [];
     private Task _purge = Task.CompletedTask;
     private long _purgedAt = setup.Options.Time.GetTimestamp();
 
@@ -48,8 +51,12 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
     /// <summary>Deletes what earlier commits have released, at most once per purge interval.</summary>
     public void PurgeIfDue()
     {
-        var hasRecordsToDelete = _processedOffsets.Count > 0 || _firstNeededChangelogTimes.Count > 0;
-        if (!hasRecordsToDelete || !_purge.IsCompleted)
+        if (!_purge.IsCompleted)
+        {
+            return;
+        }
+
+        if (_processedOffsets.Count == 0 && _firstNeededChangelogTimes.Count == 0 && _deniedPartitions.Count == 0)
         {
             return;
         }
@@ -74,6 +81,12 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
                 deleteBefore[partition] = first.Offset;
             }
 
+            // Offset 0 deletes nothing. It ends the warning also if the task is idle, or has moved away.
+            foreach (var partition in _deniedPartitions)
+            {
+                deleteBefore.TryAdd(partition, 0);
+            }
+
             var deleted = await setup.Client.Admin.DeleteRecordsAsync(deleteBefore);
             UpdateWarnings(deleteBefore.Keys, deleted.Errors);
             deleted.ThrowIfFailed();
@@ -91,15 +104,17 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
     {
         foreach (var partition in purged)
         {
-            var subject = $"purge {partition.Topic}";
             if (!errors.TryGetValue(partition, out var error))
             {
-                setup.Warnings.ClearWarning(subject);
+                _deniedPartitions.Remove(partition);
+                setup.Warnings.ClearWarning(WarningKind.GrowingTopic, partition.Topic);
             }
             else if (error.Code is ErrorCode.TopicAuthorizationFailed or ErrorCode.PolicyViolation)
             {
+                _deniedPartitions.Add(partition);
                 setup.Warnings.RaiseWarning(
-                    subject,
+                    WarningKind.GrowingTopic,
+                    partition.Topic,
                     $"The topic {partition.Topic} grows without bound, because its records cannot be deleted "
                         + $"({error.Code}). That needs the ACL Delete, and 'delete' in the topic's cleanup.policy.");
             }

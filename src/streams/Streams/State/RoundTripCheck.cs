@@ -30,7 +30,7 @@ internal sealed class RoundTripCheck<T>(ISerde<T> serde)
 
         if (DescribeLoss(value) is { } loss)
         {
-            warnings.RaiseWarning($"JSON of {typeof(T)}", loss);
+            warnings.RaiseWarning(WarningKind.ChangedState, $"{typeof(T)}", loss);
         }
     }
 
