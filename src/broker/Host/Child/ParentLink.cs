@@ -80,6 +80,7 @@ internal sealed partial class ParentLink(string inputHandle, string outputHandle
             [.. endpoints],
             node.All<ServiceNote>().ToDictionary(note => note.Name, note => note.Read()),
             node.All<LossyLog>().ToDictionary(log => log.Log, log => log.CountLost()),
+            node.ListServiceWarnings(),
             [.. logs.Levels.All.Keys],
             usage);
     }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Milena.Model;
 
 namespace Milena.Host.Child;
 
@@ -45,6 +46,7 @@ internal sealed record ChildStatus(
     IReadOnlyList<EndpointStatus> Endpoints,
     IReadOnlyDictionary<string, string?> Notes,
     IReadOnlyDictionary<string, long> LostLogEntries,
+    IReadOnlyList<ServiceWarning> Warnings,
     IReadOnlyList<string> Loggers,
     ChildUsage Usage);
 

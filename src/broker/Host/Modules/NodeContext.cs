@@ -98,6 +98,13 @@ public sealed class NodeContext
         All<ServiceNote>().FirstOrDefault(note => note.Name == name)?.Read()
         ?? Child?.Status?.Notes.GetValueOrDefault(name);
 
+    /// <summary>Lists the warnings of the services in this process and in its child.</summary>
+    public IReadOnlyList<ServiceWarning> ListServiceWarnings() =>
+    [
+        .. All<OnDemandService>().SelectMany(service => service.ListServerWarnings()),
+        .. Child?.Status?.Warnings ?? [],
+    ];
+
     internal HttpPort PortOf(ServicePort port) => _ports[port.Key];
 
     /// <param name="port">A <see cref="ServicePort.Key"/>.</param>

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Services;
 using Milena.Metadata.Configs;
+using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Host.Modules;
@@ -26,16 +27,21 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan ConflictCheckInterval = TimeSpan.FromMinutes(1);
+
     /// <summary>Bounds the wait for a connection on systems where closing the socket does not end it.</summary>
     private static readonly TimeSpan SelectTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly ProgramFiles _programFiles = ProgramFiles.OfProcess();
+    private readonly TaskCompletionSource _ending = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ListeningSockets? _sockets;
     private volatile Task? _loading;
     private volatile string? _failure;
-    private volatile bool _isEnding;
     private string? _conflict;
+
+    /// <summary>A conflict that was found after the server had loaded.</summary>
+    private volatile string? _lateConflict;
 
     /// <summary>Whether <see cref="StartServerAsync"/> was called, so that there may be something to stop.</summary>
     private volatile bool _hasServer;
@@ -70,6 +76,8 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     /// <summary>Whether the server must load although no client has connected. Read at each metadata change.</summary>
     protected virtual bool HasWork =>
         WorkTopic is { } topic && node.Cluster.MayHaveTopic(topic) && !IsRestoring(topic);
+
+    private bool IsEnding => _ending.Task.IsCompleted;
 
     private bool HasWatchEnded => _loading is not null || _sockets is null;
 
@@ -124,6 +132,18 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         return Task.FromResult(warnings);
     }
 
+    /// <summary>Lists the problems of a server that runs. It must be quick, and must not load the server.</summary>
+    public virtual IEnumerable<ServiceWarning> ListServerWarnings()
+    {
+        if (_lateConflict is not { } conflict)
+        {
+            return [];
+        }
+
+        var problem = $"The {port.Noun} runs beside another product, so work may be done twice or out of order.";
+        return [new ServiceWarning($"{Name} conflict", problem, conflict)];
+    }
+
     public Task DrainAsync() => ShutDownAsync(DrainServerAsync);
 
     public Task StopAsync() => ShutDownAsync(StopServerAsync);
@@ -137,8 +157,9 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     /// <param name="listen">The endpoint to bind. Binding it takes over the port's existing sockets.</param>
     protected abstract Task StartServerAsync(IPEndPoint listen);
 
+    /// <summary>Called before the server loads, and then periodically while it runs.</summary>
     /// <param name="known">The result of the previous call, which stands if nothing can be learned now.</param>
-    /// <returns>Why the server must not run yet, although it could; null if it may.</returns>
+    /// <returns>Why the server must not run, although it could; null if it may.</returns>
     protected virtual Task<string?> FindConflictAsync(string? known) => Task.FromResult<string?>(null);
 
     protected virtual Task DrainServerAsync() => Task.CompletedTask;
@@ -200,7 +221,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     private async Task LoadWhenPossibleAsync()
     {
-        while (!_isEnding)
+        while (!IsEnding)
         {
             // Check the resources before loading. .NET caches some first-use failures, which no retry could then fix.
             var shortage = FindShortage();
@@ -313,13 +334,32 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         {
             ready.SetResult();
         }
+
+        _ = SupervisedLoop.Restarts((error, _) => ConflictUnknown(node.Log, port.Noun, error))
+            .Start(WatchForConflictAsync, CancellationToken.None);
+    }
+
+    /// <summary>The server keeps running, because only the operator knows which of the two must stop.</summary>
+    private async Task WatchForConflictAsync()
+    {
+        while (true)
+        {
+            await _ending.Task.WaitAsync(ConflictCheckInterval, node.Time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (IsEnding)
+            {
+                return;
+            }
+
+            _lateConflict = await FindConflictAsync(_lateConflict);
+        }
     }
 
     private async Task ShutDownAsync(Func<Task> endServer)
     {
         lock (_gate)
         {
-            _isEnding = true;
+            _ending.TrySetResult();
             _loading ??= Task.CompletedTask;
         }
 
@@ -340,6 +380,9 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "This node does not load the {Api} yet: {Reason}")]
     private static partial void LoadRefused(ILogger log, string api, string reason);
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "The {Api} cannot be checked for a conflict")]
+    private static partial void ConflictUnknown(ILogger log, string api, Exception cause);
 
     [LoggerMessage(
         Level = LogLevel.Error, Message = "The {Api} failed to load. This node runs without it until its next start")]

@@ -109,6 +109,7 @@ public sealed class ChildPartsTests
             Endpoints: [],
             Notes: new Dictionary<string, string?>(),
             new Dictionary<string, long> { ["processing log"] = lost },
+            Warnings: [],
             Loggers: [],
             new ChildUsage(TimeSpan.Zero, 0, TimeSpan.Zero, 0, 0));
     }
