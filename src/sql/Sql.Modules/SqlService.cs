@@ -5,6 +5,7 @@ using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Host.Remote;
 using Milena.Metadata.Releases;
+using Milena.Model;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Postgres;
 using ResourceType = Milena.Metadata.Image.ConfigResourceType;
@@ -21,6 +22,7 @@ internal sealed class SqlService(
     private Func<long>? _countLostLogEntries;
     private Func<string?>? _findHeldStatement;
     private Func<IEnumerable<string>>? _listUnownedQueries;
+    private Func<IEnumerable<ServiceWarning>>? _listQueryWarnings;
 
     public override string Name => "sql";
 
@@ -62,6 +64,9 @@ internal sealed class SqlService(
     /// <inheritdoc cref="CountLostLogEntries"/>
     public string? FormatUnownedQueries() => _listUnownedQueries is { } list ? string.Join('\n', list()) : null;
 
+    public override IEnumerable<ServiceWarning> ListServerWarnings() =>
+        base.ListServerWarnings().Concat(_listQueryWarnings?.Invoke() ?? []);
+
     public override Task StartAsync(CancellationToken stopping)
     {
         // Validate the settings even if SQL is disabled, because mirrors also use them.
@@ -83,6 +88,7 @@ internal sealed class SqlService(
         _countLostLogEntries = Server.CountLostLogEntries;
         _findHeldStatement = Server.FindHeldStatement;
         _listUnownedQueries = Server.ListUnownedQueries;
+        _listQueryWarnings = Server.ListQueryWarnings;
     }
 
     /// <summary>

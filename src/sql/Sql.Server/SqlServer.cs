@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Http;
+using Milena.Model;
 using Milena.Schemas;
 using Milena.Sql.Server.Api;
 using Milena.Sql.Server.Running;
@@ -97,6 +98,10 @@ public sealed partial class SqlServer : IAsyncDisposable
         var appliesOwners = _options.GetUserPermissions is not null;
         return appliesOwners && _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result.ListUnownedQueries() : [];
     }
+
+    /// <summary>Lists what this server knows against the results or topics of the queries that it runs.</summary>
+    public IEnumerable<ServiceWarning> ListQueryWarnings() =>
+        _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result.QueryWarnings : [];
 
     /// <summary>
     /// Adds the listener of another protocol. The server stops it together with the HTTP interface, before the queries.

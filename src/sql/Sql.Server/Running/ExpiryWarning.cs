@@ -42,12 +42,28 @@ internal sealed partial class ExpiryWarning(MilenaClient client, Engine engine, 
         }
     }
 
+    /// <returns>Null if the topic deletes no record by its age.</returns>
+    public static async Task<long?> FindRetentionMsAsync(
+        AdminClient admin, string topic, CancellationToken cancellation)
+    {
+        var settings = await admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
+        var policy = settings.GetValueOrDefault("cleanup.policy")?.Value ?? "";
+        var retention = settings.GetValueOrDefault("retention.ms")?.Value;
+        if (!policy.Contains("delete", StringComparison.Ordinal)
+            || !long.TryParse(retention, CultureInfo.InvariantCulture, out var retentionMs))
+        {
+            return null;
+        }
+
+        return retentionMs >= 0 ? retentionMs : null;
+    }
+
     private static string Quote(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
     private async Task<string?> CompareWithRetentionAsync(
         List<Source> streams, Source sink, CancellationToken cancellation)
     {
-        if (await FindRetentionMsAsync(sink.Topic, cancellation) is not { } retentionMs)
+        if (await FindRetentionMsAsync(client.Admin, sink.Topic, cancellation) is not { } retentionMs)
         {
             return null;
         }
@@ -64,21 +80,6 @@ internal sealed partial class ExpiryWarning(MilenaClient client, Engine engine, 
         }
 
         return null;
-    }
-
-    /// <returns>Null if the topic deletes no record by its age.</returns>
-    private async Task<long?> FindRetentionMsAsync(string topic, CancellationToken cancellation)
-    {
-        var settings = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
-        var policy = settings.GetValueOrDefault("cleanup.policy")?.Value ?? "";
-        var retention = settings.GetValueOrDefault("retention.ms")?.Value;
-        if (!policy.Contains("delete", StringComparison.Ordinal)
-            || !long.TryParse(retention, CultureInfo.InvariantCulture, out var retentionMs))
-        {
-            return null;
-        }
-
-        return retentionMs >= 0 ? retentionMs : null;
     }
 
     /// <returns>Null if the stream is empty, or the query computes the time.</returns>

@@ -4,6 +4,7 @@ using Milena.Model;
 using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Recovery;
+using Milena.Sql.Server.Status;
 using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
@@ -52,8 +53,10 @@ internal sealed partial class PersistentQuery(
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly CancellationTokenSource _stopping = new();
     private readonly Retries _retries = new();
+    private readonly QueryWarnings _warnings = new(plan, options.GroupOf(plan), client.Admin);
     private Task? _runLoop;
     private Task? _progressLoop;
+    private Task? _warningLoop;
     private volatile StreamsApplication? _application;
 
     /// <summary>An upper bound for the memory that the state of the last attempt took.</summary>
@@ -71,6 +74,8 @@ internal sealed partial class PersistentQuery(
     public MisplacedKeys MisplacedKeys { get; } = new(plan);
 
     public QueryGuard Guard => guard;
+
+    public IEnumerable<ServiceWarning> Warnings => _warnings.List(_application?.Setup.Warnings);
 
     /// <summary>Whether the query has yet to find out if it runs, waits, rebuilds or fails.</summary>
     public bool IsChecking => guard.IsChecking && guard.Health is null && !HasFailed;
@@ -98,6 +103,8 @@ internal sealed partial class PersistentQuery(
         {
             _progressLoop ??= SupervisedLoop.Restarts((error, _) => ProgressUnknown(_logger, plan.Id, error.Message))
                 .Start(WatchProgressAsync, _stopping.Token);
+            _warningLoop ??= SupervisedLoop.Restarts((error, _) => ResultsUnknown(_logger, plan.Id, error.Message))
+                .Start(WatchResultsAsync, _stopping.Token);
         }
     }
 
@@ -106,6 +113,7 @@ internal sealed partial class PersistentQuery(
         await _stopping.CancelAsync();
         await (_runLoop ?? before);
         await (_progressLoop ?? Task.CompletedTask);
+        await (_warningLoop ?? Task.CompletedTask);
         _stopping.Dispose();
         _application = null;
         if (_stateBytes * MaxHeapPerState >= GC.GetTotalMemory(forceFullCollection: false))
@@ -242,6 +250,15 @@ internal sealed partial class PersistentQuery(
         }
     }
 
+    private async Task WatchResultsAsync()
+    {
+        while (true)
+        {
+            await Task.Delay(ProgressCheckInterval, _stopping.Token);
+            await _warnings.RefreshAsync(Traffic.Written.Total, _stopping.Token);
+        }
+    }
+
     private void RecordFailure(Exception error, TimeSpan pause)
     {
         var reason = error is StreamsException { IsCausedByRecord: true }
@@ -269,4 +286,7 @@ internal sealed partial class PersistentQuery(
     [LoggerMessage(
         Level = LogLevel.Information, Message = "The progress of the query {Query} cannot be checked: {Reason}")]
     private static partial void ProgressUnknown(ILogger log, string query, string reason);
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "The results of the query {Query} cannot be checked: {Reason}")]
+    private static partial void ResultsUnknown(ILogger log, string query, string reason);
 }
