@@ -204,6 +204,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Time
             Connectors = connectors.Select(ConnectorFacts.Of),
             Queries = queries.Select(QueryFacts.Of),
             HeldStatement = node.Get<WorkService>().FindHeldStatement(),
+            ServiceWarnings = node.Get<WorkService>().ListWarnings(),
         };
     }
 

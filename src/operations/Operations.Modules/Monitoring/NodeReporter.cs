@@ -120,6 +120,7 @@ internal sealed class NodeReporter(
             UnownedQueries = work.ListUnownedQueries(),
             LostLogEntries = losses.Find(),
             HeldStatement = work.FindHeldStatement(),
+            ServiceWarnings = work.ListWarnings(),
             ChildProcess = Child?.SummarizeFailures() is { } failures ? ToChildProcessFacts(failures) : null,
             LacksChildProcess = LacksChildProcess,
         };

@@ -1,6 +1,7 @@
 using Milena.Connect.Modules;
 using Milena.Host.Modules;
 using Milena.Host.Services;
+using Milena.Model;
 using Milena.Operations.Diagnostics;
 using Milena.Platform;
 using Milena.Sql.Modules;
@@ -12,6 +13,9 @@ namespace Milena.Operations.Modules.Monitoring;
 /// </summary>
 internal sealed class WorkService : INodeService
 {
+    /// <summary>Keeps the node's report small if one cause affects many queries.</summary>
+    private const int MaxWarnings = 20;
+
     private readonly NodeContext _node;
     private readonly Lazy<WorkReader> _reader;
 
@@ -36,6 +40,9 @@ internal sealed class WorkService : INodeService
 
     /// <inheritdoc cref="NodeReport.UnownedQueries"/>
     public string[] ListUnownedQueries() => ReadNoteLines(SqlModule.UnownedQueriesNote);
+
+    /// <inheritdoc cref="NodeReport.ServiceWarnings"/>
+    public IReadOnlyList<ServiceWarning> ListWarnings() => [.. _node.ListServiceWarnings().Take(MaxWarnings)];
 
     public Task StartAsync(CancellationToken stopping) => Task.CompletedTask;
 

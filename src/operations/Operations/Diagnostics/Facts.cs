@@ -52,6 +52,9 @@ public sealed record Facts
     /// <summary>As <see cref="NodeReport.LostLogEntries"/>, for a node without a broker that checks itself.</summary>
     public IReadOnlyDictionary<string, long> LostLogEntries { get; init; } = new Dictionary<string, long>();
 
+    /// <summary>As <see cref="NodeReport.ServiceWarnings"/>, for a node without a broker that checks itself.</summary>
+    public IReadOnlyList<ServiceWarning> ServiceWarnings { get; init; } = [];
+
     public Listing<MirrorStatus> Mirrors { get; init; } = new([]);
 
     public LagLimits Limits { get; init; } = LagLimits.Default;

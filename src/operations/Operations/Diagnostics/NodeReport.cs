@@ -82,6 +82,9 @@ public sealed record NodeReport
     /// <summary>Says in a clause which SQL statement the node cannot apply, and why; null if there is none.</summary>
     public string? HeldStatement { get; init; }
 
+    /// <summary>The first problems that the node's running services and queries have.</summary>
+    public IReadOnlyList<ServiceWarning> ServiceWarnings { get; init; } = [];
+
     /// <summary>Null unless the node runs its services in a child process that has failed.</summary>
     public ChildProcessFacts? ChildProcess { get; init; }
 
