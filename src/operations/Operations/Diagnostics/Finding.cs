@@ -108,6 +108,7 @@ public static class Checks
         new LossyConnectors(),
         new LostLogEntries(),
         new HeldStatements(),
+        new ServiceWarnings(),
         new HeldUpMirrors(),
         new IncompleteMirrors(),
         new SilentServices(),
