@@ -41,6 +41,28 @@ internal static class ConfluentClient
         await producer.ProduceAsync(topic, new Message<string, string> { Key = key, Value = value });
     }
 
+    /// <summary>Writes each list of values as one batch to partition 0.</summary>
+    /// <remarks>The first may be split, because the producer does not know the leader yet.</remarks>
+    public static void ProduceBatches(string address, string topic, params IEnumerable<string>[] batches)
+    {
+        var config = new ProducerConfig
+        {
+            BootstrapServers = address,
+            LingerMs = 60_000,
+            MessageTimeoutMs = 600_000,
+        };
+        using var producer = new ProducerBuilder<Null, string>(config).Build();
+        foreach (var batch in batches)
+        {
+            foreach (var value in batch)
+            {
+                producer.Produce(new TopicPartition(topic, 0), new Message<Null, string> { Value = value });
+            }
+
+            Assert.Equal(0, producer.Flush(Wait.Timeout));
+        }
+    }
+
     /// <summary>Key and value of the first record of partition 0.</summary>
     public static (string Key, string Value) ReadFirst(string address, string topic)
     {

@@ -148,16 +148,10 @@ public sealed class GuideTests(SharedReader shared)
             .With("connect apply", "connect apply --worker http://127.0.0.1:8083");
         Assert.Contains("""{"fruit":"apple","origin":"Poland","kg":25}""", reader.Run(load), StringComparison.Ordinal);
 
-        var output = reader.Run(
-            $"milena sql --output csv <<'END'\n{GettingStartedPage.GetSingleBlock("sql", "crates").Text}END");
-        // A query's number depends on the statements that the node has run before.
-        output = Regex.Replace(output, @"CSAS_HEAVY_CRATES_\d+", "CSAS_HEAVY_CRATES_N");
-        string[] expected =
-        [
-            "Stream created", "FRUIT,TOTAL", "apple,65", "pear,15", "Created query with ID CSAS_HEAVY_CRATES_N",
-            "FRUIT,ORIGIN,KG", "apple,Italy,40",
-        ];
-        Assert.Equal(expected, output.ReplaceLineEndings("\n").Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        var statements = GettingStartedPage.GetSingleBlock("sql", "crates");
+        Assert.Matches(
+            @"(?s)apple\W+65\W+pear\W+15\W.*CSAS_HEAVY_CRATES_.*apple\W+Italy\W+40\W",
+            reader.Run(statements with { Text = $"milena sql <<'END'\n{statements.Text}END" }));
     }
 
     private static string Numbers(int first, int last) =>

@@ -38,10 +38,10 @@ public sealed class GuidesOnDemoTests
 
         var resources = Page.Guide("operate/resources");
         reader.Run($"cat > payments.yaml <<'END'\n{resources.GetSingleBlock("yaml", "payments_large").Text}END");
-        Assert.Contains(
-            "+ stream PAYMENTS_LARGE",
-            reader.Run($"milena apply payments.yaml {reader.ServiceOptions}"),
-            StringComparison.Ordinal);
+        // The page applies the file to a plain node. This one also has the streams of the demo and of other guides.
+        var apply = resources.GetSingleBlock("bash", "milena apply payments.yaml")
+            .With("payments.yaml", $"payments.yaml {reader.ServiceOptions} 2>&1 | grep -v 'Not in the file'");
+        Assert.Contains("+ stream PAYMENTS_LARGE", reader.Run(apply), StringComparison.Ordinal);
         var roundTrip = resources.GetSingleBlock("bash", "milena export").Lines.Select(
             line => $"{line.Command} {reader.ServiceOptions}");
         Assert.StartsWith("Nothing would change.", reader.Run(string.Join('\n', roundTrip)), StringComparison.Ordinal);

@@ -11,8 +11,11 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class MirrorGuideTests
 {
-    private static readonly Page[] Guides =
-        [Page.Guide("operate/migrate"), Page.Guide("operate/failback"), Page.Guide("operate/failover")];
+    internal const string InSync = @"(?s)health\W+in sync.*preorders\s+following\s+in sync\s+0\s.*refunds";
+
+    private static readonly Page Failback = Page.Guide("operate/failback");
+    private static readonly Page Failover = Page.Guide("operate/failover");
+    private static readonly Page[] Guides = [Page.Guide("operate/migrate"), Failback, Failover];
 
     /// <summary>The scripts of a Kafka distribution, and the classes that they start.</summary>
     private static readonly Dictionary<string, string> Tools = new()
@@ -46,8 +49,9 @@ public sealed class MirrorGuideTests
 
         // Migration: mirror Kafka, compare both clusters, move the consumers, and cut over.
         Assert.Contains("It takes preorders, refunds.", RunGuideBlock(target, "start old"), StringComparison.Ordinal);
-        WaitForStatus(target, "old", @"(?s)health\W+in sync.*refunds");
-        Assert.Matches(@"preorders\s+following\s+in sync\s+0\s", RunGuideBlock(target, "milena mirror status old"));
+        target.RunUntil(TakeBlock(target, "milena mirror status old\n"), InSync);
+        var list = Page.Guide("operate/mirrors").GetSingleBlock("bash", "mirror list");
+        target.RunUntil(UseOwnClusters(target, list), "in sync");
         var responses = RunGuideBlock(target, "for cluster in").Split("== ", StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(2, responses.Length);
         Assert.All(
@@ -58,60 +62,60 @@ public sealed class MirrorGuideTests
         var moved = RunGuideBlock(target, "--state");
         Assert.Contains("Empty", moved, StringComparison.Ordinal);
         Assert.EndsWith(Lines(41, 10), moved, StringComparison.Ordinal);
-        Assert.EndsWith("preorders:0:151\n", RunGuideBlock(target, "switch old preorders"), StringComparison.Ordinal);
+        RunGuideBlock(target, "describe-producers");
+        RunGuideBlock(target, "switch old preorders");
+        Assert.EndsWith("preorders:0:151\n", RunGuideBlock(target, "the first order"), StringComparison.Ordinal);
 
         // Failback to Kafka.
         RunGuideBlock(target, "back old preorders\n");
+        target.RunUntil(TakeBlock(target, "status old | grep"), "The source is in sync");
         RunGuideBlock(target, "--finish");
         Assert.Matches(
             @"(?s)preorders:0:151\n.*billing\s+preorders\s+0\s+50\s+151\s",
-            RunGuideBlock(target, "as in the new cluster"));
+            RunGuideBlock(target, "as at the target"));
 
         Assert.Contains("Stopped the mirror 'old'.", RunGuideBlock(target, "stop old"), StringComparison.Ordinal);
 
         // Failover: a second site mirrors Kafka, and takes over after Kafka stops.
         using var secondSite = new ReaderOfGuide(services: ["registry", "connect"]);
         RunGuideBlock(secondSite, "start first");
-        WaitForStatus(secondSite, "first", @"(?s)health\W+in sync.*refunds");
-        Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(secondSite, "drill first"));
+        secondSite.RunUntil(TakeBlock(secondSite, "status first\n"), InSync);
+        secondSite.RunUntil(TakeBlock(secondSite, "drill first"), @"billing\s+preorders\s+0\s+50\s+50\s");
         kafka.Stop();
         Wait.Until(
             () => Run(secondSite, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal),
             () => "an alert");
         Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(secondSite, "mirror failover first"));
+        secondSite.RunUntil(TakeBlock(secondSite, "status first | grep"), @"(?s)preorders\s+switched.*refunds");
         Assert.Equal(Lines(51, 100) + "the first order here\nat the second site\n", Run(secondSite, """
             echo 'at the second site' | kafka-console-producer.sh --bootstrap-server milena:9092 --topic preorders
             kafka-console-consumer.sh --bootstrap-server milena:9092 --topic preorders --group billing --max-messages 102
             """));
-        Assert.Empty(blocksNotRun);
+        // Kafka cannot set records aside. FailoverGuideTests runs that block.
+        Assert.Equal([Failback.GetSingleBlock("bash", "--set-aside")], blocksNotRun);
 
-        string RunGuideBlock(ReaderOfGuide reader, string mark)
+        string RunGuideBlock(ReaderOfGuide reader, string mark) => reader.Run(TakeBlock(reader, mark));
+
+        string Run(ReaderOfGuide reader, string commands) =>
+            reader.Run(UseOwnClusters(reader, new CodeBlock("bash", commands)));
+
+        CodeBlock TakeBlock(ReaderOfGuide reader, string mark)
         {
             var block = Assert.Single(
                 Guides.SelectMany(guide => guide.Blocks), block => block.Text.Contains(mark, StringComparison.Ordinal));
             blocksNotRun.Remove(block);
-            return Run(reader, block.Text);
+            // The failover guide shows the output for a source that runs Milena, which FailoverGuideTests compares.
+            return UseOwnClusters(reader, Failover.Blocks.Contains(block) ? block with { Output = null } : block);
         }
 
-        void WaitForStatus(ReaderOfGuide reader, string mirror, string pattern)
-        {
-            var status = "";
-            Wait.Until(
-                () =>
-                {
-                    status = Run(reader, $"milena mirror status {mirror} || true");
-                    return Regex.IsMatch(status, pattern);
-                },
-                () => status);
-        }
-
-        string Run(ReaderOfGuide reader, string commands) => reader.Run(
-            string.Concat(
-                Tools.Select(
-                    tool => $"kafka-{tool.Key}.sh() {{ {Java} org.apache.kafka.tools.{tool.Value} \"$@\"; }}\n"))
-            + commands.Replace("kafka:9092", $"127.0.0.1:{kafka.Port}", StringComparison.Ordinal)
-                .Replace("milena:9092", reader.Node.Address, StringComparison.Ordinal));
+        CodeBlock UseOwnClusters(ReaderOfGuide reader, CodeBlock block) =>
+            (block with { Text = ToolFunctions + block.Text })
+                .WithEverywhere("kafka:9092", $"127.0.0.1:{kafka.Port}")
+                .WithEverywhere("milena:9092", reader.Node.Address);
     }
+
+    private static string ToolFunctions => string.Concat(
+        Tools.Select(tool => $"kafka-{tool.Key}.sh() {{ {Java} org.apache.kafka.tools.{tool.Value} \"$@\"; }}\n"));
 
     private static string Java =>
         $"java {string.Join(' ', QuickJava.ClientOptions)} -Xmx256M -cp '{KafkaProcess.Libraries}/*'";

@@ -64,7 +64,7 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
             reader.Run(Page.Guide("operate/configuration").GetSingleBlock("bash", "milena config set group"));
             Assert.Matches(@"session\.timeout\.ms\s+50000", reader.Run("milena config describe group readers"));
             reader.Run(Page.Guide("operate/upgrade").GetSingleBlock("bash", "milena cluster upgrade"));
-            reader.Run(Page.Guide("operate/security").GetSingleBlock("", "secure init"));
+            reader.Run(Page.Guide("operate/security").GetSingleBlock("bash", "secure init"));
             Assert.Contains("node-3.pem", reader.Run("ls secured"), StringComparison.Ordinal);
         }
         finally
@@ -83,13 +83,14 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
             .Lines.Select(line => $"--set '{line.Command}'");
         using var reader = new ReaderOfGuide(new CodeBlock("bash", $"milena start {string.Join(' ', settings)}"));
         reader.Run("touch client.properties");
-        Assert.Contains(
-            "User:alice", reader.Run(page.GetSingleBlock("bash", "milena acl allow")), StringComparison.Ordinal);
-        reader.Run(page.GetSingleBlock("bash", "milena acl why"));
+        reader.Run(page.GetSingleBlock("bash", "milena acl allow"));
+        reader.RunUntil(page.GetSingleBlock("bash", "milena acl list"), "User:alice");
+        reader.RunUntil(page.GetSingleBlock("bash", "milena acl why"), "User:alice");
         reader.Run(page.GetSingleBlock("bash", "milena quota set"));
-        Assert.Matches(
-            @"Group:sales\s+DeveloperRead",
-            reader.Run(Page.Guide("operate/roles").GetSingleBlock("bash", "milena role grant")));
+
+        var roles = Page.Guide("operate/roles");
+        reader.Run(roles.GetSingleBlock("bash", "milena role grant"));
+        reader.RunUntil(roles.GetSingleBlock("bash", "milena role list"), @"Group:sales\s+DeveloperRead");
     }
 
     [SkippableFact]
@@ -119,12 +120,16 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         const string Invoice = """{"total":120,"customer":{"country":"CH"},"tags":["new"]}""";
         using var reader = new ReaderOfGuide();
         using var other = new ReaderOfGuide();
-        reader.Run($"milena topic create invoices; milena produce invoices --key alice --value '{Invoice}'");
+        reader.Run($$"""
+            milena topic create invoices
+            { echo 'alice|{{Invoice}}'; seq 999 | sed 's/.*/customer-&|{"total":20}/'; } \
+              | milena produce invoices --separator '|'
+            """);
 
-        reader.Run(
-            Page.Guide("operate/backup")
-                .GetSingleBlock("bash", "milena backup")
-                .With("other:9092", other.Node.Address));
+        var page = Page.Guide("operate/backup");
+        reader.Run(page.GetSingleBlock("bash", "milena backup"));
+        reader.Run(page.GetSingleBlock("bash", "--dry-run").With("other:9092", other.Node.Address));
+        reader.Run(page.GetSingleBlock("bash", "other:9092\n").With("other:9092", other.Node.Address));
 
         // The record's timestamp is the current time, which may precede the guide's date, so use an earlier date.
         Assert.All(

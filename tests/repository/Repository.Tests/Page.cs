@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Milena.Repository.Tests.Outputs;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;
@@ -6,8 +7,14 @@ namespace Milena.Repository.Tests;
 /// <summary>A fenced block of code, as the reader copies it.</summary>
 public sealed record CodeBlock(string Language, string Text)
 {
+    /// <summary>What the page shows as this block's output; null if it shows none.</summary>
+    public OutputBlock? Output { get; init; }
+
     public IEnumerable<CommandLine> Lines =>
         Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(CommandLine.Parse);
+
+    /// <summary>The replacements of <see cref="With"/>, the latest first.</summary>
+    private IReadOnlyList<(string Shown, string Own)> Replacements { get; init; } = [];
 
     /// <summary>
     /// Returns the block with the documented broker address replaced by the test node's address.
@@ -20,7 +27,27 @@ public sealed record CodeBlock(string Language, string Text)
     public CodeBlock With(string shown, string own)
     {
         Assert.Contains(shown, Text, StringComparison.Ordinal);
-        return this with { Text = Text.Replace(shown, own, StringComparison.Ordinal) };
+        return WithEverywhere(shown, own);
+    }
+
+    /// <summary>As <see cref="With"/>, for a value that may be absent, or appear only in the output.</summary>
+    public CodeBlock WithEverywhere(string shown, string own) => this with
+    {
+        Text = Text.Replace(shown, own, StringComparison.Ordinal),
+        Replacements = [(shown, own), .. Replacements],
+    };
+
+    /// <summary>Puts the documented values back into what the block has printed.</summary>
+    public string RestoreShownValues(string printed)
+    {
+        foreach (var (shown, own) in Replacements.Where(replacement => replacement.Own.Length > 0))
+        {
+            // Two spaces end a table's cell, which keeps its width.
+            printed = printed.Replace($"{own}  ", $"{shown.PadRight(own.Length)}  ", StringComparison.Ordinal);
+            printed = printed.Replace(own, shown, StringComparison.Ordinal);
+        }
+
+        return printed;
     }
 }
 
@@ -46,13 +73,9 @@ public sealed partial class Page
 
     public Page(string path)
     {
-        var text = File.ReadAllText(Checkout.PathOf(path)).ReplaceLineEndings("\n");
-        Blocks =
-        [
-            .. Block()
-                .Matches(text)
-                .Select(match => new CodeBlock(match.Groups["language"].Value, match.Groups["text"].Value)),
-        ];
+        var file = Checkout.PathOf(path);
+        var text = File.ReadAllText(file).ReplaceLineEndings("\n");
+        Blocks = ReadBlocks(file, text);
         InlineCode = [.. Quotation().Matches(Block().Replace(text, "")).Select(match => match.Groups["text"].Value)];
     }
 
@@ -75,6 +98,7 @@ public sealed partial class Page
         ["Testing"] = "develop/testing",
     };
 
+    /// <summary>The fenced blocks. One that shows output is part of the block before it.</summary>
     public IReadOnlyList<CodeBlock> Blocks { get; }
 
     /// <summary>The contents of the inline code spans outside fenced blocks.</summary>
@@ -95,6 +119,26 @@ public sealed partial class Page
     public CodeBlock GetSingleBlock(string language, string mark) =>
         Assert.Single(
             Blocks, block => block.Language == language && block.Text.Contains(mark, StringComparison.Ordinal));
+
+    private static List<CodeBlock> ReadBlocks(string file, string text)
+    {
+        List<CodeBlock> blocks = [];
+        foreach (Match match in Block().Matches(text))
+        {
+            var block = new CodeBlock(match.Groups["language"].Value, match.Groups["text"].Value);
+            if (block.Language != OutputBlock.Language)
+            {
+                blocks.Add(block);
+                continue;
+            }
+
+            Assert.True(blocks is [.., { Output: null }], $"An output block of {file} follows no command.");
+            var index = blocks.Count(earlier => earlier.Output is not null);
+            blocks[^1] = blocks[^1] with { Output = new OutputBlock(file, index, block.Text) };
+        }
+
+        return blocks;
+    }
 
     [GeneratedRegex(@"^```(?<language>\w*)\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex Block();

@@ -13,7 +13,7 @@ internal sealed class ReaderOfGuide : IDisposable
     private readonly string _rest = $"127.0.0.1:{FreePorts.One()}";
     private readonly string _connect = $"127.0.0.1:{FreePorts.One()}";
     private readonly string _sql = $"127.0.0.1:{FreePorts.One()}";
-    private readonly DirectoryInfo _folder;
+    private readonly GuideShell _shell;
 
     /// <param name="start">
     /// A block whose last command starts the node, or null for <c>milena start</c>. Options for free ports and a
@@ -52,7 +52,15 @@ internal sealed class ReaderOfGuide : IDisposable
                 .. NodeProcess.SmallCoordinators,
                 .. services.SelectMany(service => new[] { $"--{service}-listen", addresses[service] }),
             ]);
-        _folder = Directory.CreateTempSubdirectory("milena-guide-");
+        // The registry and SQL server addresses have no environment variable, so a wrapper passes them as options.
+        _shell = new GuideShell($$"""
+            export MILENA_SERVER={{Node.Address}}
+            {{Clients.KcatFunction}}
+            milena() {
+              case $1 in produce|consume|key|schema) set -- "$@" --registry http://{{_registry}};; sql) set -- "$@" --server http://{{_sql}};; esac
+              '{{program}}' "$@"
+            }
+            """);
     }
 
     public NodeProcess Node { get; }
@@ -64,33 +72,30 @@ internal sealed class ReaderOfGuide : IDisposable
 
     public string SqlAddress => _sql;
 
-    /// <returns>The block's output. A failing command throws.</returns>
-    public string Run(CodeBlock block)
-    {
-        var commands = block.Text.Replace(Page.Address, Node.Address, StringComparison.Ordinal)
-            .Replace("127.0.0.1:8081", _registry, StringComparison.Ordinal)
-            .Replace("127.0.0.1:8082", _rest, StringComparison.Ordinal)
-            .Replace("127.0.0.1:8083", _connect, StringComparison.Ordinal);
-        // The registry and SQL server addresses have no environment variable, so a wrapper passes them as options.
-        var script = $$"""
-            cd '{{_folder.FullName}}'
-            export MILENA_SERVER={{Node.Address}}
-            {{Clients.KcatFunction}}
-            milena() {
-              case $1 in produce|consume|key|schema) set -- "$@" --registry http://{{_registry}};; sql) set -- "$@" --server http://{{_sql}};; esac
-              '{{Node.Executable}}' "$@"
-            }
-            {{commands}}
-            """;
-        return Clients.Run("bash", null, ["-e", "-o", "pipefail", "-c", script.ReplaceLineEndings("\n")]);
-    }
+    /// <inheritdoc cref="GuideShell.Run"/>
+    public string Run(CodeBlock block) => _shell.Run(UseOwnAddresses(block));
 
-    /// <inheritdoc cref="Run(CodeBlock)"/>
+    /// <inheritdoc cref="GuideShell.Run"/>
     public string Run(string commands) => Run(new CodeBlock("bash", commands));
+
+    /// <inheritdoc cref="GuideShell.RunUntil"/>
+    public void RunUntil(CodeBlock block, string pattern, int exitCode = 0) =>
+        _shell.RunUntil(UseOwnAddresses(block), pattern, exitCode);
 
     public void Dispose()
     {
         Node.Dispose();
-        _folder.Delete(recursive: true);
+        _shell.Dispose();
+    }
+
+    private CodeBlock UseOwnAddresses(CodeBlock block)
+    {
+        // The manual shows what the native program prints. An emulator adds messages of its own.
+        var isEmulated = Node.Executable != NodeProcess.Program;
+        return (isEmulated ? block with { Output = null } : block)
+            .WithEverywhere(Page.Address, Node.Address)
+            .WithEverywhere("127.0.0.1:8081", _registry)
+            .WithEverywhere("127.0.0.1:8082", _rest)
+            .WithEverywhere("127.0.0.1:8083", _connect);
     }
 }
