@@ -17,8 +17,6 @@ x-node: &node
   environment:
     # Browsers are served only under localhost, IP addresses and these names, so that a web page cannot use the published ports.
     MILENA_HTTP_ALLOWED_HOSTS: node1,node2,node3,host.docker.internal
-    # One process for each node saves memory on a single machine.
-    MILENA_SERVICES_CHILD_PROCESS: "false"
   # Five attempts, because a wrong setting fails every time. The count starts again when a node has run for ten seconds.
   restart: on-failure:5
   stop_grace_period: 60s

@@ -27,8 +27,7 @@ for id in 1 2 3; do
     --listen "127.0.0.1:$((port + id - 1))" --cluster-listen "127.0.0.1:$((cluster + 2 * (id - 1)))" \
     --metrics-listen "127.0.0.1:$((health + id - 1))" --registry-listen "127.0.0.1:$((registry + 10 * (id - 1)))" \
     --rest-listen "127.0.0.1:$((rest + 10 * (id - 1)))" --connect-listen "127.0.0.1:$((connect + 10 * (id - 1)))" \
-    --sql-listen "127.0.0.1:$((sql + 10 * (id - 1)))" --console-listen "127.0.0.1:$((console + 10 * (id - 1)))" --join "$join" \
-    --set milena.services.child-process=false &
+    --sql-listen "127.0.0.1:$((sql + 10 * (id - 1)))" --console-listen "127.0.0.1:$((console + 10 * (id - 1)))" --join "$join" &
   nodes="$nodes $!"
 done
 # The cluster works without a node that was killed. With exit code 2 a node refuses its settings; the others would wait for it for ever, so all stop.
