@@ -28,7 +28,8 @@ internal static class EncryptionGuard
             return version;
         }
 
-        if (FindLostEncryption(reader, state, version, comparesFields: isNew) is { } problem)
+        var removesTagsOnPurpose = request.SchemaTagsToRemove is { Count: > 0 };
+        if (FindLostEncryption(reader, state, version, comparesFields: isNew && !removesTagsOnPurpose) is { } problem)
         {
             throw RegistryErrors.InvalidRules(
                 $"{problem}, so its records would be written in clear. Write with the newest version "
@@ -93,16 +94,28 @@ internal static class EncryptionGuard
             return null;
         }
 
-        // Records of different namespaces may share a name. Then all of their fields of that name must be encrypted.
-        var encryptedNames = FieldTags.List(latest, latestRules)
-            .GroupBy(field => field.Name)
-            .Where(fields => fields.All(field => HasEncryptedTag(field, latestRules)))
-            .Select(fields => fields.Key)
-            .ToHashSet();
-        var untagged = FieldTags.List(schema, rules)
-            .Find(field => encryptedNames.Contains(field.Name) && !HasEncryptedTag(field, rules));
-        return untagged is null ? null : $"lacks the tag of the field '{untagged.Name}'";
+        // Fields share a name across namespaces, outer messages and alternatives. Adding or removing one changes only
+        // one of the two counts, and losing a tag changes both.
+        var latestCounts = CountFieldsByName(latest, latestRules);
+        foreach (var (name, count) in CountFieldsByName(schema, rules))
+        {
+            var latestCount = latestCounts.GetValueOrDefault(name);
+            if (count.Encrypted < latestCount.Encrypted && count.Clear > latestCount.Clear)
+            {
+                return $"lacks the tag of the field '{name}'";
+            }
+        }
+
+        return null;
     }
+
+    private static Dictionary<string, (int Encrypted, int Clear)> CountFieldsByName(
+        ParsedSchema schema, SchemaRules rules) =>
+        FieldTags.List(schema, rules)
+            .GroupBy(field => field.Name, field => HasEncryptedTag(field, rules))
+            .ToDictionary(
+                fields => fields.Key,
+                fields => (fields.Count(isEncrypted => isEncrypted), fields.Count(isEncrypted => !isEncrypted)));
 
     private static bool HasEncryptedTag(FieldTags field, SchemaRules rules) =>
         rules.Encrypting.Any(rule => rule.Tags.Any(field.Tags.Contains));

@@ -480,17 +480,83 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         var misspelled = template.Replace("TAG", "PIII", StringComparison.Ordinal);
         await RegisterAsync("users", tagged, CreateRule(), format);
 
-        Assert.Matches("42210.*lacks the tag of the field .*phone", await RegisterWithoutRulesAsync(misspelled));
+        Assert.Matches(
+            "42210.*lacks the tag of the field .*phone", await RegisterWithoutRulesAsync(misspelled, format));
 
         var otherChange = tagged.Replace("OTHER", "town", StringComparison.Ordinal);
-        Assert.Contains("\"id\"", await RegisterWithoutRulesAsync(otherChange), StringComparison.Ordinal);
+        Assert.Contains("\"id\"", await RegisterWithoutRulesAsync(otherChange, format), StringComparison.Ordinal);
         // A version with rules of its own may give a field up.
         await RegisterAsync("users", misspelled, CreateRule(), format);
+    }
 
-        async Task<string> RegisterWithoutRulesAsync(string schema)
+    /// <summary>PARTS stands for copies of the part, each with a name for OWNER and a tag for TAG.</summary>
+    [Theory]
+    [InlineData(
+        "AVRO",
+        """{"type":"record","name":"User","fields":[PARTS{"name":"mail","type":"string","confluent:tags":["PII"]}]}""",
+        """
+        {"name":"OWNER","type":{"type":"record","name":"OWNER.Address",
+        "fields":[{"name":"street","type":"string","confluent:tags":["TAG"]}]}},
+        """)]
+    [InlineData(
+        "JSON",
+        """{"oneOf":[PARTS{"properties":{"mail":{"type":"string","confluent:tags":["PII"]}}}]}""",
+        """{"title":"OWNER","properties":{"street":{"type":"string","confluent:tags":["TAG"]}}},""")]
+    [InlineData(
+        "PROTOBUF",
+        """
+        syntax = "proto3"; import "confluent/meta.proto";
+        message User { string mail = 1 [(confluent.field_meta).tags = "PII"]; } PARTS
+        """,
+        """
+        message OWNER {
+          message Address { string street = 1 [(confluent.field_meta).tags = "TAG"]; }
+          Address address = 1; }
+        """)]
+    public async Task An_unencrypted_field_may_have_the_name_of_an_encrypted_one(
+        string format, string template, string part)
+    {
+        await _server.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
+        var billing = CreatePart("billing", "PII");
+        var warehouse = CreatePart("warehouse", "PUBLIC");
+        await RegisterAsync("users", CreateSchema(billing), CreateRule(), format);
+
+        var added = await RegisterWithoutRulesAsync(CreateSchema(billing + warehouse), format);
+        var untagged = await RegisterWithoutRulesAsync(CreateSchema(CreatePart("billing", "PIII") + warehouse), format);
+        var removed = await RegisterWithoutRulesAsync(CreateSchema(warehouse), format);
+
+        Assert.Contains("\"id\"", added, StringComparison.Ordinal);
+        Assert.Matches("42210.*lacks the tag of the field .*street", untagged);
+        Assert.Contains("\"id\"", removed, StringComparison.Ordinal);
+
+        string CreatePart(string owner, string tag) =>
+            part.Replace("OWNER", owner, StringComparison.Ordinal).Replace("TAG", tag, StringComparison.Ordinal);
+
+        string CreateSchema(string parts) => template.Replace("PARTS", parts, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_request_may_name_tags_to_remove_while_one_field_keeps_the_tag()
+    {
+        const string Schema = """
+            {"type":"record","name":"User","fields":[{"name":"mail","type":"string","confluent:tags":["PII"]},
+            {"name":"phone","type":"string","confluent:tags":["PII"]}]}
+            """;
+        await RegisterAsync("users", Schema, CreateRule());
+
+        Assert.Contains("\"id\"", await RemoveTagsAsync("User.phone"), StringComparison.Ordinal);
+        Assert.Matches("42210.*no field with the tag", await RemoveTagsAsync("User.phone", "User.mail"));
+
+        async Task<string> RemoveTagsAsync(params string[] fields)
         {
-            var body = RegistryInTest.Body(schema);
-            body["schemaType"] = format;
+            var removals = fields.Select(
+                field => new
+                {
+                    schemaEntity = new { entityPath = field, entityType = "sr_field" },
+                    tags = new JsonArray("PII"),
+                });
+            var body = RegistryInTest.Body(Schema);
+            body["schemaTagsToRemove"] = JsonSerializer.SerializeToNode(removals);
             return (await _server.PostAsync("/subjects/users-value/versions", body)).Text;
         }
     }
@@ -581,6 +647,14 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
                 ["ruleSet"] = new JsonObject { [list] = new JsonArray(rule.DeepClone()) },
             });
         Assert.True(response.Status == 200, response.Text);
+    }
+
+    /// <returns>The text of the response.</returns>
+    private async Task<string> RegisterWithoutRulesAsync(string schema, string format)
+    {
+        var body = RegistryInTest.Body(schema);
+        body["schemaType"] = format;
+        return (await _server.PostAsync("/subjects/users-value/versions", body)).Text;
     }
 
     [AvroName("Person")]
