@@ -10,6 +10,7 @@ internal sealed class RemovedRowNotes(ChangeSettings settings, IPluginContext co
 
     private readonly Lock _lock = new();
     private readonly NameList _tables = new();
+    private readonly NameList _republishedTables = new();
 
     public void Report(IReadOnlyList<string> tables)
     {
@@ -33,6 +34,26 @@ internal sealed class RemovedRowNotes(ChangeSettings settings, IPluginContext co
             {
                 context.ReportDataLoss(Subject, sentence);
             }
+        }
+    }
+
+    /// <summary>
+    /// Reports tables that left the publication and are in it again. That is no alert, because one transaction often
+    /// does both to change a column list, and then no change is missed.
+    /// </summary>
+    public void ReportRepublished(IReadOnlyList<string> tables)
+    {
+        if (tables.Count == 0)
+        {
+            return;
+        }
+
+        lock (_lock)
+        {
+            context.ReportStatus(
+                "republished tables",
+                "Tables or partitions have left the publication and returned. Their topics keep the rows that were "
+                + $"deleted in between, or that a new row filter excludes. Tables: {_republishedTables.Add(tables)}.");
         }
     }
 }

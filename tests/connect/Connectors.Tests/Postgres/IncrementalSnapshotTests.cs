@@ -213,12 +213,10 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
             database, new KillDriver(database, new Random(1), isExactlyOnce: true), "t");
     }
 
-    [SkippableTheory]
-    [InlineData("t", "rewritten tables")]
-    [InlineData("d,t", "logging")]
-    public async Task A_table_that_may_have_been_unlogged_is_reported(string skipped, string keylessSubject)
+    [SkippableFact]
+    public async Task A_table_that_may_have_been_unlogged_is_reported()
     {
-        await using var database = new CapturedDatabase(servers, ("skipped.operations", skipped));
+        await using var database = new CapturedDatabase(servers);
         database.Run(
             "CREATE TABLE narrow (id INT PRIMARY KEY); INSERT INTO narrow VALUES (0)", "CREATE TABLE keyless (a TEXT)");
         database.Run("CREATE TABLE packed (id INT PRIMARY KEY, a TEXT)", "CREATE TABLE untouched (id INT)");
@@ -241,7 +239,8 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
 
         // The table "emptied" can be named too, if another database takes a file number during its truncation.
         Assert.EndsWith("public.narrow.", database.Failures["rewritten tables"], StringComparison.Ordinal);
-        Assert.Contains("public.keyless", database.Notes[keylessSubject], StringComparison.Ordinal);
+        Assert.DoesNotContain("public.keyless", database.Failures["rewritten tables"], StringComparison.Ordinal);
+        Assert.EndsWith("Tables: public.keyless.", database.Notes["logging"], StringComparison.Ordinal);
     }
 
     [SkippableFact]
@@ -307,6 +306,22 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
             () => database.Failures["removed rows"]!.EndsWith("Tables: public.t, public.later."));
 
         Assert.Empty(driver.Records);
+    }
+
+    [SkippableFact]
+    public async Task A_table_that_is_published_again_at_once_gets_a_notice_and_no_alert()
+    {
+        await using var database = new CapturedDatabase(servers);
+        var driver = await StartAsync(database);
+
+        database.Run(
+            "BEGIN; ALTER PUBLICATION dbz_publication DROP TABLE t; "
+            + "ALTER PUBLICATION dbz_publication ADD TABLE t; COMMIT");
+
+        await driver.PollUntilAsync(() => GetSnapshotRecords(driver).Count > 0);
+        Assert.Null(database.Failures.GetValueOrDefault("removed rows"));
+        Assert.EndsWith("Tables: public.t.", database.Notes["republished tables"], StringComparison.Ordinal);
+        Assert.Null(database.Failures.GetValueOrDefault("republished tables"));
     }
 
     /// <summary>Starts with the table <c>t</c> in the publication, and reads its row.</summary>

@@ -217,21 +217,19 @@ internal sealed class IncrementalSnapshot(
     {
         const string Sentence = "Tables have new files. That is harmless after TRUNCATE, VACUUM FULL or CLUSTER. "
             + "After SET UNLOGGED, the topics lack the changes of that time.";
-
-        // Without an index, every TRUNCATE looks like a rewrite. The alert is only right if that is a loss too.
-        var losesTruncations = settings.Skips("t") && !settings.Skips("d");
-        var namesByIsAlert = listed
+        var namesByHasKey = listed
             .Where(table => table.MayPauseLogging && progress.HasNewFile(table))
-            .ToLookup(table => table.KeyOrder is not null || losesTruncations, table => $"{table}");
-        if (namesByIsAlert[true].Any())
+            .ToLookup(table => table.KeyOrder is not null, table => $"{table}");
+        if (namesByHasKey[true].Any())
         {
-            var names = _rewrittenTables.Add(namesByIsAlert[true]);
+            var names = _rewrittenTables.Add(namesByHasKey[true]);
             context.ReportDataLoss("rewritten tables", $"{Sentence} Tables: {names}.");
         }
 
-        if (namesByIsAlert[false].Any())
+        // Without an index, every TRUNCATE looks like a rewrite and would raise the alert.
+        if (namesByHasKey[false].Any())
         {
-            context.ReportStatus("logging", $"{Sentence} Tables: {_perhapsUnlogged.Add(namesByIsAlert[false])}.");
+            context.ReportStatus("logging", $"{Sentence} Tables: {_perhapsUnlogged.Add(namesByHasKey[false])}.");
         }
     }
 

@@ -82,8 +82,7 @@ internal sealed class ChunkSource(
             PruneVisibleCommits(visibility);
             var barrierKeys = tables.Select(GetBarrierKey).Distinct();
             _barriers = barrierKeys.ToDictionary(key => key, key => _barriers.GetValueOrDefault(key, visibility.Next));
-            var removed = _listed.SelectMany(parts => parts).ExceptBy(_barriers.Keys, GetBarrierKey);
-            notes.Report([.. removed.Select(table => $"{table}")]);
+            ReportRemovedTables(tables);
             _listed = tables.ToLookup(table => table.Oid);
             return tables;
         }
@@ -135,6 +134,17 @@ internal sealed class ChunkSource(
             _connection = null;
             await connection.DisposeAsync();
         }
+    }
+
+    /// <summary>Compares a new listing with the last one.</summary>
+    private void ReportRemovedTables(List<StoredTable> tables)
+    {
+        var stillListed = tables.Select(table => ($"{table}", table.StorageOid)).ToHashSet();
+        var namesByIsListed = _listed.SelectMany(parts => parts)
+            .ExceptBy(tables.Select(GetBarrierKey), GetBarrierKey)
+            .ToLookup(table => stillListed.Contains(($"{table}", table.StorageOid)), table => $"{table}");
+        notes.Report([.. namesByIsListed[false]]);
+        notes.ReportRepublished([.. namesByIsListed[true]]);
     }
 
     private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(
