@@ -40,7 +40,10 @@ internal sealed partial class OverwriteCheck(SinkDependencies sink)
 
         var stored = await ListObjectsAsync($"{name}.", cancellation);
         _isDone = true;
-        if (stored.Any(listed => listed.Written != default && timestamp - listed.Written > MaxClockDifference))
+
+        // If a listing has no time, a bucket returns the start of 1970 or the default value.
+        var withTime = stored.Where(listed => listed.Written > DateTimeOffset.UnixEpoch);
+        if (withTime.Any(listed => timestamp - listed.Written > MaxClockDifference))
         {
             sink.Context.ReportDataLoss(
                 $"objects of {topic}",

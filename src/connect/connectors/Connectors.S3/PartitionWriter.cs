@@ -128,7 +128,7 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
                 return new Place(sink.Names.GetFolderPath(record, sink.Nulls.Folder), record.Timestamp ?? now);
             }
 
-            var time = sink.Clock.GetTime(record, now);
+            var time = sink.UsesRecordTime ? sink.Clock.GetTime(record, now) : now;
             var folder = sink.Partitioner.FolderOf(record, time);
             return new Place(sink.Names.GetFolderPath(record, folder), time);
         }

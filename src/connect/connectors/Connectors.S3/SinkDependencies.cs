@@ -31,6 +31,9 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
 
     public ObjectStore Store { get; } = new(config, kind, context.Logger);
 
+    /// <summary>Whether folders or rotation depend on the time that <see cref="Clock"/> finds for a record.</summary>
+    public bool UsesRecordTime => _isByTime || Rules.Interval != TimeSpan.MaxValue;
+
     /// <summary>
     /// Whether the same records always produce the same objects. This holds if neither folders nor rotation depend on
     /// the wall clock.
@@ -40,8 +43,7 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
         get
         {
             var isScheduled = Rules.Schedule != TimeSpan.MaxValue;
-            var usesRecordTime = _isByTime || Rules.Interval != TimeSpan.MaxValue;
-            var usesWallclock = usesRecordTime && Clock.IsWallclock;
+            var usesWallclock = UsesRecordTime && Clock.IsWallclock;
             return !isScheduled && !usesWallclock;
         }
     }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Xml.Linq;
 using Milena.Connect.Api;
+using Milena.Connectors.Tests.Http;
 
 namespace Milena.Connectors.Tests.S3;
 
@@ -62,6 +63,43 @@ public sealed class ObjectSinkTests(TestStores stores)
         await second.PutAsync(Records.Of(offset: 0, Schema.String, "new", produced));
 
         Assert.Equal(isReported, second.Reported.ContainsKey("objects of orders"));
+    }
+
+    /// <summary>For a listing without a time, the clients of S3 and Azure return the start of 1970.</summary>
+    [Theory]
+    [InlineData("1970-01-01T00:00:00Z", false)]
+    [InlineData("2000-01-01T00:00:00Z", true)]
+    public async Task Overwriting_an_object_is_reported_only_if_its_age_is_known(string written, bool isReported)
+    {
+        var mock = new GcsMock();
+        var store = await stores.CreateAsync(mock);
+        await using var sink = await store.StartSinkAsync(("flush.size", "1"));
+        mock.AfterRequest = request => request.Query("prefix") is { } prefix
+            ? new TestResponse($$"""{"items":[{"name":"{{prefix}}json","size":"1","timeCreated":"{{written}}"}]}""")
+            : null;
+
+        await sink.PutAsync(Records.Plain(0));
+
+        Assert.Equal(isReported, sink.Reported.ContainsKey("objects of orders"));
+    }
+
+    [Theory]
+    [InlineData("DefaultPartitioner", "-1", true)]
+    [InlineData("DefaultPartitioner", "60000", false)]
+    [InlineData("DailyPartitioner", "-1", false)]
+    public async Task A_record_needs_a_timestamp_only_if_its_folder_or_rotation_depends_on_it(
+        string partitioner, string intervalMs, bool isStored)
+    {
+        var mock = new GcsMock();
+        var store = await stores.CreateAsync(mock);
+        await using var sink = await store.StartSinkAsync(
+            ("flush.size", "1"), ("timestamp.extractor", "Record"), ("partitioner.class", partitioner),
+            ("rotate.interval.ms", intervalMs));
+
+        await sink.PutAsync(Records.Plain(0) with { Timestamp = null });
+
+        Assert.Equal(isStored ? 1 : 0, mock.ReadObjects().Count);
+        Assert.Equal(isStored ? 0 : 1, sink.Rejected.Count);
     }
 
     [SkippableFact]
