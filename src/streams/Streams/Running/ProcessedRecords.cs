@@ -11,6 +11,9 @@ namespace Milena.Streams;
 /// <remarks>It deletes processed records of repartition topics, and changelog records of expired windows.</remarks>
 internal sealed partial class ProcessedRecords(ApplicationSetup setup)
 {
+    /// <summary>The longest wait between retries, in purge intervals. Each denial may reach the audit log.</summary>
+    private const int MaxRetryIntervals = 120;
+
     private readonly HashSet<string> _repartitionTopics =
         [.. setup.Topology.InternalTopics.Keys.Select(setup.Names.ResolveTopic)];
     private readonly Dictionary<TopicPartition, long?> _processedOffsets = [];
@@ -20,6 +23,9 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
     private readonly HashSet<TopicPartition> _deniedPartitions = [];
     private Task _purge = Task.CompletedTask;
     private long _purgedAt = setup.Options.Time.GetTimestamp();
+
+    /// <summary>How many purges in a row have only tried the denied partitions again.</summary>
+    private int _retryCount;
 
     /// <summary>Deletes the records below these offsets in the background, at most once per purge interval.</summary>
     /// <param name="tasks">Tasks that have just committed, and have processed nothing since.</param>
@@ -56,22 +62,28 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
             return;
         }
 
-        if (_processedOffsets.Count == 0 && _firstNeededChangelogTimes.Count == 0 && _deniedPartitions.Count == 0)
+        var isRetry = _processedOffsets.Count == 0 && _firstNeededChangelogTimes.Count == 0;
+        if (isRetry && _deniedPartitions.Count == 0)
         {
             return;
         }
 
-        if (setup.Options.Time.GetElapsedTime(_purgedAt) >= setup.Options.PurgeInterval)
+        var intervals = isRetry ? Math.Clamp(_retryCount, 1, MaxRetryIntervals) : 1;
+        if (setup.Options.Time.GetElapsedTime(_purgedAt) / intervals >= setup.Options.PurgeInterval)
         {
             _purgedAt = setup.Options.Time.GetTimestamp();
-            _purge = PurgeAsync(_processedOffsets.ToDictionary(), _firstNeededChangelogTimes.ToDictionary());
+            _retryCount = isRetry ? _retryCount + 1 : 0;
+            var logLevel = isRetry ? LogLevel.Debug : LogLevel.Warning;
+            _purge = PurgeAsync(_processedOffsets.ToDictionary(), _firstNeededChangelogTimes.ToDictionary(), logLevel);
             _firstNeededChangelogTimes.Clear();
             _processedOffsets.Clear();
         }
     }
 
     private async Task PurgeAsync(
-        Dictionary<TopicPartition, long?> deleteBefore, Dictionary<TopicPartition, OffsetSpec> firstNeededTimes)
+        Dictionary<TopicPartition, long?> deleteBefore,
+        Dictionary<TopicPartition, OffsetSpec> firstNeededTimes,
+        LogLevel failureLevel)
     {
         try
         {
@@ -95,7 +107,7 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
         catch (Exception e)
         {
             // The next purge deletes these records too.
-            NotDeleted(setup.Logger, setup.ApplicationId, e.Message);
+            NotDeleted(setup.Logger, failureLevel, setup.ApplicationId, e.Message);
         }
     }
 
@@ -121,7 +133,7 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning,
+    [LoggerMessage(
         Message = "The application {Application} could not delete records of its own topics that it has processed: {Reason}")]
-    private static partial void NotDeleted(ILogger logger, string application, string reason);
+    private static partial void NotDeleted(ILogger logger, LogLevel level, string application, string reason);
 }
