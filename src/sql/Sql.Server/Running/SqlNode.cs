@@ -185,8 +185,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>> Statistics =>
         TopicStatistics.Of(_host.Queries.Values, Address);
 
-    public IEnumerable<ServiceWarning> QueryWarnings =>
-        _host.Queries.OrderBy(query => query.Key, StringComparer.Ordinal).SelectMany(query => query.Value.Warnings);
+    public IEnumerable<ServiceWarning> QueryWarnings => _host.Queries.Values
+        .SelectMany(query => query.Warnings)
+        .OrderBy(warning => warning.About, StringComparer.Ordinal);
 
     public long LostLogEntries => _processingLog?.LostEntries ?? 0;
 
