@@ -22,7 +22,7 @@ public static class ForeignServices
         FindAsync(
             node, service, known, "schema registry",
             isCandidate: group => group is { Id: "schema-registry", ProtocolType: "sr" },
-            isForeign: _ => true);
+            isForeign: null);
 
     /// <inheritdoc cref="FindForeignRegistryAsync"/>
     public static Task<string?> FindForeignWorkerAsync(
@@ -30,7 +30,7 @@ public static class ForeignServices
         FindAsync(
             node, service, known, "Connect worker",
             isCandidate: group => group.Id == workerGroup && group.ProtocolType == "connect",
-            isForeign: _ => true);
+            isForeign: null);
 
     /// <summary>Its queries have the same groups as Milena's, but their members are Kafka Streams' threads.</summary>
     /// <inheritdoc cref="FindForeignRegistryAsync"/>
@@ -41,13 +41,16 @@ public static class ForeignServices
             isCandidate: group => group.Id.StartsWith(groupPrefix, StringComparison.Ordinal),
             isForeign: member => member.ClientId.Contains("-StreamThread-", StringComparison.Ordinal));
 
+    /// <remarks>
+    /// Without a test for members, the listing decides: the registry may list all groups, but describe none.
+    /// </remarks>
     private static async Task<string?> FindAsync(
         NodeContext node,
         string service,
         string? known,
         string noun,
         Func<GroupListing, bool> isCandidate,
-        Func<MemberDescription, bool> isForeign)
+        Func<MemberDescription, bool>? isForeign)
     {
         if (!node.Cluster.MayHaveTopic(TopicNames.ConsumerOffsets))
         {
@@ -59,14 +62,20 @@ public static class ForeignServices
         try
         {
             var groups = await client.Admin.ListGroupsAsync(ActiveStates, cancellation: deadline.Token);
-            var candidates = groups.Where(isCandidate).Select(group => group.Id);
-            var described = await client.Admin.DescribeGroupsAsync(candidates, cancellation: deadline.Token);
-            if (described.Values.Values.FirstOrDefault(group => group.Members.Any(isForeign)) is not { } foreign)
+            var ids = groups.Where(group => isCandidate(group) && ActiveStates.Contains(group.State))
+                .Select(group => group.Id);
+            if (isForeign is not null)
+            {
+                var described = await client.Admin.DescribeGroupsAsync(ids, cancellation: deadline.Token);
+                ids = described.Values.Values.Where(group => group.Members.Any(isForeign)).Select(group => group.Id);
+            }
+
+            if (ids.FirstOrDefault() is not { } foreignId)
             {
                 return null;
             }
 
-            return $"Another product's {noun} is active in the group {foreign.Id}, and uses the same topics. "
+            return $"Another product's {noun} is active in the group {foreignId}, and uses the same topics. "
                 + "Stop it, or start this node without that role.";
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException)
