@@ -14,43 +14,77 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
 
     private readonly ConcurrentDictionary<string, Guid> _logIds = new();
 
-    /// <summary>The entry of an offset's metadata with the ids of the checked topics; null if there are none.</summary>
-    public string? CommitEntry => _logIds.IsEmpty
+    /// <summary>The entry of an offset's metadata with the latest checked ids; null if there are none.</summary>
+    public string? FormatCommitEntry() => _logIds.IsEmpty
         ? null
         : EntryPrefix + string.Join(',', _logIds.Select(log => FormatKey(log.Key) + Uuid.ToText(log.Value)));
 
-    /// <returns>Null if all topics are those that the first call saw, and that the offsets name.</returns>
+    /// <returns>Null if all watched topics continue those that the earlier calls saw.</returns>
     public SqlException? FindRecreationError(StateCheck check)
     {
         foreach (var log in ListWatchedLogs(check))
         {
-            var firstId = _logIds.GetOrAdd(log.Name, log.History.LogId);
-            if (!ListCommittedIds(check, log.Name).Append(firstId).All(log.History.Continues))
+            if (_logIds.TryGetValue(log.Name, out var knownId) && !log.History.Continues(knownId))
             {
-                var mismatch = new Mismatch($"the topic {log.Name} was created again");
-                return FileQueryRecovery.CreateStopError(check.Query, mismatch, options);
+                return CreateStopError(check, log);
             }
+        }
+
+        // A mirrored topic may get its log id late, and only that id survives a restore.
+        foreach (var log in ListLogs(check))
+        {
+            _logIds[log.Name] = log.History.LogId;
         }
 
         return null;
     }
 
-    /// <summary>Offsets of release 0.4.0 name no ids, so a recreated topic looks like an unused one.</summary>
-    public async Task WarnOfUnusedTopicsAsync(StateCheck check, CancellationToken cancellation)
+    /// <summary>Looks for topics that were created again while the query did not run.</summary>
+    /// <remarks>Offsets of release 0.4.0 name no ids, so there a recreated topic looks like an unused one.</remarks>
+    /// <exception cref="SqlException">The ids in the offsets prove it.</exception>
+    public async Task CheckUnusedTopicsAsync(StateCheck check, CancellationToken cancellation)
     {
         if (!check.HasOffsets)
         {
             return;
         }
 
+        var areCopies = await AreTopicsCopiesAsync(check, cancellation);
         foreach (var log in ListWatchedLogs(check))
         {
-            if (!ListCommittedIds(check, log.Name).Any() && !await check.HasUsedAsync(log, cancellation))
+            var hasOtherId = HasOtherId(check, log);
+            if (hasOtherId && !areCopies)
+            {
+                throw CreateStopError(check, log);
+            }
+
+            var isSameLog = !hasOtherId && ListCommittedIds(check, log.Name).Any();
+            if (!isSameLog && !await check.HasUsedAsync(log, cancellation))
             {
                 MayBeRecreated(logger, check.Query.Id, log.Name, FileQueryRecovery.DescribeReset(check.Query, options));
             }
         }
     }
+
+    /// <summary>
+    /// A recreated topic has neither offsets nor results. One that has them under another id comes from a copy with new
+    /// offsets, which keeps their metadata but no log id.
+    /// </summary>
+    private static async Task<bool> AreTopicsCopiesAsync(StateCheck check, CancellationToken cancellation)
+    {
+        foreach (var log in ListLogs(check).Where(log => HasOtherId(check, log)))
+        {
+            if (await check.HasUsedAsync(log, cancellation))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static bool HasOtherId(StateCheck check, MarkedLog log) =>
+        !ListCommittedIds(check, log.Name).All(log.History.Continues);
 
     /// <summary>A hash stands for the topic's name, because the metadata of an offset is small.</summary>
     private static string FormatKey(string topic) =>
@@ -71,9 +105,14 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
         }
     }
 
-    private static IEnumerable<MarkedLog> ListWatchedLogs(StateCheck check) => check.Query.IsCumulative
-        ? check.Inputs.Where(check.ReflectsContentsOf).Append(check.Sink).OfType<MarkedLog>()
-        : [];
+    private static IEnumerable<MarkedLog> ListLogs(StateCheck check) =>
+        check.Query.IsCumulative ? check.Inputs.Append(check.Sink).OfType<MarkedLog>() : [];
+
+    private static IEnumerable<MarkedLog> ListWatchedLogs(StateCheck check) =>
+        ListLogs(check).Where(log => log.Name == check.Query.Sink.Topic || check.ReflectsContentsOf(log));
+
+    private SqlException CreateStopError(StateCheck check, MarkedLog log) =>
+        FileQueryRecovery.CreateStopError(check.Query, new($"the topic {log.Name} was created again"), options);
 
     [LoggerMessage(
         Level = LogLevel.Warning,

@@ -43,9 +43,6 @@ internal sealed partial class QueryGuard(
     /// <summary>Why the query waits or lacks results; null if it does not.</summary>
     public WorkHealth? Health => _hold ?? (IsRebuilding ? WorkHealth.Rebuilding : null);
 
-    /// <inheritdoc cref="FileQueryTopics.CommitEntry"/>
-    public string? CommitEntry => _fileTopics?.CommitEntry;
-
     private bool IsRebuilding => catalog.Queries.Any(plan => plan.Id == query.Id && plan.Rebuild is not null);
 
     /// <exception cref="SqlException">The query needs a user's decision.</exception>
@@ -119,6 +116,9 @@ internal sealed partial class QueryGuard(
             .ToHashSet();
         return topics.Count > 0 ? topics : null;
     }
+
+    /// <inheritdoc cref="FileQueryTopics.FormatCommitEntry"/>
+    public string? FormatCommitEntry() => _fileTopics?.FormatCommitEntry();
 
     /// <inheritdoc cref="SharedCatalog.FindCutGroup"/>
     public string? FindCutGroup(string topic) => catalog.FindCutGroup(topic, options);
@@ -194,7 +194,7 @@ internal sealed partial class QueryGuard(
 
         if (_fileTopics is not null)
         {
-            await _fileTopics.WarnOfUnusedTopicsAsync(check, cancellation);
+            await _fileTopics.CheckUnusedTopicsAsync(check, cancellation);
         }
 
         if (catalog.CanRecover && check.FindUnreadLoss() is { } loss)
@@ -202,9 +202,9 @@ internal sealed partial class QueryGuard(
             throw RecoveryPlanner.CreateStopError(query, loss);
         }
 
-        if (await check.FindTakeoverLossAsync(cancellation) is { } takeoverLoss)
+        if (await new TakeoverCheck(client.Admin, check).FindErrorAsync(cancellation) is { } takeoverError)
         {
-            throw RecoveryPlanner.CreateStopError(query, takeoverLoss);
+            throw takeoverError;
         }
 
         if (!check.HasOffsets)

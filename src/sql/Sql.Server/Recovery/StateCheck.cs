@@ -119,26 +119,6 @@ internal sealed class StateCheck(
         return gaps.FirstOrDefault(gap => gap is not null);
     }
 
-    /// <summary>Finds input that only ksqlDB has counted, before the first run of a query taken over.</summary>
-    public async Task<Mismatch?> FindTakeoverLossAsync(CancellationToken cancellation)
-    {
-        if (query is not { IsTakenOver: true, Logs: null, Topology.Stores.Count: > 0 } || HasOffsets)
-        {
-            return null;
-        }
-
-        var trimmed = Inputs.FirstOrDefault(log => NeedsAllRecords(query, log.Name) && log.HasLostStart(logStarts));
-        if (trimmed is null || Sink is null || !await HasRecordsAsync([Sink], cancellation))
-        {
-            return null;
-        }
-
-        return new Mismatch(
-            $"it cannot read ksqlDB's state, and the topic {trimmed.Name} no longer has all records, so lower totals "
-                + "would overwrite ksqlDB's",
-            CanKeepState: true);
-    }
-
     /// <summary>
     /// Whether the results stand for what a topic holds. In contrast, ksqlDB's aggregates count all records that a
     /// stream has ever had, so they continue when its topic is created again.

@@ -53,10 +53,12 @@ internal sealed partial class PersistentQuery(
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly CancellationTokenSource _stopping = new();
     private readonly Retries _retries = new();
-    private readonly QueryWarnings _warnings = new(plan, options.GroupOf(plan), client.Admin);
+    private readonly QueryWarnings _warnings = new(plan, options, client.Admin);
     private Task? _runLoop;
     private Task? _progressLoop;
     private Task? _warningLoop;
+
+    /// <summary>Null between runs, so that a failed or waiting query shows no outdated warnings.</summary>
     private volatile StreamsApplication? _application;
 
     /// <summary>An upper bound for the memory that the state of the last attempt took.</summary>
@@ -115,7 +117,6 @@ internal sealed partial class PersistentQuery(
         await (_progressLoop ?? Task.CompletedTask);
         await (_warningLoop ?? Task.CompletedTask);
         _stopping.Dispose();
-        _application = null;
         if (_stateBytes * MaxHeapPerState >= GC.GetTotalMemory(forceFullCollection: false))
         {
             // The state lives in the oldest generation, which the runtime would not collect until the heap had grown by
@@ -177,7 +178,7 @@ internal sealed partial class PersistentQuery(
             FirstOffsets = FindStartOffsetsAsync,
             Consumer = baseOptions.Consumer with { OnSkipped = guard.CheckSkip },
             TopicsCommittedPastMarkers = guard.FindGaplessTopics(),
-            CommitEntry = guard.CommitEntry,
+            FormatCommitEntry = guard.FormatCommitEntry,
             Placement = MisplacedKeys.Evidence,
             AwaitedTables = AwaitedTables.Find(plan),
         };
@@ -208,6 +209,7 @@ internal sealed partial class PersistentQuery(
         }
         finally
         {
+            _application = null;
             _stateBytes = budget.Bytes + (options.SharedState?.Budget.Bytes ?? 0);
             await ending.CancelAsync();
             SqlMetrics.Remove(application);

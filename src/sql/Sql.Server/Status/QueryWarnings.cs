@@ -8,7 +8,7 @@ namespace Milena.Sql.Server.Status;
 
 /// <summary>Finds the problems of a running query that need an operator. Thread-safe, except for refreshes.</summary>
 /// <remarks>All users of the console see alerts, so the texts name no source and no column.</remarks>
-internal sealed class QueryWarnings(Plan query, string group, AdminClient admin)
+internal sealed class QueryWarnings(Plan query, SqlOptions options, AdminClient admin)
 {
     private readonly ExpiringResults _expiry = new(query, admin);
     private volatile bool _hasFailedValues;
@@ -21,16 +21,17 @@ internal sealed class QueryWarnings(Plan query, string group, AdminClient admin)
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task RefreshAsync(long writtenCount, CancellationToken cancellation)
     {
-        if (query.View is { Query.IsPostgres: true })
+        // A server with a file of statements refuses RESUME, so its operator could not end that alert.
+        if (query.View is { Query.IsPostgres: true } && options.QueriesFile is null)
         {
-            var committed = await admin.ListGroupOffsetsAsync(group, cancellation);
+            var committed = await admin.ListGroupOffsetsAsync(options.GroupOf(query), cancellation);
             _hasFailedValues = DropTotals.Read(committed, query).Failed > 0;
         }
 
         await _expiry.RefreshAsync(writtenCount, cancellation);
     }
 
-    /// <param name="raised">The warnings of the query's latest run; null before the first.</param>
+    /// <param name="raised">The warnings of the query's present run; null while it does not run.</param>
     public IEnumerable<ServiceWarning> List(ApplicationWarnings? raised)
     {
         if (_hasFailedValues)

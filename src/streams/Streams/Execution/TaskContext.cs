@@ -140,8 +140,8 @@ internal sealed class TaskContext(
     /// <summary>Null unless the host has set <see cref="StreamsOptions.CreateNote"/>.</summary>
     public ITaskNote? Note { get; init; }
 
-    /// <inheritdoc cref="StreamsOptions.CommitEntry"/>
-    public string? CommitEntry { get; init; }
+    /// <inheritdoc cref="StreamsOptions.FormatCommitEntry"/>
+    public Func<string?>? FormatCommitEntry { get; init; }
 
     /// <summary><see cref="StreamsOptions.MaxTimeAhead"/>; null for no limit.</summary>
     public long? MaxTimeAheadMs { get; init; }

@@ -56,7 +56,7 @@ internal static class TaskTimes
             .Select(step => FormatEntry(step.Key + RowsSuffix, step.Value));
         var writers = context.Watermarks.All.SelectMany(FormatWriterTimes);
         var entries = steps.Concat(stores).Concat(rows).Concat(writers);
-        if (context.CommitEntry is { } hostEntry && IsFirstPartition(context, partition))
+        if (context.FormatCommitEntry?.Invoke() is { } hostEntry && IsFirstPartition(context, partition))
         {
             entries = entries.Append(hostEntry);
         }

@@ -211,8 +211,8 @@ public sealed record StreamsOptions
     /// <summary>Checks the partitions of the keys that the application reads; null to check none.</summary>
     internal PlacementEvidence? Placement { get; init; }
 
-    /// <summary>A constant entry without spaces, which each task commits with its offsets if it fits.</summary>
-    internal string? CommitEntry { get; init; }
+    /// <summary>Returns an entry without spaces, which each task commits with its offsets if it fits.</summary>
+    internal Func<string?>? FormatCommitEntry { get; init; }
 
     /// <summary>
     /// The repartition topics of tables for which the other inputs of their joins wait, without the application id

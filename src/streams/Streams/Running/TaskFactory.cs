@@ -18,7 +18,7 @@ internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<st
             IsAtLeastOnce = !setup.Options.ExactlyOnce,
             CanUndo = setup.Options.CommitsAtFailure,
             Note = setup.Options.CreateNote?.Invoke(id),
-            CommitEntry = setup.Options.CommitEntry,
+            FormatCommitEntry = setup.Options.FormatCommitEntry,
             MaxTimeAheadMs = (long?)setup.Options.MaxTimeAhead?.TotalMilliseconds,
         };
         var errors = new ErrorHandling(

@@ -114,6 +114,38 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
             errors => errors.Contains("replaced_counts was created again", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("copied_", "counts")]
+    [InlineData("emptied_", "parts")]
+    public async Task A_query_continues_if_a_topic_has_its_results_or_offsets_under_another_id(
+        string service, string copy)
+    {
+        await File.WriteAllTextAsync(_file, Statements.Replace("file_", service, StringComparison.Ordinal));
+        var admin = broker.Client.Admin;
+        var options = SqlInTest.Defaults with { QueriesFile = _file };
+        var history = new Dictionary<string, string> { ["milena.log.id"] = Uuid.ToText(Guid.NewGuid()) };
+        await admin.CreateTopicAsync(service + copy, 2, null, history);
+        await using (var first = await SqlInTest.StartAsync(broker, service, options))
+        {
+            await first.RunAsync("INSERT INTO parts VALUES ('RED');");
+            await first.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+            await first.WhenCommittedAsync();
+        }
+
+        var otherId = Uuid.ToText(Guid.NewGuid());
+        await admin.AlterConfigAsync(ConfigResource.Topic(service + copy), "milena.log.id", otherId);
+        if (copy == "parts")
+        {
+            // The copy of a table may have no rows.
+            await admin.DeleteTopicAsync($"{service}counts");
+            await admin.EnsureTopicsAsync([new NewTopic($"{service}counts", 2)]);
+        }
+
+        await using var sql = await SqlInTest.StartAsync(broker, service, options);
+        await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
+        await sql.WhenRowsAsync("SELECT * FROM counts;", """["RED",2]""");
+    }
+
     [Fact]
     public async Task An_invalid_statement_is_reported_with_its_file_and_line()
     {

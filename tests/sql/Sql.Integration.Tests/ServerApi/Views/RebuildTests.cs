@@ -442,6 +442,34 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
         await AssertTotalsAsync(sql);
     }
 
+    [Theory]
+    [InlineData("1 HOUR", "86400000", false)]
+    [InlineData("1 HOUR", "-1", true)]
+    [InlineData("30 DAYS", "86400000", true)]
+    public async Task A_windowed_table_from_ksqlDB_stops_only_if_its_windows_outlast_the_stream(
+        string size, string retentionMs, bool stops)
+    {
+        await using var sql = await CreateAsync("");
+        await SellAsync("a", "a", "a");
+        await Admin.DeleteRecordsAsync(new TopicPartition(Input, 0), 2);
+        var settings = new Dictionary<string, string> { ["retention.ms"] = retentionMs };
+        await Admin.CreateTopicAsync(Output, 1, null, settings);
+        await broker.Client.SendAsync(Output, "a", """{"N":3}""");
+
+        await TakeOverAsync(
+            sql, Table.Replace("GROUP", $"WINDOW TUMBLING (SIZE {size}) GROUP", StringComparison.Ordinal));
+
+        if (stops)
+        {
+            await ExpectFailureAsync(sql, "Both choices count only the records that remain");
+        }
+        else
+        {
+            await sql.WhenCommittedAsync(GetGroup(await FindQueryAsync(sql)), Input);
+            Assert.Empty((await sql.NodeAsync()).Failures);
+        }
+    }
+
     private static async Task<Plan> FindQueryAsync(SqlInTest sql) =>
         (await sql.NodeAsync()).Engine.Queries.Single(query => query.Sink.Name == "TOTALS");
 
@@ -480,13 +508,18 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
         return sql;
     }
 
-    /// <summary>Writes a result and its statement as ksqlDB does: without a saved plan.</summary>
     private async Task TakeOverTotalsAsync(SqlInTest sql, int countOfA)
     {
         await Admin.CreateTopicAsync(
             Output, 1, null, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         await broker.Client.SendAsync(Output, "a", $$"""{"N":{{countOfA}}}""");
-        var statement = Table.Replace("totals", $"totals WITH (KAFKA_TOPIC='{Output}')", StringComparison.Ordinal);
+        await TakeOverAsync(sql, Table);
+    }
+
+    /// <summary>Writes a statement as ksqlDB does: without a saved plan.</summary>
+    private async Task TakeOverAsync(SqlInTest sql, string table)
+    {
+        var statement = table.Replace("totals", $"totals WITH (KAFKA_TOPIC='{Output}')", StringComparison.Ordinal);
         var node = await sql.NodeAsync();
         await broker.Client.SendAsync(
             node.Options.CommandTopic, "table/`TOTALS`/create", $$"""{"statement":"{{statement}}"}""");
