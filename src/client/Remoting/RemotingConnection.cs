@@ -210,6 +210,12 @@ internal sealed class RemotingConnection : IBrokerConnection
         catch
         {
             _pending.TryRemove(id, out _);
+            if (!pending.TrySetCanceled())
+            {
+                // The same cause has failed the response. Unless that is read, the runtime reports it as unobserved.
+                _ = pending.Task.Exception;
+            }
+
             throw;
         }
 
