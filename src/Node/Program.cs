@@ -7,6 +7,8 @@ using Milena.Host.Commands;
 using Milena.Node;
 using Milena.Operations.Modules;
 
+ChildExitSignal.StopIgnoring();
+
 // SQL Server's driver needs ICU, which would slow every start. .NET loads it when this variable says so, but the driver
 // asks the switch alone.
 if (Environment.GetEnvironmentVariable("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT")?.ToLowerInvariant() is "false" or "0")

@@ -56,8 +56,9 @@ public static class ChildCommand
 
     private static async Task RunServicesAsync(IReadOnlyList<NodeModule> modules, ParentLink parent)
     {
-        // A terminal sends SIGINT to both processes, and the parent then chooses the moment.
+        // A terminal sends SIGINT and SIGHUP to both processes, and the parent then chooses the moment.
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => signal.Cancel = true);
+        using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => signal.Cancel = true);
         var launch = parent.ReceiveLaunch();
         var commandLine = new CommandLine(modules, launch.ConfigFile, launch.Settings, WantsHelp: false)
         {

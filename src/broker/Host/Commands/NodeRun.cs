@@ -17,7 +17,7 @@ public static class NodeRun
     /// <param name="serve">
     /// Called each time the node becomes ready. The returned object is disposed before the node is.
     /// </param>
-    /// <param name="stopping">Stops the node, as SIGINT and SIGTERM do.</param>
+    /// <param name="stopping">Stops the node, as SIGINT, SIGTERM and SIGHUP do.</param>
     /// <returns>The program's exit code.</returns>
     /// <exception cref="StartupException">The node could not be started.</exception>
     public static async Task<int> RunAsync(
@@ -53,6 +53,9 @@ public static class NodeRun
 
             using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
             using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStopSignal);
+
+            // A terminal sends it when it closes. Under nohup, .NET leaves it ignored.
+            using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnStopSignal);
             using var descriptors = new DescriptorGuard(logs.CreateLogger(NodeLog.Category), stop.Token);
             var network = new AddressWait(configuration.Wait, logs.CreateLogger(NodeLog.Category), TimeProvider.System);
             await using var health =

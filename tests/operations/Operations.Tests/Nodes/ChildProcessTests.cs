@@ -180,6 +180,32 @@ public sealed class ChildProcessTests : IDisposable
         await Wait.UntilAsync(() => IsFree(_registryPort));
     }
 
+    [SkippableFact]
+    public void A_killed_child_returns_although_the_launcher_ignores_SIGCHLD()
+    {
+        Skip.IfNot(TestProfile.IsNightly && OperatingSystem.IsLinux(), NightlyOnlyReason);
+        StartUnderEnv("--ignore-signal=CHLD");
+
+        _node.ReplaceChild();
+
+        Assert.Equal(0, _node.Stop());
+    }
+
+    [SkippableFact]
+    public void A_closed_terminal_stops_the_child_and_the_node_in_order()
+    {
+        Skip.IfNot(TestProfile.IsNightly && OperatingSystem.IsLinux(), NightlyOnlyReason);
+
+        // The tests themselves may run under nohup.
+        StartUnderEnv("--default-signal=HUP");
+
+        SignalChild("HUP");
+        ExternalProgram.Run("kill", "-HUP", $"{_node.ProcessId}").EnsureSuccess();
+
+        Assert.Equal(0, _node.WaitForExit());
+        Assert.Contains("has stopped: it was told to stop", _node.Output, StringComparison.Ordinal);
+    }
+
     private static int ReadNiceness(int processId)
     {
         var fieldsAfterName = File.ReadAllText($"/proc/{processId}/stat").Split(") ")[^1].Split(' ');
@@ -199,6 +225,10 @@ public sealed class ChildProcessTests : IDisposable
             return false;
         }
     }
+
+    private void StartUnderEnv(string option) => _node.StartCommand(
+        "env", option, NodeProcess.Program, "start", "--data", _node.Data,
+        "--listen", _node.Address, "--cluster-listen", $"127.0.0.1:{FreePorts.One()}");
 
     private void SignalChild(string signal) =>
         ExternalProgram.Run("kill", $"-{signal}", $"{_node.FindChildId()}").EnsureSuccess();
