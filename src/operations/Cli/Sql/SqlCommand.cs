@@ -44,9 +44,9 @@ public sealed class SqlCommand : ICommand
         var options = new Arguments(
             arguments,
             "--server", "-e", "--execute", "-f", "--file", "--config", "--dialect", "--output", "-d", "--define");
-        if (options.Words.Count > 1)
+        if (FindUnexpectedWord(options.Words) is { } word)
         {
-            throw new CommandException($"'{options.Words[1]}' is not expected. Statements stand behind -e, in quotes");
+            throw new CommandException($"'{word}' is not expected. Statements stand behind -e, in quotes");
         }
 
         using var pipe = ReferenceEquals(terminal.Output, Console.Out) ? OpenPipe() : null;
@@ -67,6 +67,19 @@ public sealed class SqlCommand : ICommand
 
         return await RunInteractiveAsync(shell, screen);
     }
+
+    /// <summary>The only positional argument is the server. Another text with spaces is probably a statement.</summary>
+    private static string? FindUnexpectedWord(IReadOnlyList<string> words) => words switch
+    {
+        [_, var second, ..] => second,
+        [var only] when only.Trim().Any(char.IsWhiteSpace) && !IsServerAddress(only) => only,
+        _ => null,
+    };
+
+    /// <summary>The password in an address may have spaces.</summary>
+    private static bool IsServerAddress(string word) =>
+        word.StartsWith("http", StringComparison.OrdinalIgnoreCase)
+        || Uri.TryCreate($"http://{word}", UriKind.Absolute, out _);
 
     private static void ThrowIfMistypedSubcommand(IReadOnlyList<string> arguments)
     {

@@ -19,6 +19,14 @@ public sealed partial class SuggestionTests
 
     private readonly Random _random = new(1);
 
+    [Fact]
+    public async Task A_statement_in_place_of_the_server_gets_the_option_for_statements()
+    {
+        var error = await GetUsageErrorAsync(["sql", "SELECT * FROM orders;"]);
+
+        Assert.Contains("Statements stand behind -e", error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("topics list", "milena topic list")]
     [InlineData("topic craete a", "milena topic create")]
