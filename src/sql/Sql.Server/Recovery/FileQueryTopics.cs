@@ -67,12 +67,17 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
     }
 
     /// <summary>
-    /// A recreated topic has neither offsets nor results. One that has them under another id comes from a copy with new
-    /// offsets, which keeps their metadata but no log id.
+    /// A copy with new offsets keeps their metadata, but no topic's log id. It differs from recreated topics in that it
+    /// has offsets or results.
     /// </summary>
     private static async Task<bool> AreTopicsCopiesAsync(StateCheck check, CancellationToken cancellation)
     {
-        foreach (var log in ListLogs(check).Where(log => HasOtherId(check, log)))
+        if (!ListLogs(check).All(log => HasOtherId(check, log)))
+        {
+            return false;
+        }
+
+        foreach (var log in ListLogs(check))
         {
             if (await check.HasUsedAsync(log, cancellation))
             {

@@ -92,39 +92,14 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
             errors => errors.Contains("recreated_counts was created again", StringComparison.Ordinal));
     }
 
-    [Fact]
-    public async Task A_query_stops_if_its_topic_was_created_again_while_the_server_was_down()
-    {
-        await File.WriteAllTextAsync(_file, Statements.Replace("file_", "replaced_", StringComparison.Ordinal));
-        var options = SqlInTest.Defaults with { QueriesFile = _file };
-        await using (var first = await SqlInTest.StartAsync(broker, "replaced_", options))
-        {
-            await first.RunAsync("INSERT INTO parts VALUES ('RED');");
-            await first.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
-            await first.WhenCommittedAsync();
-        }
-
-        await broker.Client.Admin.DeleteTopicAsync("replaced_counts");
-        await broker.Client.Admin.EnsureTopicsAsync([new NewTopic("replaced_counts", 2)]);
-
-        await using var sql = await SqlInTest.StartAsync(broker, "replaced_", options);
-        var node = await sql.NodeAsync();
-        await sql.WhenAsync(
-            () => Task.FromResult(string.Concat(node.Failures.Values.Select(failure => failure.ErrorMessage))),
-            errors => errors.Contains("replaced_counts was created again", StringComparison.Ordinal));
-    }
-
     [Theory]
-    [InlineData("copied_", "counts")]
-    [InlineData("emptied_", "parts")]
-    public async Task A_query_continues_if_a_topic_has_its_results_or_offsets_under_another_id(
-        string service, string copy)
+    [InlineData("replaced_", false)]
+    [InlineData("refilled_", true)]
+    public async Task A_query_stops_if_its_topic_was_created_again_while_the_server_was_down(
+        string service, bool hasNewRow)
     {
         await File.WriteAllTextAsync(_file, Statements.Replace("file_", service, StringComparison.Ordinal));
-        var admin = broker.Client.Admin;
         var options = SqlInTest.Defaults with { QueriesFile = _file };
-        var history = new Dictionary<string, string> { ["milena.log.id"] = Uuid.ToText(Guid.NewGuid()) };
-        await admin.CreateTopicAsync(service + copy, 2, null, history);
         await using (var first = await SqlInTest.StartAsync(broker, service, options))
         {
             await first.RunAsync("INSERT INTO parts VALUES ('RED');");
@@ -132,11 +107,50 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
             await first.WhenCommittedAsync();
         }
 
-        var otherId = Uuid.ToText(Guid.NewGuid());
-        await admin.AlterConfigAsync(ConfigResource.Topic(service + copy), "milena.log.id", otherId);
-        if (copy == "parts")
+        await broker.Client.Admin.DeleteTopicAsync($"{service}counts");
+        await broker.Client.Admin.EnsureTopicsAsync([new NewTopic($"{service}counts", 2)]);
+        if (hasNewRow)
         {
-            // The copy of a table may have no rows.
+            await using var writer = broker.CreateClient();
+            await writer.SendAsync($"{service}counts", "BLUE", "{}");
+        }
+
+        await using var sql = await SqlInTest.StartAsync(broker, service, options);
+        var node = await sql.NodeAsync();
+        await sql.WhenAsync(
+            () => Task.FromResult(string.Concat(node.Failures.Values.Select(failure => failure.ErrorMessage))),
+            errors => errors.Contains($"{service}counts was created again", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("copied_", true)]
+    [InlineData("emptied_", false)]
+    public async Task A_query_continues_on_a_copy_whose_topics_all_have_other_ids(string service, bool hasRows)
+    {
+        await File.WriteAllTextAsync(_file, Statements.Replace("file_", service, StringComparison.Ordinal));
+        var admin = broker.Client.Admin;
+        var options = SqlInTest.Defaults with { QueriesFile = _file };
+        string[] topics = [$"{service}parts", $"{service}counts"];
+        foreach (var topic in topics)
+        {
+            var history = new Dictionary<string, string> { ["milena.log.id"] = Uuid.ToText(Guid.NewGuid()) };
+            await admin.CreateTopicAsync(topic, 2, null, history);
+        }
+
+        await using (var first = await SqlInTest.StartAsync(broker, service, options))
+        {
+            await first.RunAsync("INSERT INTO parts VALUES ('RED');");
+            await first.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+            await first.WhenCommittedAsync();
+        }
+
+        foreach (var topic in topics)
+        {
+            await admin.AlterConfigAsync(ConfigResource.Topic(topic), "milena.log.id", Uuid.ToText(Guid.NewGuid()));
+        }
+
+        if (!hasRows)
+        {
             await admin.DeleteTopicAsync($"{service}counts");
             await admin.EnsureTopicsAsync([new NewTopic($"{service}counts", 2)]);
         }
