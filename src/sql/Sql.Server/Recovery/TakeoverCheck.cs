@@ -43,7 +43,19 @@ internal sealed class TakeoverCheck(AdminClient admin, StateCheck check)
         var stateRetention = window.Retention ?? window.Size + window.Grace.GetValueOrDefault();
         var streamMs = await FindRetentionMsAsync(stream.Name, cancellation);
         var tableMs = await FindRetentionMsAsync(_query.Sink.Topic, cancellation);
-        return streamMs >= stateRetention.TotalMilliseconds && streamMs >= tableMs;
+        var isRetentionLongEnough = streamMs >= stateRetention.TotalMilliseconds && streamMs >= tableMs;
+        return isRetentionLongEnough && !await MayLackRecentRecordsAsync(stream, stateRetention, cancellation);
+    }
+
+    /// <summary>A size limit or a request can delete records long before their retention ends.</summary>
+    private async Task<bool> MayLackRecentRecordsAsync(MarkedLog stream, TimeSpan age, CancellationToken cancellation)
+    {
+        var firstRecords = await admin.ListOffsetsAsync(
+            stream.Name, OffsetSpec.At(DateTimeOffset.UnixEpoch), cancellation: cancellation);
+        var now = DateTimeOffset.UtcNow;
+        return firstRecords
+            .Where(first => check.LogStarts.GetValueOrDefault(new TopicPartition(stream.Name, first.Key)) > 0)
+            .Any(first => now - first.Value.Timestamp < age);
     }
 
     /// <returns>Null if there is no limit, or no permission to read it.</returns>

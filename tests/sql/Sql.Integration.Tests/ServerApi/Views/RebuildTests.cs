@@ -443,14 +443,23 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
     }
 
     [Theory]
-    [InlineData("1 HOUR", "86400000", false)]
-    [InlineData("1 HOUR", "-1", true)]
-    [InlineData("30 DAYS", "86400000", true)]
+    [InlineData("1 HOUR", "86400000", 3, false)]
+    [InlineData("1 HOUR", "86400000", 0, true)]
+    [InlineData("1 HOUR", "-1", 3, true)]
+    [InlineData("30 DAYS", "86400000", 3, true)]
     public async Task A_windowed_table_from_ksqlDB_stops_only_if_its_windows_outlast_the_stream(
-        string size, string retentionMs, bool stops)
+        string size, string retentionMs, int ageHours, bool stops)
     {
         await using var sql = await CreateAsync("");
-        await SellAsync("a", "a", "a");
+        await using (var producer = broker.Client.CreateProducer(new ProducerOptions()))
+        {
+            var soldAt = DateTimeOffset.UtcNow.AddHours(-ageHours);
+            for (var sale = 0; sale < 3; sale++)
+            {
+                await producer.SendAsync(Input, "a"u8.ToArray(), "{}"u8.ToArray(), partition: 0, timestamp: soldAt);
+            }
+        }
+
         await Admin.DeleteRecordsAsync(new TopicPartition(Input, 0), 2);
         var settings = new Dictionary<string, string> { ["retention.ms"] = retentionMs };
         await Admin.CreateTopicAsync(Output, 1, null, settings);
