@@ -67,8 +67,8 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
     }
 
     /// <summary>
-    /// A copy with new offsets keeps their metadata, but no topic's log id. It differs from recreated topics in that it
-    /// has offsets or results.
+    /// A copy with new offsets keeps their metadata, but no topic's log id. It differs from recreated topics in that its
+    /// inputs still have offsets.
     /// </summary>
     private static async Task<bool> AreTopicsCopiesAsync(StateCheck check, CancellationToken cancellation)
     {
@@ -77,9 +77,9 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
             return false;
         }
 
-        foreach (var log in ListLogs(check))
+        foreach (var input in check.Inputs)
         {
-            if (await check.HasUsedAsync(log, cancellation))
+            if (await check.HasUsedAsync(input, cancellation))
             {
                 return true;
             }
