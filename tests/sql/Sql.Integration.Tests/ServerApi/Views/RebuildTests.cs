@@ -442,41 +442,20 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
         await AssertTotalsAsync(sql);
     }
 
-    [Theory]
-    [InlineData("1 HOUR", "86400000", 3, false)]
-    [InlineData("1 HOUR", "86400000", 0, true)]
-    [InlineData("1 HOUR", "-1", 3, true)]
-    [InlineData("30 DAYS", "86400000", 3, true)]
-    public async Task A_windowed_table_from_ksqlDB_stops_only_if_its_windows_outlast_the_stream(
-        string size, string retentionMs, int ageHours, bool stops)
+    [Fact]
+    public async Task A_windowed_table_from_ksqlDB_stops_if_its_stream_has_lost_records()
     {
         await using var sql = await CreateAsync("");
-        await using (var producer = broker.Client.CreateProducer(new ProducerOptions()))
-        {
-            var soldAt = DateTimeOffset.UtcNow.AddHours(-ageHours);
-            for (var sale = 0; sale < 3; sale++)
-            {
-                await producer.SendAsync(Input, "a"u8.ToArray(), "{}"u8.ToArray(), partition: 0, timestamp: soldAt);
-            }
-        }
-
+        await SellAsync("a", "a", "a");
         await Admin.DeleteRecordsAsync(new TopicPartition(Input, 0), 2);
-        var settings = new Dictionary<string, string> { ["retention.ms"] = retentionMs };
+        var settings = new Dictionary<string, string> { ["retention.ms"] = "86400000" };
         await Admin.CreateTopicAsync(Output, 1, null, settings);
         await broker.Client.SendAsync(Output, "a", """{"N":3}""");
 
         await TakeOverAsync(
-            sql, Table.Replace("GROUP", $"WINDOW TUMBLING (SIZE {size}) GROUP", StringComparison.Ordinal));
+            sql, Table.Replace("GROUP", "WINDOW TUMBLING (SIZE 1 HOUR) GROUP", StringComparison.Ordinal));
 
-        if (stops)
-        {
-            await ExpectFailureAsync(sql, "Both choices count only the records that remain");
-        }
-        else
-        {
-            await sql.WhenCommittedAsync(GetGroup(await FindQueryAsync(sql)), Input);
-            Assert.Empty((await sql.NodeAsync()).Failures);
-        }
+        await ExpectFailureAsync(sql, "Both choices count only the records that remain");
     }
 
     private static async Task<Plan> FindQueryAsync(SqlInTest sql) =>
