@@ -49,10 +49,20 @@ public sealed class TestDatabase(string kind, string url)
             _ => [],
         };
         var folder = Directory.CreateDirectory(Path.Combine(plugins, kind)).FullName;
-        foreach (var file in patterns.SelectMany(
-            pattern => Directory.GetFiles(AppContext.BaseDirectory, pattern, SearchOption.AllDirectories)))
+        foreach (var file in patterns.SelectMany(FindLibraries))
         {
             File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
+        }
+
+        // Not in all folders: the earlier releases that other tests keep here have libraries of the same names.
+        static string[] FindLibraries(string pattern)
+        {
+            var nativeFolder = Path.Combine(AppContext.BaseDirectory, "runtimes");
+            return
+            [
+                .. Directory.GetFiles(AppContext.BaseDirectory, pattern),
+                .. Directory.GetFiles(nativeFolder, pattern, SearchOption.AllDirectories),
+            ];
         }
     }
 
