@@ -151,7 +151,7 @@ public sealed class GuideTests(SharedReader shared)
         var statements = GettingStartedPage.GetSingleBlock("sql", "crates");
         Assert.Matches(
             @"(?s)apple\W+65\W+pear\W+15\W.*CSAS_HEAVY_CRATES_.*apple\W+Italy\W+40\W",
-            reader.Run(statements with { Text = $"milena sql <<'END'\n{statements.Text}END" }));
+            reader.Run(SqlGuideTests.TypeIntoPrompt(statements)));
     }
 
     private static string Numbers(int first, int last) =>

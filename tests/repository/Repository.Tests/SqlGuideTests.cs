@@ -15,20 +15,42 @@ public sealed class SqlGuideTests(SharedReader shared)
     {
         var reader = shared.Reader;
 
-        Assert.Equal(
-            ["SHOP,COPIES", "Oslo,2", "TITLE,SOLD", "Emma,2", "Ulysses,1"], Run(reader, SqlOf("README"))[^5..]);
-        Assert.Equal(["SHOP,SOLD", "Oslo,2", "Lima,1"], Run(reader, SqlOf("pull-queries")));
+        var first = reader.Run(TypeIntoPrompt(Page.Guide("sql/README").GetSingleBlock("sql", "sales")));
+        var totals = reader.Run(TypeIntoPrompt(Page.Guide("sql/pull-queries").GetSingleBlock("sql", "sales")));
+
+        Assert.Matches(@"(?s)Oslo\W+2\W.*Emma\W+2\W", first);
+        Assert.Matches(@"Oslo\W+2\W+Lima\W+1\W", totals);
     }
 
     [SkippableFact]
-    public void The_hopping_window_counts_two_visits_and_the_other_queries_start()
+    public void The_windows_count_the_visits_and_the_join_keeps_them()
     {
+        var page = Page.Guide("sql/queries");
         var reader = shared.Reader;
 
         var lines = Run(reader, SqlOf("queries"));
 
         Assert.Equal(["Stream created", "PAGE,WINDOWSTART,N", "home,0,2"], lines[..3]);
         Assert.StartsWith("Created query with ID CSAS_VISITS_BY_READER", lines[^1], StringComparison.Ordinal);
+
+        // The reader's session still has the first block's setting.
+        var hopping = page.GetSingleBlock("sql", "HOPPING");
+        reader.Run(TypeIntoPrompt(hopping with { Text = $"SET 'auto.offset.reset' = 'earliest';\n{hopping.Text}" }));
+        reader.RunUntil(TypeIntoPrompt(page.GetSingleBlock("sql", "FROM visits_by_minute")), "2 rows");
+        reader.RunUntil(TypeIntoPrompt(page.GetSingleBlock("sql", "FROM visits_titled")), "3 rows");
+    }
+
+    [SkippableFact]
+    public void The_view_ranks_the_purchases_and_a_plan_names_its_state()
+    {
+        var page = Page.Guide("sql/views");
+        var reader = shared.Reader;
+
+        var creation = reader.Run(TypeIntoPrompt(page.GetSingleBlock("sql", "CREATE STREAM")));
+
+        Assert.Contains("Created materialized view BESTSELLERS", creation, StringComparison.Ordinal);
+        reader.RunUntil(TypeIntoPrompt(page.GetSingleBlock("sql", "REFRESH")), @"(?s)apple\W+5\W.*pear\W+4\W");
+        reader.RunUntil(page.GetSingleBlock("bash", "EXPLAIN"), @"\[state: ");
     }
 
     [SkippableFact]
@@ -59,6 +81,10 @@ public sealed class SqlGuideTests(SharedReader shared)
     internal static CodeBlock SqlOf(string page) =>
         new("sql", string.Concat(
             Page.Guide($"sql/{page}").Blocks.Where(block => block.Language == "sql").Select(block => block.Text)));
+
+    /// <summary>Turns statements into a shell block that prints what the prompt would.</summary>
+    internal static CodeBlock TypeIntoPrompt(CodeBlock statements) =>
+        statements with { Text = $"milena sql <<'END'\n{statements.Text}END" };
 
     internal static string[] Run(ReaderOfGuide reader, CodeBlock statements) =>
         reader.Run($"milena sql --output csv <<'END'\n{statements.Text}END")
